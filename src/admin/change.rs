@@ -53,19 +53,29 @@ impl Change {
             may_be_made |= refused.is("change-unanswered")
                 || refused.is("unanswered")
                 || matches!(refused, RequestError::Unknown { .. });
+            // ⚠ A status also shows members that are not committed. They are if the replica has committed its whole log, or
+            // if the leader says that the replica to remove is gone.
+            let is_gone = refused.is("no-such-node");
             if may_be_made
                 && let Ok(status) = remote.status().await
+                && (is_gone || status.commit_index >= status.last_index)
                 && self.is_made(&status)
             {
                 return Ok(());
             }
             let passes = BUSY.iter().any(|kind| refused.is(kind))
                 || matches!(refused, RequestError::Unknown { .. })
+                // The target may lag behind the leader.
+                || may_be_made && is_gone
                 || for_learner
                     && (refused.is("not-caught-up")
                         || matches!(refused, RequestError::Unreachable(_)));
             if !passes || since.elapsed() >= timeout {
-                return Err(refused);
+                return Err(if may_be_made {
+                    RequestError::Unconfirmed(Box::new(refused))
+                } else {
+                    refused
+                });
             }
             waiting(&refused);
             tokio::time::sleep(RETRY_INTERVAL).await;

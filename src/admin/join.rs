@@ -9,7 +9,7 @@ use telegraft_cluster::http::api::MemberWanted;
 use telegraft_loadgen::values::parse_duration;
 
 use super::change::{BUSY_TIMEOUT, Change};
-use super::remote::Remote;
+use super::remote::{Remote, RequestError};
 use crate::exit::Failure;
 use crate::runtime;
 
@@ -28,9 +28,12 @@ pub(crate) struct Place {
 
 impl Place {
     /// The address of the new replica. Without `--peer`, it is a free one on this machine, if the others are there too.
-    fn address(&self, status: &NodeStatus) -> Result<String, Failure> {
+    fn address(&self, status: &NodeStatus, id: u64) -> Result<String, Failure> {
         if let Some(peer) = &self.peer {
             return Ok(peer.clone());
+        }
+        if let Some(member) = status.members.iter().find(|member| member.id == id) {
+            return Ok(member.peer.clone());
         }
         let addresses = status.members.iter().map(|member| member.peer.parse());
         let addresses: Result<Vec<SocketAddr>, _> = addresses.collect();
@@ -52,21 +55,16 @@ impl Place {
     }
 }
 
-/// The number of a new replica.
-fn next_id(status: &NodeStatus) -> u64 {
-    let ids = status.members.iter().map(|member| member.id);
-    ids.max().unwrap_or(0) + 1
-}
-
-/// Refuses the number of a replica that votes.
-pub(crate) fn check_new(status: &NodeStatus, id: u64) -> Result<(), Failure> {
-    let mut members = status.members.iter();
-    if members.any(|member| member.id == id && member.voter) {
-        return Err(Failure::failed(format!(
-            "replica {id} votes already: a new replica needs a new number"
-        )));
-    }
-    Ok(())
+/// Refuses the number of a member. A learner with the same address passes, so that an interrupted command can be repeated.
+pub(crate) fn check_new(status: &NodeStatus, id: u64, peer: &str) -> Result<(), Failure> {
+    let taken = match status.members.iter().find(|member| member.id == id) {
+        Some(member) if member.voter => "votes already".to_owned(),
+        Some(member) if member.peer != peer => format!("is a learner at {}", member.peer),
+        _ => return Ok(()),
+    };
+    Err(Failure::failed(format!(
+        "replica {id} {taken}: a new replica needs a new number"
+    )))
 }
 
 /// Adds a member that votes once it has caught up. It takes the place of `replaced`, if there is one. Returns what was done.
@@ -77,9 +75,12 @@ pub(crate) async fn add(
     replaced: Option<u64>,
 ) -> Result<String, Failure> {
     let status = remote.status().await?;
-    let id = id.unwrap_or_else(|| next_id(&status));
-    check_new(&status, id)?;
-    let peer = place.address(&status)?;
+    let id = match id {
+        Some(id) => id,
+        None => remote.next_id().await?,
+    };
+    let peer = place.address(&status, id)?;
+    check_new(&status, id, &peer)?;
     if let Some(old) = replaced
         && status.members.iter().all(|member| member.id != old)
     {
@@ -111,7 +112,10 @@ pub(crate) async fn add(
     );
     let promoted = tokio::select! {
         () = interrupt => Err(Failure::Interrupted(stays)),
-        promoted = promoted => promoted.map_err(|reason| Failure::failed(format!("{reason}\n{stays}"))),
+        promoted = promoted => promoted.map_err(|reason| match reason {
+            RequestError::Unconfirmed(_) => reason.into(),
+            _ => Failure::failed(format!("{reason}\n{stays}")),
+        }),
     };
     progress.finish_and_clear();
     promoted?;

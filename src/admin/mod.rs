@@ -139,7 +139,7 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
         Command::Add { id, place } => join::add(remote, id, &place, None).await?,
         Command::Replace { old, with, place } => join::add(remote, with, &place, Some(old)).await?,
         Command::AddLearner { id, peer } => {
-            join::check_new(&remote.status().await?, id)?;
+            join::check_new(&remote.status().await?, id, &peer)?;
             put(remote, id, peer, false).await?;
             format!("Replica {id} is a learner.")
         }

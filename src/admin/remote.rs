@@ -7,7 +7,7 @@ use reqwest::{Method, RequestBuilder, Response};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::{DigestAnswer, Problem};
+use telegraft_cluster::http::api::{DigestAnswer, Problem, StatusAnswer};
 use telegraft_loadgen::call;
 
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
@@ -26,10 +26,14 @@ pub(crate) enum RequestError {
     #[error("{0} answers, but not as a telegraft replica")]
     NotReplica(String),
     /// The connection broke after the request was sent.
-    #[error(
-        "{url} did not answer ({reason}). The change may be made all the same: see `telegraft admin status`"
-    )]
+    #[error("{url} did not answer ({reason})")]
     Unknown { url: String, reason: String },
+    /// The cluster may have begun a change, and has not confirmed it. This is the error of the last try.
+    #[error(
+        "the cluster has not confirmed the change: {0}\nIt may still take effect. Repeat the command once most replicas \
+         are up."
+    )]
+    Unconfirmed(Box<RequestError>),
 }
 
 impl RequestError {
@@ -62,6 +66,15 @@ impl Remote {
     pub(crate) async fn status(&self) -> Result<NodeStatus, RequestError> {
         self.first(|url| self.http.get(format!("{url}/v1/status")))
             .await
+    }
+
+    /// A number for a new replica.
+    pub(crate) async fn next_id(&self) -> Result<u64, RequestError> {
+        let request = |url: &str| self.http.get(format!("{url}/v1/status"));
+        let StatusAnswer { status, next_id } = self.first(request).await?;
+        // Replicas of earlier versions name only the present members.
+        let highest = status.members.iter().map(|member| member.id).max();
+        Ok(next_id.unwrap_or(highest.unwrap_or(0) + 1))
     }
 
     /// The status of the replica at `url`.

@@ -152,6 +152,18 @@ async fn a_launched_cluster_follows_its_members() {
     .await;
 }
 
+/// The peers would refuse a new replica with the number of a removed one, because it has another data directory.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_replica_does_not_get_the_number_of_a_removed_one() {
+    let launched = Launched::start(&[]).await;
+    let target = &launched.replicas[0].url;
+    admin(target, &["remove", "3"]).await.exits_with(0);
+    let added = admin(target, &["add", "--timeout", "1m"])
+        .await
+        .exits_with(0);
+    assert!(added.stdout.contains("Replica 4 votes"), "{added:?}");
+}
+
 /// Each mistake gets an answer, and changes nothing.
 #[tokio::test(flavor = "multi_thread")]
 async fn impossible_changes_are_refused() {
@@ -188,6 +200,9 @@ async fn impossible_changes_are_refused() {
     let arguments = ["add", "2", "--peer", free, "--timeout", "1s"];
     let refused = admin(&target, &arguments).await.exits_with(1);
     assert!(refused.stderr.contains("stays a learner"), "{refused:?}");
+    let twice = admin(&target, &["add-learner", "2", "--peer", "127.0.0.1:10"]).await;
+    let twice = twice.exits_with(1);
+    assert!(twice.stderr.contains("is a learner at"), "{twice:?}");
     admin(&target, &["remove", "2"]).await.exits_with(0);
 
     // A replica that was never a member has no messages to go on with.

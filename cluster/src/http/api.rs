@@ -269,6 +269,17 @@ pub struct NodeStatus {
     pub digest: String,
 }
 
+/// The whole answer to `GET /v1/status`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusAnswer {
+    /// The state of the replica.
+    #[serde(flatten)]
+    pub status: NodeStatus,
+    /// An id for a new replica: it is above those of all present and past replicas that this one knows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_id: Option<NodeId>,
+}
+
 /// A member of the cluster, in [`NodeStatus`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberStatus {

@@ -178,6 +178,11 @@ pub trait Backend: Send + Sync + 'static {
         std::future::ready(Err(ChangeRefused::Unsupported))
     }
 
+    /// Returns an id for a new replica; none if the members cannot change.
+    fn next_id(&self) -> Option<NodeId> {
+        None
+    }
+
     /// Returns the status, unless the backend takes too long.
     fn status(&self) -> impl Future<Output = Result<NodeStatus, Refusal>> + Send;
 
@@ -227,6 +232,8 @@ pub(crate) trait AnyBackend: Send + Sync {
         deadline: Duration,
     ) -> BoxFuture<'_, Result<(), ChangeRefused>>;
 
+    fn next_id(&self) -> Option<NodeId>;
+
     fn status(&self) -> BoxFuture<'_, Result<NodeStatus, Refusal>>;
 
     fn digest(
@@ -269,6 +276,10 @@ impl<B: Backend> AnyBackend for B {
         deadline: Duration,
     ) -> BoxFuture<'_, Result<(), ChangeRefused>> {
         Box::pin(Backend::change_members(self, change, deadline))
+    }
+
+    fn next_id(&self) -> Option<NodeId> {
+        Backend::next_id(self)
     }
 
     fn status(&self) -> BoxFuture<'_, Result<NodeStatus, Refusal>> {

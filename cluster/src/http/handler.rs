@@ -122,7 +122,7 @@ impl Handler {
                 self.change_members(target, head, &headers, body.bytes)
                     .await
             }
-            Route::Status => Ok(answer::json(200, &self.backend.status().await?)),
+            Route::Status => self.status().await,
             Route::Digest => self.digest(parameters.index).await,
             // The process can answer, and nothing else matters here.
             Route::Healthz => Ok(answer::ok()),

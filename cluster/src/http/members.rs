@@ -5,7 +5,7 @@ use hyper::http::request::Parts;
 
 use super::action::{check_no_body, from_json, text};
 use super::answer::{self, Reply};
-use super::api::{MemberWanted, NewLeader};
+use super::api::{MemberWanted, NewLeader, StatusAnswer};
 use super::backend::{ChangeRefused, MemberChange};
 use super::handler::Handler;
 use super::headers::RequestHeaders;
@@ -71,6 +71,13 @@ impl Target {
 }
 
 impl Handler {
+    /// Reports the state of this replica, and the members that it knows.
+    pub(super) async fn status(&self) -> Result<Reply, Failure> {
+        let status = self.backend.status().await?;
+        let next_id = self.backend.next_id();
+        Ok(answer::json(200, &StatusAnswer { status, next_id }))
+    }
+
     /// Changes the members, or lets the leader do it.
     pub(super) async fn change_members(
         &self,

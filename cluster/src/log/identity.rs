@@ -96,7 +96,7 @@ pub enum IdentityError {
     NoLog(PathBuf),
     /// A peer came back with another data directory.
     #[error(
-        "node {peer} first connected with data directory {known}, and now it has {presented}: it has \
+        "node {peer} has data directory {presented}, but earlier it had {known}: it has \
          forgotten its votes, and must be replaced"
     )]
     OtherDirectory {

@@ -173,7 +173,7 @@ pub(super) fn restore(
             let (received, last) = (checkpoint.received, (checkpoint.index, checkpoint.term));
             let chat = Chat::restore(checkpoint.state, limits).map_err(|error| error.to_string());
             match chat {
-                Ok(chat) if holds(restored, last) => Ok(chat),
+                Ok(chat) if restored.holds(last) => Ok(chat),
                 Ok(chat) if received => return begin_anew(log, restored, chat),
                 Ok(_) => Err(format!("the log does not hold its last entry, {}", last.0)),
                 Err(error) => Err(error),
@@ -192,7 +192,7 @@ pub(super) fn restore(
         }
         Err(why) => {
             if restored.last_index > 0 {
-                tracing::info!("the whole log is replayed: {why}");
+                tracing::info!("the whole log is replayed instead of a checkpoint: {why}");
             }
             Chat::with_limits(limits)
         }
@@ -206,23 +206,13 @@ pub(super) fn restore(
 /// the leader relies on all that this replica has acknowledged.
 fn begin_anew(log: &mut Log, restored: &Restored, chat: Chat) -> Result<Start, NodeError> {
     let base = chat.log_base();
-    let restored = if holds(restored, base) {
+    let restored = if restored.holds(base) {
         // The log has begun anew at an earlier start, or another leader has sent the missing entries.
         None
     } else {
         Some(log.begin_after(base, chat.members_at(base.0).cloned())?)
     };
     Ok(Start { chat, restored })
-}
-
-/// Whether a log holds the entry with this index and term.
-fn holds(log: &Restored, (index, term): (LogIndex, Term)) -> bool {
-    if log.base == (index, term) {
-        return true;
-    }
-    let runs = log.term_runs.partition_point(|(first, _)| *first <= index);
-    let run = runs.checked_sub(1).map(|run| log.term_runs[run].1);
-    index <= log.last_index && run == Some(term)
 }
 
 #[cfg(test)]

@@ -206,6 +206,7 @@ impl Consensus {
                 if let Some(observer) = &self.context.env.observer {
                     observer.received(now, from, &message);
                 }
+                self.channels.peers.heard_from(from);
                 self.core.step(now, from, message);
             }
             Input::Unreachable(peer) => self.core.peer_unreachable(now, peer),

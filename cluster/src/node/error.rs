@@ -37,7 +37,8 @@ pub enum NodeError {
     Log(#[from] LogError),
     /// Entries of the log were dropped, and the checkpoint that has their effects cannot be used.
     #[error(
-        "the log in {directory} begins after entry {base}, and the checkpoint with what was before cannot be used: {why}"
+        "the log in {directory} begins after entry {base}, and the checkpoint of the earlier entries cannot be used: \
+         {why}. Replace this replica with `telegraft admin replace`"
     )]
     Checkpoint {
         /// The data directory.

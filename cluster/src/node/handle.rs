@@ -195,6 +195,10 @@ impl Backend for Node {
         }
     }
 
+    fn next_id(&self) -> Option<u64> {
+        Some(self.0.context.shared.next_id())
+    }
+
     async fn status(&self) -> Result<NodeStatus, Refusal> {
         self.report_status().await
     }

@@ -1,6 +1,5 @@
 //! The handshake on a new connection, in which two replicas check each other.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -9,9 +8,10 @@ use bytes::BytesMut;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
+use super::directories;
 use super::links::Local;
 use super::mailbox::Input;
-use super::wire::{Frame, Hello, ReadError, Welcome, read_frame};
+use super::wire::{Hello, ReadError, Welcome, read_frame};
 use crate::env::Stream;
 use crate::log::IdentityError;
 use crate::raft::NodeId;
@@ -90,7 +90,7 @@ pub(super) async fn introduce(
         .map_err(|_| ConnectError::HandshakeTimeout)??;
     match welcome {
         Welcome::Accepted { directory_id, url } => {
-            check_directory(local, peer, &directory_id)?;
+            directories::check(local, peer, &directory_id)?;
             local.context.shared.set_url(peer, url);
             Ok(())
         }
@@ -141,9 +141,11 @@ pub(super) async fn welcome(
         return None;
     }
     local.context.shared.set_url(hello.from, hello.url);
-    let met = Input::Met(hello.from, hello.peer);
-    // If the lane is full, a stranger gets no answers, and connects again.
-    let _ = local.context.lanes.peers.try_send(met);
+    if let Some(address) = hello.peer {
+        let met = Input::Met(hello.from, address);
+        // If the lane is full, a stranger gets no answers, and connects again.
+        let _ = local.context.lanes.peers.try_send(met);
+    }
     Some(hello.from)
 }
 
@@ -172,55 +174,5 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
     if !is_member && !may_be_new {
         return Err(Refusal::NotAMember(hello.from));
     }
-    Ok(check_directory(local, hello.from, &hello.directory_id)?)
-}
-
-/// Returns the frame that tells a peer which data directories the other replicas have.
-pub(super) fn known_directories(local: &Local) -> Frame {
-    let known_peers = local.known_peers.lock();
-    let known_peers = known_peers.expect("no holder of this lock panics");
-    Frame::Directories(known_peers.directories().clone())
-}
-
-/// Learns the directories of the other replicas from one of them. ⚠ Otherwise this replica would accept a member that has lost
-/// its directory, if it never met that member before. A replica that votes believes its own record of the peers that it knows.
-/// Returns false if it cannot record them, for example on a full disk. The peer must then connect again, and repeat them.
-pub(super) fn learn_directories(
-    local: &Local,
-    from: NodeId,
-    mut theirs: BTreeMap<NodeId, String>,
-) -> bool {
-    let id = local.identity.node_id;
-    theirs.remove(&id);
-    let known_peers = local.known_peers.lock();
-    let mut known_peers = known_peers.expect("no holder of this lock panics");
-    if local.context.shared.members().is_voter(id) {
-        theirs.retain(|peer, _| !known_peers.directories().contains_key(peer));
-    }
-    match known_peers.believe(&theirs) {
-        Ok(false) => {}
-        // The connections of the wrong peer end with this.
-        Ok(true) => local.context.fatal.start_again(format!(
-            "replica {from} knows that a peer has lost its data directory"
-        )),
-        Err(error) => {
-            tracing::warn!(peer = from, "a peer's connection was dropped: {error}");
-            return false;
-        }
-    }
-    true
-}
-
-/// Checks that a peer still has the data directory that it had before. With another one it has forgotten
-/// its votes and the entries that it acknowledged.
-fn check_directory(local: &Local, peer: NodeId, directory_id: &str) -> Result<(), IdentityError> {
-    let mut known_peers = local
-        .known_peers
-        .lock()
-        .expect("no holder of this lock panics");
-    known_peers.check_or_record(peer, directory_id)?;
-    if let Some(observer) = &local.context.env.observer {
-        observer.accepted(peer, directory_id);
-    }
-    Ok(())
+    Ok(directories::check(local, hello.from, &hello.directory_id)?)
 }

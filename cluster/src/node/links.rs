@@ -12,12 +12,13 @@ use bytes::BytesMut;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::{AbortHandle, JoinHandle};
 use tokio::time::timeout;
 
 use super::applier::Ask;
 use super::context::Context;
+use super::directories;
 use super::handshake::{self, ConnectError};
 use super::mailbox::Input;
 use super::outbox::{Outbox, Outgoing, outbox};
@@ -47,6 +48,8 @@ pub(crate) struct Local {
     /// The HTTP address that this replica tells its peers.
     pub(crate) url: String,
     pub(crate) known_peers: Mutex<KnownPeers>,
+    /// Tells the links that `known_peers` has grown.
+    pub(crate) more_peers: watch::Sender<()>,
     /// The way to the applier.
     pub(crate) asks: mpsc::Sender<Ask>,
     /// The way to the actor that sends and receives checkpoints.
@@ -150,11 +153,14 @@ impl Link {
     /// Sends frames until the connection breaks. Frames that wait at the same time are sent together.
     async fn send_frames(&mut self, mut stream: Box<dyn Stream>) -> io::Error {
         let mut buffer = Vec::new();
-        handshake::known_directories(&self.local).encode(&mut buffer);
+        let mut more_peers = self.local.more_peers.subscribe();
+        more_peers.mark_changed();
         let mut nothing = [0; 1];
         loop {
             let first = tokio::select! {
                 biased;
+                // ⚠ This comes first, so the peer knows a replica's directory before the entry that lets it vote.
+                Ok(()) = more_peers.changed() => directories::frame(&self.local),
                 Some(frame) = self.frames.next() => frame,
                 // The peer sends nothing on this connection, so reading only detects its end.
                 read = stream.read(&mut nothing) => {
@@ -292,8 +298,8 @@ fn deliver(local: &Local, from: NodeId, frame: Frame) -> bool {
             false
         }
         Frame::Transfer(message) => local.transfers.try_send((from, message)).is_err(),
-        Frame::Directories(directories) => {
-            return handshake::learn_directories(local, from, directories);
+        Frame::Directories(theirs) => {
+            return directories::learn(local, from, theirs);
         }
     };
     if dropped {

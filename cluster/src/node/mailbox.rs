@@ -41,8 +41,8 @@ pub(crate) enum Input {
     Peer { from: NodeId, message: Message },
     /// The connection to a peer broke.
     Unreachable(NodeId),
-    /// A replica has connected. It gives its address if this one may not know it as a member.
-    Met(NodeId, Option<String>),
+    /// A replica has connected and given its address, because this one may not know it as a member.
+    Met(NodeId, String),
     /// Entries that were read from the log for a follower far behind.
     Fetched {
         peer: NodeId,

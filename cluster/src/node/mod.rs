@@ -18,6 +18,7 @@
 //! | `recovery` | lets one replica go on alone |
 //! | `peers` | the links to the other members |
 //! | `outbox`, `handshake`, `wire` | what replicas send each other, and how it is encoded |
+//! | `directories` | how replicas notice a peer that has lost its data directory |
 //! | `context`, `state` | what all actors share |
 //! | `metrics` | the node's metrics |
 //! | `start`, `run` | starts the actors; runs a replica with its servers |
@@ -34,6 +35,7 @@ mod checker;
 mod checkpoints;
 mod consensus;
 mod context;
+mod directories;
 mod error;
 mod handle;
 mod handshake;
@@ -64,3 +66,4 @@ pub use recovery::Survivor;
 pub use run::{http_threads, run, run_in, run_with};
 pub use settings::{Limits, Mailbox, Retention, Settings};
 pub use start::{Running, start};
+pub use transfers::CHECKPOINT_RECEIVED;

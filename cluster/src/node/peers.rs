@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-use super::handshake;
 use super::links::{self, Local};
 use super::outbox::Outbox;
 use super::wire::Frame;
@@ -27,7 +27,8 @@ struct Peer {
 pub(crate) struct Peers {
     local: Arc<Local>,
     links: BTreeMap<NodeId, Peer>,
-    /// The addresses of replicas that have introduced themselves.
+    /// The addresses of former members, and of replicas that have introduced themselves. Either may be a member by
+    /// entries that this replica lacks.
     met: BTreeMap<NodeId, String>,
     outboxes: watch::Sender<Outboxes>,
 }
@@ -71,6 +72,7 @@ impl Peers {
             if !stays {
                 peer.link.abort();
                 outboxes.remove(id);
+                remember(&mut self.met, *id, peer.address.clone());
             }
             stays
         });
@@ -86,23 +88,28 @@ impl Peers {
         self.local.context.shared.set_members(members);
     }
 
-    /// Tells all peers which data directories the others have, because a replica has connected. If it has introduced itself
-    /// with its address, it may be a member that this one has not heard of, so this one connects to it as well.
-    pub(crate) fn meet(&mut self, id: NodeId, address: Option<String>) {
-        for outbox in self.outboxes.borrow().values() {
-            // If the frame is lost, the next connection begins with it.
-            let _ = outbox.send(handshake::known_directories(&self.local));
+    /// Connects to a replica that has introduced itself. It may be a member that this one has not heard of.
+    pub(crate) fn meet(&mut self, id: NodeId, address: String) {
+        remember(&mut self.met, id, address);
+        self.connect_to_met(id);
+    }
+
+    /// Makes sure that a replica without a leader can answer a message. ⚠ Its vote may be needed by a candidate that it
+    /// takes for no member. If that one's connection is still open from earlier, it does not introduce itself again.
+    pub(crate) fn heard_from(&mut self, id: NodeId) {
+        if !self.local.context.shared.has_leader.load(Ordering::Relaxed) {
+            self.connect_to_met(id);
         }
-        let Some(address) = address else {
-            return;
-        };
-        if self.met.len() >= MAX_MEMBERS {
-            self.met.pop_first();
+    }
+
+    fn connect_to_met(&mut self, id: NodeId) {
+        if !self.links.contains_key(&id)
+            && let Some(address) = self.met.get(&id).cloned()
+        {
+            let mut outboxes = BTreeMap::clone(&self.outboxes.borrow());
+            self.connect(&mut outboxes, id, &address);
+            self.outboxes.send_replace(Arc::new(outboxes));
         }
-        let mut outboxes = BTreeMap::clone(&self.outboxes.borrow());
-        self.connect(&mut outboxes, id, &address);
-        self.met.insert(id, address);
-        self.outboxes.send_replace(Arc::new(outboxes));
     }
 
     fn connect(&mut self, outboxes: &mut BTreeMap<NodeId, Outbox>, id: NodeId, address: &str) {
@@ -116,4 +123,12 @@ impl Peers {
             }
         });
     }
+}
+
+/// Records an address. If there are too many, it forgets that of the lowest id, which is usually the oldest.
+fn remember(met: &mut BTreeMap<NodeId, String>, id: NodeId, address: String) {
+    if met.len() >= MAX_MEMBERS {
+        met.pop_first();
+    }
+    met.insert(id, address);
 }

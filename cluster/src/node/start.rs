@@ -101,6 +101,8 @@ pub async fn start(
     let (lanes, mailbox) = mailbox(settings.mailbox);
     let context = Context::new(id, env, lanes);
     context.shared.set_url(id, url.clone());
+    let known_ids = known_peers.directories().keys();
+    context.shared.note_ids(known_ids.chain([&id]));
     let (work_tx, work) = mpsc::channel(applier::WORK_CAPACITY);
     let (asks_tx, asks) = mpsc::channel(applier::READS_CAPACITY);
     let (transfers_tx, transfers) = mpsc::channel(transfers::QUEUE_CAPACITY);
@@ -119,6 +121,7 @@ pub async fn start(
         identity,
         url,
         known_peers: Mutex::new(known_peers),
+        more_peers: watch::Sender::default(),
         asks: asks_tx.clone(),
         transfers: transfers_tx,
     });

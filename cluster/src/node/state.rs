@@ -106,6 +106,8 @@ pub(crate) struct Shared {
     urls: RwLock<BTreeMap<NodeId, String>>,
     /// The members of the cluster. The consensus actor sets them.
     members: RwLock<Arc<Members>>,
+    /// The highest id of this replica and of all whose data directories it knows, including removed ones.
+    highest_id: AtomicU64,
 }
 
 impl Shared {
@@ -154,6 +156,20 @@ impl Shared {
     pub(crate) fn set_members(&self, members: Members) {
         let mut current = self.members.write().expect("no holder of this lock panics");
         *current = Arc::new(members);
+    }
+
+    /// Records that replicas have used these ids.
+    pub(crate) fn note_ids<'a>(&self, ids: impl IntoIterator<Item = &'a NodeId>) {
+        for id in ids {
+            self.highest_id.fetch_max(*id, Ordering::Relaxed);
+        }
+    }
+
+    /// An id above those of all present and past replicas that this one knows.
+    pub(crate) fn next_id(&self) -> NodeId {
+        let past = self.highest_id.load(Ordering::Relaxed);
+        let highest = self.members().all().into_keys().fold(past, NodeId::max);
+        highest.saturating_add(1)
     }
 
     /// A replica's HTTP address, if it is known.

@@ -23,6 +23,8 @@ use crate::log::{CheckpointFile, Durability, LogReader, NewCheckpoint};
 use crate::raft::{LogIndex, NodeId, Term};
 use crate::time::Time;
 
+/// A replica logs these words once for each checkpoint that it has received completely.
+pub const CHECKPOINT_RECEIVED: &str = "a checkpoint of replica";
 /// The most waiting messages. Others are lost, and the leader offers its checkpoint again.
 pub(crate) const QUEUE_CAPACITY: usize = 16;
 /// The length of a piece, in bytes.
@@ -51,13 +53,12 @@ pub(crate) struct Piece {
 pub(crate) enum Transfer {
     /// The leader offers its checkpoint, because it has dropped the entries before `first`.
     Offer {
-        /// See above.
+        /// The first entry of the leader's log.
         first: LogIndex,
     },
-    /// A follower asks for a piece. `index` is the last entry in the checkpoint that it has begun to receive; 0 if there is
-    /// none.
+    /// A follower asks for a piece.
     Ask {
-        /// See above.
+        /// The last entry in the checkpoint that it has begun to receive; 0 if there is none.
         index: LogIndex,
         /// Where the piece begins.
         offset: u64,
@@ -174,7 +175,10 @@ impl Transfers {
             offset,
             bytes,
         };
-        self.sending.insert(peer, file);
+        // Close the file after its last piece. Otherwise it would take disk space long after a newer one has replaced it.
+        if offset + (piece.bytes.len() as u64) < piece.length {
+            self.sending.insert(peer, file);
+        }
         self.send(peer, Transfer::Piece(piece));
         Ok(())
     }
@@ -243,7 +247,7 @@ impl Transfers {
             })
             .await?;
         if let Some(index) = index {
-            let reason = format!("a checkpoint of replica {leader} is here, up to entry {index}");
+            let reason = format!("{CHECKPOINT_RECEIVED} {leader} is here, up to entry {index}");
             self.context.fatal.start_again(reason);
         }
         Ok(())

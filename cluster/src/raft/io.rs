@@ -118,6 +118,16 @@ pub enum ProposeRefusal {
 }
 
 impl Restored {
+    /// Whether the log holds the entry with this index and term, or begins right after it.
+    pub fn holds(&self, (index, term): (LogIndex, Term)) -> bool {
+        if self.base == (index, term) {
+            return true;
+        }
+        let runs = self.term_runs.partition_point(|(first, _)| *first <= index);
+        let run = runs.checked_sub(1).map(|run| self.term_runs[run].1);
+        index <= self.last_index && run == Some(term)
+    }
+
     /// The members at the end of the log.
     pub fn in_force(&self) -> Members {
         match self.members.last() {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use telegraft_cluster::chat::{Action, Answer, Outcome, Page, Query, SessionKey};
 use telegraft_cluster::env::Env;
-use telegraft_cluster::http::{Backend, Consistency, Refusal};
+use telegraft_cluster::http::{Backend, ChangeRefused, Consistency, MemberChange, Refusal};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{self, Advertise, Mailbox, Node, Settings};
 use telegraft_cluster::raft::{Configuration, NodeId};
@@ -565,5 +565,30 @@ fn a_leader_that_cannot_read_its_log_for_a_follower_hands_over() {
         cluster.boot(behind, false).await;
         cluster.settled().await;
         assert_ne!(cluster.leader().await, leader);
+    });
+}
+
+#[test]
+fn an_open_change_of_members_blocks_other_changes_and_its_own_retry() {
+    simulate(async {
+        let mut cluster = Cluster::start(3, 3, Mailbox::Lanes).await;
+        let leader = cluster.leader().await;
+        for follower in (1..=3).filter(|id| *id != leader) {
+            cluster.crash(follower);
+        }
+        let node = &cluster.nodes[&leader].0;
+        let add = |id| {
+            let change = MemberChange::Put {
+                id,
+                peer: format!("node{id}:1"),
+                voter: false,
+                replaces: None,
+            };
+            node.change_members(change, Duration::from_millis(50))
+        };
+        assert_eq!(add(4).await, Err(ChangeRefused::Unknown));
+        assert_eq!(add(4).await, Err(ChangeRefused::InProgress));
+        assert_eq!(add(5).await, Err(ChangeRefused::InProgress));
+        assert_eq!(node.status().await.unwrap().members.len(), 4);
     });
 }

@@ -44,18 +44,30 @@ pub fn run_seed(seed: u64, nodes: u64, twice: bool) -> Report {
 /// Runs seeds on several threads and passes each report to `take`, in the order in which the runs
 /// end. Seeds start in order. When `take` breaks, no further seeds start, but those that have
 /// started still end.
-pub fn run_all(options: &Options, mut take: impl FnMut(Report) -> ControlFlow<()>) {
+pub fn run_all(options: &Options, take: impl FnMut(Report) -> ControlFlow<()>) {
+    run_selected(options, |_| true, take);
+}
+
+/// Like [`run_all`], but skips the seeds that `selects` rejects.
+pub fn run_selected(
+    options: &Options,
+    selects: impl Fn(u64) -> bool + Sync,
+    mut take: impl FnMut(Report) -> ControlFlow<()>,
+) {
     let next = AtomicU64::new(options.seeds.start);
     let (sender, receiver) = mpsc::channel();
     std::thread::scope(|scope| {
         for _ in 0..options.threads.max(1) {
             let sender = sender.clone();
-            let next = &next;
+            let (next, selects) = (&next, &selects);
             scope.spawn(move || {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
                     if seed >= options.seeds.end {
                         return;
+                    }
+                    if !selects(seed) {
+                        continue;
                     }
                     let report = run_seed(seed, options.nodes, options.twice);
                     if sender.send(report).is_err() {

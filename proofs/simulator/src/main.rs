@@ -29,8 +29,8 @@ const STORY_LINES: usize = 150;
 const INTERRUPTED: u8 = 105;
 
 /// Runs whole clusters on virtual time, network and disk, one seed after another. SIGINT and SIGTERM
-/// end it early, and it says what it saw. Exits with 0 when no rule is broken and all was seen that
-/// is to be seen in so many seeds, 1 when not, 2 on a wrong command line, 105 when a signal ended it.
+/// end it early, with the totals so far. Exits with 1 if a rule is broken or a required situation
+/// was too rare, with 2 on a wrong command line, and with 105 after a signal.
 #[derive(Debug, Parser)]
 #[command(
     version,
@@ -44,6 +44,9 @@ struct Arguments {
     /// Replicas of the cluster
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: u64,
+    /// Run only the seeds in which the members change, about three in ten
+    #[arg(long, conflicts_with_all = ["seed", "until_caught"])]
+    changing_members: bool,
     /// Threads [default: one for each core]
     #[arg(long)]
     threads: Option<usize>,
@@ -118,10 +121,25 @@ fn main() -> ExitCode {
         nodes: arguments.nodes,
         twice: arguments.twice,
     };
+    let selects =
+        |seed| !arguments.changing_members || Plan::draw(seed, options.nodes).operator.is_some();
+    let selected = if arguments.changing_members {
+        let seeds = options.seeds.clone();
+        let seeds = seeds.take_while(|_| !interrupted.load(Ordering::Relaxed));
+        seeds.filter(|seed| selects(*seed)).count() as u64
+    } else {
+        options.seeds.end - options.seeds.start
+    };
+    if selected == 0 {
+        eprintln!(
+            "the members change in none of these seeds: give more seeds, and at least 4 nodes"
+        );
+        return ExitCode::from(2);
+    }
     let begun = Instant::now();
-    let mut progress = Progress::new(options.seeds.end - options.seeds.start, arguments.quiet);
+    let mut progress = Progress::new(selected, arguments.quiet);
     let mut totals = Totals::new();
-    fleet::run_all(&options, |report| {
+    fleet::run_selected(&options, selects, |report| {
         totals.add(&report);
         progress.ran(&report);
         let caught = arguments.until_caught && report.violation.is_some();

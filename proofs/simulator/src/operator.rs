@@ -41,6 +41,10 @@ pub(crate) async fn work(world: World, seed: u64, over: Arc<AtomicBool>) {
 fn draw(world: &World, members: &Members, rng: &mut StdRng) -> Option<MemberChange> {
     let voters: Vec<NodeId> = members.configuration.voters.keys().copied().collect();
     let learners: Vec<NodeId> = members.configuration.learners.keys().copied().collect();
+    // A learner that lost its directory before the voters met it is a new replica to them. But the judge no longer follows
+    // its disk, and so could not count it for a majority.
+    let mut intact = learners.clone();
+    intact.retain(|id| !world.judge().facts(|facts| facts.nodes[id].directory_lost));
     let all = members.all();
     let others = world.not_lost();
     let others: Vec<NodeId> = others
@@ -55,8 +59,8 @@ fn draw(world: &World, members: &Members, rng: &mut StdRng) -> Option<MemberChan
     };
     Some(match rng.random_range(0..10) {
         0..3 => put(*others.choose(rng)?, false, None),
-        3..5 => put(*learners.choose(rng)?, true, None),
-        5..7 => put(*learners.choose(rng)?, true, voters.choose(rng).copied()),
+        3..5 => put(*intact.choose(rng)?, true, None),
+        5..7 => put(*intact.choose(rng)?, true, voters.choose(rng).copied()),
         7 => MemberChange::Lead {
             id: *voters.choose(rng)?,
         },

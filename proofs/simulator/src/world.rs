@@ -332,7 +332,7 @@ impl World {
                 Err(error) => {
                     sim.crash();
                     let full = disk.counts().refused > refused;
-                    self.could_not_start(id, &error.to_string(), full);
+                    self.could_not_start(id, &error, full);
                     return;
                 }
             },
@@ -441,7 +441,8 @@ impl World {
     }
 
     /// A node could not start. `full` tells whether its disk had no room for something.
-    fn could_not_start(&self, id: NodeId, reason: &str, full: bool) {
+    fn could_not_start(&self, id: NodeId, error: &node::NodeError, full: bool) {
+        let reason = &error.to_string();
         self.0
             .judge
             .log(|| format!("node {id} does not start: {reason}"));
@@ -451,7 +452,10 @@ impl World {
             (machine.lives, machine.failed_starts)
         });
         let corrupt = reason.contains("corrupt");
-        if corrupt && self.0.judge.is_damaged(id) {
+        // A flipped bit in the last batch looks like a torn write, but a checkpoint can show that entries are missing.
+        let lacks_entries = matches!(error, node::NodeError::Checkpoint { .. })
+            && self.0.judge.lost_durable_data(id);
+        if (corrupt || lacks_entries) && self.0.judge.is_damaged(id) {
             self.0.judge.saw(Situation::CorruptionRefusedAtStart);
             self.lose(id, reason);
             return;

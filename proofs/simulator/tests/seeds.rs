@@ -94,3 +94,15 @@ fn a_story_tells_faults_roles_and_calls() {
         assert!(story.contains(words), "{words}");
     }
 }
+
+/// In these seeds, a replica gets messages from a leader or a candidate that it takes for no member.
+#[test]
+fn a_replica_answers_a_member_that_it_does_not_know_of() {
+    for seed in [15_181, 26_094, 63_239] {
+        assert_eq!(
+            run(&Plan::draw(seed, 5), false).violation,
+            None,
+            "seed {seed}"
+        );
+    }
+}

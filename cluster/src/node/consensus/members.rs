@@ -4,7 +4,7 @@ use tokio::sync::oneshot;
 
 use super::Consensus;
 use crate::http::{ChangeRefused, MAX_MEMBERS, MemberChange};
-use crate::raft::{ChangeRefusal, Configuration, LogIndex, NodeId, Role, Status};
+use crate::raft::{ChangeRefusal, Configuration, NodeId, Role, Status, Term};
 use crate::time::Time;
 
 /// How many entries a learner may lack when it becomes a voter. It then needs a fraction of a second for them.
@@ -16,48 +16,76 @@ pub(crate) type ChangeReply = oneshot::Sender<Result<(), ChangeRefused>>;
 /// A change that is in progress.
 #[derive(Debug)]
 pub(super) enum OpenChange {
-    /// It is complete when this entry or a later one has changed the members for good, and is committed.
-    Members { index: LogIndex, reply: ChangeReply },
+    /// It is complete when the leader of this term has committed the new members.
+    Members { term: Term, reply: ChangeReply },
     /// It is complete when the replica with this id leads.
     Leader { id: NodeId, reply: ChangeReply },
+}
+
+/// What a request has begun.
+enum Begun {
+    Change,
+    /// The cluster is as the request wants it.
+    Nothing,
 }
 
 impl Consensus {
     /// Begins a change.
     pub(super) fn change(&mut self, now: Time, change: &MemberChange, reply: ChangeReply) {
+        let status = self.core.status();
         let begun = match *change {
             // ⚠ A follower may not know the present members.
-            _ if self.core.status().role != Role::Leader => Err(ChangeRefused::NotLeader),
+            _ if status.role != Role::Leader => Err(ChangeRefused::NotLeader),
             MemberChange::Lead { id } => self.let_lead(now, id),
-            _ => self.next_members(change).and_then(|next| {
-                let Some(next) = next else {
-                    return Ok(None);
-                };
-                let begun = self.core.change_members(now, next);
-                begun.map(|(_, index)| Some(index)).map_err(Into::into)
-            }),
+            _ => self.change_members(now, change, &status),
         };
+        let term = status.term;
         match begun {
-            Ok(Some(index)) => self.changes.push(match *change {
+            Ok(Begun::Change) => self.changes.push(match *change {
                 MemberChange::Lead { id } => OpenChange::Leader { id, reply },
-                _ => OpenChange::Members { index, reply },
+                _ => OpenChange::Members { term, reply },
             }),
-            // There is nothing to change.
-            Ok(None) => drop(reply.send(Ok(()))),
+            Ok(Begun::Nothing) => drop(reply.send(Ok(()))),
             Err(refused) => drop(reply.send(Err(refused))),
         }
     }
 
-    /// Transfers the leadership. Returns none if the replica leads already.
-    fn let_lead(&mut self, now: Time, id: NodeId) -> Result<Option<LogIndex>, ChangeRefused> {
-        let status = self.core.status();
+    fn change_members(
+        &mut self,
+        now: Time,
+        change: &MemberChange,
+        status: &Status,
+    ) -> Result<Begun, ChangeRefused> {
+        // ⚠ Compare a request only with committed members. Otherwise the retry of an open change would find nothing to do,
+        // and succeed although the change may still be undone.
+        if !status.serving {
+            return Err(ChangeRefused::NotYet);
+        }
+        if !self.members_are_settled(status) {
+            return Err(ChangeRefused::InProgress);
+        }
+        let Some(next) = self.next_members(change)? else {
+            return Ok(Begun::Nothing);
+        };
+        self.core.change_members(now, next)?;
+        Ok(Begun::Change)
+    }
+
+    /// Whether the last change of members is complete and committed.
+    fn members_are_settled(&self, status: &Status) -> bool {
+        let (at, members) = self.core.members();
+        at <= status.commit_index && !members.is_joint()
+    }
+
+    /// Transfers the leadership.
+    fn let_lead(&mut self, now: Time, id: NodeId) -> Result<Begun, ChangeRefused> {
         let (_, members) = self.core.members();
-        if status.id == id {
-            Ok(None)
+        if self.context.id == id {
+            Ok(Begun::Nothing)
         } else if !members.configuration.voters.contains_key(&id) {
             Err(ChangeRefused::NoSuchVoter(id))
         } else if self.core.transfer_leadership(now, id) {
-            Ok(Some(0))
+            Ok(Begun::Change)
         } else {
             Err(ChangeRefused::InProgress)
         }
@@ -134,14 +162,16 @@ impl Consensus {
         if self.changes.is_empty() {
             return;
         }
-        let settled = is_committed && !self.core.members().1.is_joint();
+        let settled = self.members_are_settled(status);
         for change in std::mem::take(&mut self.changes) {
             match change {
-                OpenChange::Members { index, reply } => {
-                    if settled && at >= index {
+                OpenChange::Members { term, reply } => {
+                    // ⚠ A later leader may have committed another change in its place.
+                    let same_term = status.term == term;
+                    if same_term && settled {
                         let _ = reply.send(Ok(()));
-                    } else if status.role == Role::Leader {
-                        self.changes.push(OpenChange::Members { index, reply });
+                    } else if same_term && status.role == Role::Leader {
+                        self.changes.push(OpenChange::Members { term, reply });
                     } else {
                         let _ = reply.send(Err(ChangeRefused::Unknown));
                     }

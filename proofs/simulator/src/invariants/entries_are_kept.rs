@@ -47,6 +47,10 @@ impl Invariant for EntriesAreKept {
                 }
                 let patience = facts.follower_patience.saturating_sub(SLACK);
                 for follower in facts.nodes[&node].members().all().into_keys() {
+                    // The judge does not follow the disk that has replaced a lost one.
+                    if facts.nodes[&follower].directory_lost {
+                        continue;
+                    }
                     let answered = self.answers.get(&(node, follower));
                     let answers = answered.is_some_and(|at| now.since(*at) < patience);
                     let has = facts.nodes[&follower].disk.len() as LogIndex;

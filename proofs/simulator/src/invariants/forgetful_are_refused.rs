@@ -1,6 +1,6 @@
-//! A replica that comes back with an empty data directory has forgotten its votes, so no voter accepts a connection with
-//! it. Messages that it sent before may still arrive much later. A new replica may accept it until the first voter has told
-//! it better; it does not vote yet.
+//! A voter that comes back with an empty data directory has forgotten its votes, so no other voter accepts a connection
+//! with it. Messages that it sent before may still arrive much later. While one of the two has no vote, the other may not
+//! have heard of the first directory yet.
 //!
 //! Source: faults.md, row 25.
 
@@ -16,7 +16,7 @@ const RULE: Rule = Rule::ForgetfulAreRefused;
 
 #[derive(Debug, Default)]
 pub(super) struct ForgetfulAreRefused {
-    /// The data directory with which a voter first accepted each node.
+    /// The data directory with which a voter first accepted each other voter.
     first: BTreeMap<NodeId, String>,
 }
 
@@ -24,6 +24,7 @@ impl Invariant for ForgetfulAreRefused {
     fn judge(&mut self, facts: &Facts, node: NodeId, event: &Event) -> Result<(), Broken> {
         if let Event::Accepted { peer, directory_id } = event
             && facts.nodes[&node].members().is_voter(node)
+            && facts.nodes[&node].members().is_voter(*peer)
         {
             let first = self.first.entry(*peer);
             let first = first.or_insert_with(|| (*directory_id).to_owned());

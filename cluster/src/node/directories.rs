@@ -1,0 +1,124 @@
+//! Notices replicas that have lost their data directory.
+//!
+//! ⚠ Such a replica has forgotten its votes and the entries that it acknowledged, so its peers must refuse it. A peer that
+//! never met it cannot notice the loss by itself. Therefore the replicas tell each other all directories that they know.
+
+use std::collections::BTreeMap;
+use std::sync::MutexGuard;
+
+use super::links::Local;
+use super::wire::Frame;
+use crate::log::{IdentityError, KnownPeers};
+use crate::raft::{Members, NodeId};
+
+/// The id of each replica's data directory.
+type Directories = BTreeMap<NodeId, String>;
+
+/// The record of a replica that was seen with two directories. No directory has this id, so the replica is refused.
+const SEVERAL: &str = "several";
+
+fn lock(local: &Local) -> MutexGuard<'_, KnownPeers> {
+    let known_peers = local.known_peers.lock();
+    known_peers.expect("no holder of this lock panics")
+}
+
+/// Changes the records, and lets the links pass new ones on.
+fn update<T>(local: &Local, change: impl FnOnce(&mut KnownPeers) -> T) -> T {
+    let mut known = lock(local);
+    let before = known.directories().len();
+    let outcome = change(&mut known);
+    if known.directories().len() > before {
+        local.context.shared.note_ids(known.directories().keys());
+        local.more_peers.send_replace(());
+    }
+    outcome
+}
+
+/// Checks that a peer still has the data directory that it had before.
+pub(super) fn check(local: &Local, peer: NodeId, directory_id: &str) -> Result<(), IdentityError> {
+    update(local, |known| known.check_or_record(peer, directory_id))?;
+    if let Some(observer) = &local.context.env.observer {
+        observer.accepted(peer, directory_id);
+    }
+    Ok(())
+}
+
+/// Returns the frame that tells a peer the directories of the other replicas.
+pub(super) fn frame(local: &Local) -> Frame {
+    Frame::Directories(lock(local).directories().clone())
+}
+
+/// Learns the directories that a peer knows. Returns false if it cannot record them, for example on a full disk. The peer
+/// must then connect again, and repeat them.
+pub(super) fn learn(local: &Local, from: NodeId, theirs: Directories) -> bool {
+    let (id, members) = (local.context.id, local.context.shared.members());
+    let corrected = update(local, |known| {
+        known.believe(&to_record(id, &members, known.directories(), theirs))
+    });
+    match corrected {
+        Ok(false) => {}
+        // This ends the connections of the wrong peer.
+        Ok(true) => local.context.fatal.start_again(format!(
+            "replica {from} knows that a peer has lost its data directory"
+        )),
+        Err(error) => {
+            tracing::warn!(peer = from, "a peer's connection was dropped: {error}");
+            return false;
+        }
+    }
+    true
+}
+
+/// Decides what replica `id` records when a peer tells it `theirs`.
+fn to_record(
+    id: NodeId,
+    members: &Members,
+    ours: &Directories,
+    theirs: Directories,
+) -> Directories {
+    let others = theirs.into_iter().filter(|(peer, _)| *peer != id);
+    let news = others.filter_map(|(peer, told)| match ours.get(&peer) {
+        None => Some((peer, told)),
+        Some(own) if *own == told => None,
+        // ⚠ Either directory may be the lost one, and the peer may vote by an entry that this replica still lacks.
+        Some(_) if !members.is_voter(peer) => Some((peer, SEVERAL.to_owned())),
+        // A voter has learned the right directory before the entry that lets the peer vote.
+        Some(_) if members.is_voter(id) => None,
+        // Following a doubt would make this replica switch to and fro between two peers' records.
+        Some(own) if own == SEVERAL || told == SEVERAL => None,
+        // A new replica may have met the peer before it heard from any other voter.
+        Some(_) => Some((peer, told)),
+    });
+    news.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::raft::Configuration;
+
+    /// What replica `id` records for `peer`. Replicas 1 to 3 vote.
+    fn recorded(id: NodeId, peer: NodeId, own: Option<&str>, told: &str) -> Option<String> {
+        let members = Members::from(Configuration {
+            voters: (1..=3).map(|id| (id, String::new())).collect(),
+            ..Configuration::default()
+        });
+        let ours = own.iter().map(|own| (peer, (*own).to_owned())).collect();
+        to_record(id, &members, &ours, [(peer, told.to_owned())].into()).remove(&peer)
+    }
+
+    #[test]
+    fn a_learner_that_was_seen_with_two_directories_is_refused_with_both() {
+        assert_eq!(recorded(1, 4, None, "a").as_deref(), Some("a"));
+        assert_eq!(recorded(1, 4, Some("a"), "a"), None);
+        assert_eq!(recorded(1, 4, Some("b"), "a").as_deref(), Some(SEVERAL));
+        assert_eq!(recorded(1, 4, Some(SEVERAL), "a").as_deref(), Some(SEVERAL));
+    }
+
+    #[test]
+    fn only_a_new_replica_corrects_its_record_of_a_voter() {
+        assert_eq!(recorded(1, 2, Some("a"), "b"), None);
+        assert_eq!(recorded(1, 2, Some("a"), SEVERAL), None);
+        assert_eq!(recorded(4, 2, Some("b"), "a").as_deref(), Some("a"));
+    }
+}
