@@ -10,6 +10,8 @@ pub const MAX_TERMS: usize = 5;
 pub const MAX_COMMANDS: usize = 5;
 /// The most changes of members.
 pub const MAX_CHANGES: u8 = 1;
+/// The most checkpoints.
+pub const MAX_CHECKPOINTS: usize = 2;
 /// The most reads.
 pub const MAX_READS: usize = 2;
 
@@ -43,6 +45,8 @@ pub struct Bounds {
     pub transfers: u8,
     /// Changes of the members, 0 or 1. With one, the last replica has no vote at first.
     pub changes: u8,
+    /// How often a replica drops entries for a checkpoint. Checkpoints may be installed equally often.
+    pub checkpoints: u8,
     /// Whether to explore refusals and pre-votes message by message. Otherwise the search assumes the most
     /// that they can do ([what it assumes](crate#what-is-left-out-and-why-nothing-is-lost-by-it)).
     pub every_message: bool,
@@ -64,6 +68,7 @@ impl Bounds {
             reads: 0,
             transfers: 0,
             changes: 0,
+            checkpoints: 0,
             every_message: false,
             single_entries: false,
         }
@@ -89,6 +94,12 @@ impl Bounds {
             ),
             ("entries", usize::from(self.commands), 0, MAX_COMMANDS),
             ("reads", usize::from(self.reads), 0, MAX_READS),
+            (
+                "checkpoints",
+                usize::from(self.checkpoints),
+                0,
+                MAX_CHECKPOINTS,
+            ),
             (
                 "changes",
                 usize::from(self.changes),
@@ -154,6 +165,7 @@ impl fmt::Display for Bounds {
             reads,
             transfers,
             changes,
+            checkpoints,
             every_message,
             single_entries,
         } = self;
@@ -166,6 +178,7 @@ impl fmt::Display for Bounds {
             (reads, "read"),
             (transfers, "hand-over"),
             (changes, "change of members"),
+            (checkpoints, "checkpoint"),
             (losses, "told loss"),
         ];
         for (number, what) in counts.into_iter().filter(|(number, _)| **number > 0) {
@@ -207,6 +220,8 @@ pub(crate) struct Used {
     pub(crate) reads: u8,
     pub(crate) transfers: u8,
     pub(crate) changes: u8,
+    pub(crate) checkpoints: u8,
+    pub(crate) installs: u8,
 }
 
 impl Used {
@@ -221,9 +236,13 @@ impl Used {
             reads,
             transfers,
             changes,
+            checkpoints,
+            installs,
         } = *self;
+        // Each of these is below 4.
+        let rare = changes | checkpoints << 2 | installs << 4;
         u64::from_le_bytes([
-            commands, crashes, heartbeats, duplicates, losses, reads, transfers, changes,
+            commands, crashes, heartbeats, duplicates, losses, reads, transfers, rare,
         ])
     }
 }

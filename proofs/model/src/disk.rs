@@ -2,13 +2,18 @@
 
 use std::collections::VecDeque;
 
-use telegraft_cluster::raft::{Append, Entry, Fingerprint, HardState, LogIndex, Term};
+use telegraft_cluster::raft::{
+    Append, Configuration, Entry, Fingerprint, HardState, LogIndex, Restored, Term,
+};
 
 /// The state that survives a crash, and the writes that may or may not.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disk {
     pub(crate) hard_state: HardState,
+    /// All entries from index 1 on, including those of the checkpoint.
     pub(crate) entries: Vec<Entry>,
+    /// The number of entries that the checkpoint replaces.
+    pub(crate) base: usize,
     /// Writes that are not durable yet, in order.
     pub(crate) writes: VecDeque<Append>,
 }
@@ -24,6 +29,7 @@ impl Disk {
         if let Some(first) = write.entries.first() {
             let kept = usize::try_from(first.index - 1).expect("logs are short");
             assert!(kept <= self.entries.len(), "a write leaves no gap");
+            assert!(kept >= self.base, "a write leaves the checkpoint alone");
             self.entries.truncate(kept);
             self.entries.extend(write.entries);
         }
@@ -35,6 +41,53 @@ impl Disk {
         })
     }
 
+    /// The entries that the checkpoint replaces.
+    pub(crate) fn checkpoint(&self) -> &[Entry] {
+        &self.entries[..self.base]
+    }
+
+    /// The entries after the checkpoint.
+    pub(crate) fn log(&self) -> &[Entry] {
+        &self.entries[self.base..]
+    }
+
+    /// What a restart finds. `first` has the members with which the cluster began.
+    pub(crate) fn restored(&self, first: Configuration, restarted: bool) -> Restored {
+        let checkpoint = self.checkpoint();
+        let base = checkpoint
+            .last()
+            .map_or((0, 0), |last| (last.index, last.term));
+        let at_base = checkpoint
+            .iter()
+            .rev()
+            .find_map(|entry| entry.payload.members());
+        let at_base = (base.0, at_base.unwrap_or_else(|| first.into()));
+        let entries = self.log().iter();
+        let changes = entries.filter_map(|entry| Some((entry.index, entry.payload.members()?)));
+        Restored {
+            hard_state: self.hard_state,
+            configuration: Configuration::default(),
+            members: [at_base].into_iter().chain(changes).collect(),
+            base,
+            term_runs: self.term_runs(),
+            last_index: self.last().1,
+            tail: self.log().to_vec(),
+            restarted,
+        }
+    }
+
+    /// Replaces the log by a checkpoint, unless the log reaches that far. Returns whether it did.
+    pub(crate) fn install(&mut self, checkpoint: &[Entry]) -> bool {
+        let last = checkpoint.last().expect("a checkpoint has entries");
+        let log = self.restored(Configuration::default(), true);
+        let begins_anew = !log.holds((last.index, last.term));
+        if begins_anew {
+            self.entries = checkpoint.to_vec();
+            self.base = checkpoint.len();
+        }
+        begins_anew
+    }
+
     /// The term and index of the last durable entry.
     pub(crate) fn last(&self) -> (Term, LogIndex) {
         self.entries
@@ -43,9 +96,9 @@ impl Disk {
     }
 
     /// The first index and the term of each run of entries with the same term.
-    pub(crate) fn term_runs(&self) -> Vec<(LogIndex, Term)> {
+    fn term_runs(&self) -> Vec<(LogIndex, Term)> {
         let mut runs: Vec<(LogIndex, Term)> = Vec::new();
-        for entry in &self.entries {
+        for entry in self.log() {
             if runs.last().is_none_or(|(_, term)| *term != entry.term) {
                 runs.push((entry.index, entry.term));
             }
@@ -56,6 +109,7 @@ impl Disk {
     pub(crate) fn fingerprint(&self, out: &mut Fingerprint) {
         out.hard_state(self.hard_state);
         out.entries(&self.entries);
+        out.hasher.write_usize(self.base);
         // Leave out the batch numbers: they follow from the order, because they are the last ones that the
         // core gave.
         for write in &self.writes {

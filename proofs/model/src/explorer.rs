@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use crate::bounds::{Bounds, BoundsError};
+use crate::checkpoint::Checkpoint;
 use crate::input::Input;
 use crate::letter::Letter;
 use crate::names::Namings;
@@ -19,6 +20,7 @@ pub struct Explorer {
     pub(crate) namings: Namings,
     pub(crate) replicas: Table<Replica>,
     pub(crate) letters: Table<Letter>,
+    pub(crate) checkpoints: Table<Checkpoint>,
     outcomes: Table<Outcome>,
     /// Whether the search must stop.
     pub(crate) stopped: AtomicBool,
@@ -44,6 +46,7 @@ impl Explorer {
             namings: Namings::new(if bounds.changes > 0 { 1 } else { bounds.nodes }),
             replicas: Table::default(),
             letters: Table::default(),
+            checkpoints: Table::default(),
             outcomes: Table::default(),
             stopped: AtomicBool::new(false),
             cut: AtomicBool::new(false),
@@ -90,11 +93,7 @@ impl Explorer {
     }
 
     fn run(&self, before: &Replica, input: Input) -> Outcome {
-        let letter = match input {
-            Input::Deliver(letter) => Some(self.letters.get(letter)),
-            _ => None,
-        };
-        match before.step(input, letter, &self.bounds, &self.namings) {
+        match before.step(input, self) {
             Ok(step) => {
                 let from = before.id();
                 let mut sent: Vec<u32> = step

@@ -56,6 +56,11 @@ impl History {
         &self.committed[..usize::from(self.committed_len)]
     }
 
+    /// The term in which the entry at `index` was committed.
+    pub(crate) fn committed_in(&self, index: usize) -> u8 {
+        self.committed()[index - 1].in_term
+    }
+
     /// A hash of everything except the leaders.
     pub(crate) fn print(&self) -> u64 {
         let mut print = 0;

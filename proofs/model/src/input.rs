@@ -23,8 +23,19 @@ pub enum Input {
     Crash {
         /// How many of the open writes were durable all the same.
         survive: u8,
-        /// The number of this crash, counted over all replicas.
+        /// The number of this restart, counted over all replicas.
         crash: u8,
+    },
+    /// The replica drops the entries up to this index, which its checkpoint replaces.
+    Drop(u8),
+    /// The replica has received a checkpoint, and restarts with it.
+    Install {
+        /// The number of the checkpoint.
+        checkpoint: u32,
+        /// How many of the open writes become durable first.
+        survive: u8,
+        /// The number of this restart, counted over all replicas.
+        restart: u8,
     },
     /// The replica learns of a later term from a refusal.
     Learn(u8),
@@ -54,6 +65,18 @@ impl Input {
             Input::MessageLost(peer) => (9, peer.into()),
             Input::Learn(term) => (10, term.into()),
             Input::Change(voters) => (11, voters.into()),
+            Input::Drop(index) => (12, index.into()),
+            Input::Install {
+                checkpoint,
+                survive,
+                restart,
+            } => {
+                assert!(checkpoint < 1 << 16 && survive < 1 << 4, "bounds are small");
+                (
+                    13,
+                    checkpoint << 12 | u32::from(survive) << 8 | u32::from(restart),
+                )
+            }
         };
         number << 4 | kind
     }

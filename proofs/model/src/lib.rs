@@ -27,6 +27,8 @@
 //! - **Time** passes as the search decides. The election timeout of any replica, and the quorum timeout of any
 //!   leader, may expire at any moment. Promises not to vote have always ended when a candidate asks. So the search
 //!   shows safety without clocks. It does not explore leases, which need them.
+//! - **Checkpoints**: a replica drops as much of its log as the core allows, or less. Any other replica may install
+//!   this checkpoint at any later time. It restarts for that, as a real one does.
 //! - Clients propose commands, ask for linearizable reads, transfer the leadership, and change the members.
 //!
 //! # What is left out, and why nothing is lost by it
@@ -47,6 +49,7 @@
 //! - a full disk, where terms continue while entries wait
 //! - reading from the log for followers far behind
 //! - learners
+//! - the pieces of a checkpoint, and dropped entries that come back after a crash
 //! - transfers of leadership that the leader gives up
 //! - a follower that repeats a question to the leader
 //! - timeouts in the last term
@@ -55,6 +58,7 @@
 //! with a probability of 3 in 10 000.
 
 mod bounds;
+mod checkpoint;
 mod disk;
 mod explorer;
 mod history;
@@ -75,7 +79,10 @@ mod verdict;
 mod view;
 mod world;
 
-pub use bounds::{Bounds, BoundsError, MAX_CHANGES, MAX_COMMANDS, MAX_NODES, MAX_READS, MAX_TERMS};
+pub use bounds::{
+    Bounds, BoundsError, MAX_CHANGES, MAX_CHECKPOINTS, MAX_COMMANDS, MAX_NODES, MAX_READS,
+    MAX_TERMS,
+};
 pub use explorer::Explorer;
 pub use input::Input;
 pub use memory::default_memory_limit;

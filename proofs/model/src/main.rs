@@ -37,13 +37,13 @@ struct Arguments {
     /// Terms.
     #[arg(long, default_value_t = 2)]
     terms: u64,
-    /// Commands that clients propose; each leadership has a no-op beside them.
+    /// Commands that clients propose, not counting the no-op of each leader.
     #[arg(long, default_value_t = 2)]
     entries: u8,
     /// Crashes, with a restart from what was durable.
     #[arg(long, default_value_t = 1)]
     crashes: u8,
-    /// Heartbeats, beside those of an election.
+    /// Heartbeats, not counting those of an election.
     #[arg(long, default_value_t = 0)]
     heartbeats: u8,
     /// How often any message may arrive again [default: any number of times].
@@ -61,6 +61,9 @@ struct Arguments {
     /// Changes of members, 0 or 1. With one, the last replica has no vote at first.
     #[arg(long, default_value_t = 0)]
     changes: u8,
+    /// How often a replica drops entries for a checkpoint, which others may install; 0 to 2.
+    #[arg(long, default_value_t = 0)]
+    checkpoints: u8,
     /// Explore refusals and PreVote message by message, instead of by what they may do at most.
     #[arg(long)]
     every_message: bool,
@@ -121,6 +124,7 @@ fn main() -> ExitCode {
         reads: arguments.reads,
         transfers: arguments.transfers,
         changes: arguments.changes,
+        checkpoints: arguments.checkpoints,
         every_message: arguments.every_message,
         single_entries: arguments.single_entries,
     };

@@ -10,14 +10,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use telegraft_cluster::raft::{
     Body, Completion, Config, Configuration, Envelope, Fingerprint, Message, NodeId, Raft,
-    ReadContext, ReadMode, Restored, Role, Status,
+    ReadContext, ReadMode, Role, Status,
 };
 use telegraft_cluster::time::Time;
 
 use crate::bounds::Bounds;
 use crate::disk::Disk;
+use crate::explorer::Explorer;
 use crate::input::{CodeHasher, Input};
-use crate::letter::{Letter, forget_round, is_explored};
+use crate::letter::{forget_round, is_explored};
 use crate::names::{Namings, Prints, identity};
 use crate::rules::Rule;
 use crate::sights::Sight;
@@ -79,17 +80,12 @@ impl Replica {
     /// A replica that starts for the first time.
     pub(crate) fn fresh(id: NodeId, bounds: &Bounds, namings: &Namings) -> Self {
         let disk = Disk::default();
-        let core = Raft::new(
-            config(id, bounds),
-            restored(&disk, bounds, false),
-            0,
-            Time::ZERO,
-        );
+        let core = start(id, &disk, 0, Time::ZERO, bounds);
         Replica::new(core, Time::ZERO, disk, bounds, namings)
     }
 
     fn new(core: Raft, clock: Time, disk: Disk, bounds: &Bounds, namings: &Namings) -> Self {
-        let view = View::new(&core, &disk);
+        let view = View::new(&core, &disk, clock);
         let mut replica = Replica {
             core,
             clock,
@@ -163,32 +159,21 @@ impl Replica {
     }
 
     /// Runs the core with an input. A panic of the core counts as a failed assertion.
-    pub(crate) fn step(
-        &self,
-        input: Input,
-        letter: Option<&Letter>,
-        bounds: &Bounds,
-        namings: &Namings,
-    ) -> Result<Step, (Rule, String)> {
-        let run = || self.try_step(input, letter, bounds, namings);
+    pub(crate) fn step(&self, input: Input, explorer: &Explorer) -> Result<Step, (Rule, String)> {
+        let run = || self.try_step(input, explorer);
         panic::catch_unwind(AssertUnwindSafe(run))
             .unwrap_or_else(|panic| Err((Rule::Assertions, text_of(&*panic))))
     }
 
-    fn try_step(
-        &self,
-        input: Input,
-        letter: Option<&Letter>,
-        bounds: &Bounds,
-        namings: &Namings,
-    ) -> Result<Step, (Rule, String)> {
+    fn try_step(&self, input: Input, explorer: &Explorer) -> Result<Step, (Rule, String)> {
+        let (bounds, namings) = (&explorer.bounds, &explorer.namings);
         let mut core = self.core.fork(0);
         let mut disk = self.disk.clone();
         let mut clock = self.clock;
         let mut sights = Vec::new();
         match input {
-            Input::Deliver(_) => {
-                let letter = letter.expect("a message comes with its letter");
+            Input::Deliver(letter) => {
+                let letter = explorer.letters.get(letter);
                 // A refusal because of a promise has the same effect as a lost request. So let time pass
                 // until no promise is left. The refusal of a leader does not depend on time.
                 let asks = matches!(letter.message.body, Body::RequestVote { .. });
@@ -238,23 +223,25 @@ impl Replica {
                 let _ = core.propose(clock, Bytes::copy_from_slice(&[command]));
             }
             Input::Crash { survive, crash } => {
-                if survive > 0 {
-                    sights.push(Sight::WritesSurvived);
-                }
-                for _ in 0..survive {
-                    if disk.complete().is_some_and(|done| !done.vote_kept) {
-                        let text = format!("durable is now {:?}", disk.hard_state);
-                        return Err((Rule::OneVote, text));
-                    }
-                }
-                if !disk.writes.is_empty() {
-                    sights.push(Sight::WritesLost);
-                    disk.writes.clear();
-                }
-                // Each run numbers its questions from another start, as a random seed ensures in production.
-                let seed = if bounds.reads > 0 { crash.into() } else { 0 };
-                let restored = restored(&disk, bounds, true);
-                core = Raft::new(config(core.status().id, bounds), restored, seed, clock);
+                stop(&mut disk, survive, &mut sights)?;
+                core = start(self.id(), &disk, crash, clock, bounds);
+            }
+            Input::Drop(index) => {
+                core.forget_through(index.into());
+                disk.base = index.into();
+            }
+            Input::Install {
+                checkpoint,
+                survive,
+                restart,
+            } => {
+                stop(&mut disk, survive, &mut sights)?;
+                sights.push(if disk.install(explorer.checkpoints.get(checkpoint)) {
+                    Sight::LogBegunAnew
+                } else {
+                    Sight::LateCheckpoint
+                });
+                core = start(self.id(), &disk, restart, clock, bounds);
             }
             Input::Read(read) => {
                 core.read(clock, ReadContext(read.into()), ReadMode::Linearizable);
@@ -270,6 +257,10 @@ impl Replica {
         }
         let effects = core.take_effects(clock);
         disk.writes.extend(effects.append);
+        verdict::check_members(&core, &disk, first_members(bounds))?;
+        if core.status().peers.iter().any(|peer| peer.needs_checkpoint) {
+            sights.push(Sight::CheckpointNeeded);
+        }
         let replica = Replica::new(core, clock, disk, bounds, namings);
         let mut sent = effects.messages;
         sent.retain(|envelope| is_explored(&envelope.message, bounds));
@@ -288,7 +279,7 @@ impl Replica {
                 .collect(),
             sights,
         };
-        let restarted = matches!(input, Input::Crash { .. });
+        let restarted = matches!(input, Input::Crash { .. } | Input::Install { .. });
         verdict::check_step(self, step, effects.committed.as_ref(), restarted)
     }
 
@@ -334,20 +325,34 @@ fn config(id: NodeId, bounds: &Bounds) -> Config {
     }
 }
 
-fn restored(disk: &Disk, bounds: &Bounds, restarted: bool) -> Restored {
-    let first = configuration(1..=bounds.first_voters() as NodeId);
-    let entries = disk.entries.iter();
-    let changes = entries.filter_map(|entry| Some((entry.index, entry.payload.members()?)));
-    Restored {
-        hard_state: disk.hard_state,
-        configuration: Configuration::default(),
-        members: [(0, first.into())].into_iter().chain(changes).collect(),
-        base: (0, 0),
-        term_runs: disk.term_runs(),
-        last_index: disk.last().1,
-        tail: disk.entries.clone(),
-        restarted,
+/// Ends a process: `survive` of its open writes become durable, and the others are lost.
+fn stop(disk: &mut Disk, survive: u8, sights: &mut Vec<Sight>) -> Result<(), (Rule, String)> {
+    if survive > 0 {
+        sights.push(Sight::WritesSurvived);
     }
+    for _ in 0..survive {
+        if disk.complete().is_some_and(|done| !done.vote_kept) {
+            let text = format!("durable is now {:?}", disk.hard_state);
+            return Err((Rule::OneVote, text));
+        }
+    }
+    if !disk.writes.is_empty() {
+        sights.push(Sight::WritesLost);
+        disk.writes.clear();
+    }
+    Ok(())
+}
+
+/// Starts a core from its disk. `restart` is the number of the restart, or 0 for the first start.
+fn start(id: NodeId, disk: &Disk, restart: u8, now: Time, bounds: &Bounds) -> Raft {
+    // Each run numbers its questions from another start, as a random seed ensures in production.
+    let seed = if bounds.reads > 0 { restart.into() } else { 0 };
+    let restored = disk.restored(first_members(bounds), restart > 0);
+    Raft::new(config(id, bounds), restored, seed, now)
+}
+
+fn first_members(bounds: &Bounds) -> Configuration {
+    configuration(1..=bounds.first_voters() as NodeId)
 }
 
 fn configuration(voters: impl Iterator<Item = NodeId>) -> Configuration {

@@ -31,6 +31,9 @@ pub enum Rule {
     FreshRead,
     /// The core's own assertions hold.
     Assertions,
+    /// A replica follows the members of its log, including the part that a checkpoint replaces. With log matching, an
+    /// entry therefore has one configuration.
+    OneConfiguration,
 }
 
 impl Rule {
@@ -48,6 +51,7 @@ impl Rule {
         Rule::OwnTermCommit,
         Rule::FreshRead,
         Rule::Assertions,
+        Rule::OneConfiguration,
     ];
 
     /// The name of the rule.
@@ -65,6 +69,7 @@ impl Rule {
             Rule::OwnTermCommit => "commit by own term's entries",
             Rule::FreshRead => "fresh linearizable reads",
             Rule::Assertions => "the core's own assertions",
+            Rule::OneConfiguration => "one configuration at an index",
         }
     }
 }

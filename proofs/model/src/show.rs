@@ -66,6 +66,15 @@ fn show_action(explorer: &Explorer, action: Action) -> String {
                 Input::Crash { survive, .. } => {
                     format!("{id} crashes and restarts; of its open writes {survive} survive")
                 }
+                Input::Drop(index) => format!("{id} drops the entries up to {index}"),
+                Input::Install {
+                    checkpoint,
+                    survive,
+                    ..
+                } => format!(
+                    "{id} restarts with a checkpoint up to {}; of its open writes {survive} survive",
+                    explorer.checkpoints.get(checkpoint).len()
+                ),
                 Input::Learn(term) => format!("{id} learns of term {term} by a refusal"),
                 Input::Read(read) => format!("{id} is asked for read {read}"),
                 Input::Transfer(to) => format!("{id} hands leadership over to {to}"),

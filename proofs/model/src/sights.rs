@@ -46,6 +46,11 @@ fn rivals(bounds: &Bounds) -> bool {
     bounds.nodes > 2 && bounds.terms > 1
 }
 
+/// Whether a replica can get the checkpoint of another one.
+fn installs(bounds: &Bounds) -> bool {
+    several(bounds) && bounds.checkpoints > 0
+}
+
 sights! {
     // Each kind of step.
     Arrived "a message arrived" if several;
@@ -83,6 +88,14 @@ sights! {
         if |bounds: &Bounds| several(bounds) && bounds.reads > 0;
     HandedOver "a replica campaigned because its leader asked it to"
         if |bounds: &Bounds| successors(bounds) && bounds.transfers > 0;
+
+    // Checkpoints.
+    Dropped "entries dropped" if |bounds: &Bounds| bounds.checkpoints > 0;
+    Installed "a restart with another replica's checkpoint" if installs;
+    LateCheckpoint "a checkpoint arrived after its entries" if installs;
+    LogBegunAnew "a checkpoint replaced a log" if |bounds: &Bounds| installs(bounds) && bounds.nodes > 2;
+    CheckpointNeeded "a leader noticed that a follower needs a checkpoint"
+        if |bounds: &Bounds| installs(bounds) && rivals(bounds);
 }
 
 impl Sight {

@@ -28,6 +28,10 @@ fn many_bounds() -> Vec<Bounds> {
     vec![
         all,
         Bounds {
+            checkpoints: 2,
+            ..all
+        },
+        Bounds {
             every_message: true,
             single_entries: true,
             ..all
@@ -128,11 +132,7 @@ fn replicas_with_the_same_fingerprint_behave_alike() {
                 else {
                     unreachable!("the path continues");
                 };
-                let letter = match input {
-                    Input::Deliver(letter) => Some(explorer.letters.get(letter)),
-                    _ => None,
-                };
-                let step = own[at].step(input, letter, &bounds, &explorer.namings);
+                let step = own[at].step(input, &explorer);
                 let step = step.expect("the remembered step broke no rule");
                 let identity = explorer.replicas.get(*next).identity(&bounds);
                 assert_eq!(
@@ -258,6 +258,14 @@ fn removing_spent_letters_loses_no_state() {
             ..one_term
         },
         two_terms,
+        Bounds {
+            checkpoints: 1,
+            ..two_terms
+        },
+        Bounds {
+            checkpoints: 1,
+            ..Bounds::new(3, 1)
+        },
         Bounds {
             commands: 1,
             crashes: 1,

@@ -53,10 +53,11 @@ fn stays_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
     let view = |id| &explorer.replica(world, place(id)).view;
     let (sender, receiver) = (view(letter.from), view(letter.to));
     let bounds = &explorer.bounds;
-    // A replica never goes back behind its durable term and vote. If no crash can follow, it never goes back
+    // A replica never goes back behind its durable term and vote. If no restart can follow, it never goes back
     // behind those in memory either.
-    let crashes_are_over = world.used.crashes == bounds.crashes;
-    let (term_now, vote_now) = if crashes_are_over {
+    let restarts_are_over =
+        world.used.crashes == bounds.crashes && world.used.installs == bounds.checkpoints;
+    let (term_now, vote_now) = if restarts_are_over {
         (receiver.term, receiver.vote)
     } else {
         (receiver.durable_term, receiver.durable_vote)
@@ -112,7 +113,7 @@ fn stays_useless(explorer: &Explorer, world: &World, letter: u32) -> bool {
                     && receiver.commit as u64 >= *commit
             };
             no_reads
-                && crashes_are_over
+                && restarts_are_over
                 && !bounds.every_message
                 && bounds.duplicates.is_none()
                 && receiver.term == term

@@ -1,11 +1,12 @@
 //! The rules that concern a single replica and its step.
 
-use telegraft_cluster::raft::{AppendResult, Body, Committed, Envelope};
+use telegraft_cluster::raft::{AppendResult, Body, Committed, Configuration, Envelope, Raft};
 
+use crate::disk::Disk;
 use crate::replica::{Replica, Step};
 use crate::rules::Rule;
 use crate::sights::Sight;
-use crate::view::Brief;
+use crate::view::{Brief, whole_log};
 
 /// Returns the step if it breaks no rule.
 pub(crate) fn check_step(
@@ -34,6 +35,13 @@ pub(crate) fn check_step(
         let text = format!("commit index {} after {}", new.commit, old.commit);
         return Err((Rule::StateMachineSafety, text));
     }
+    if new.base > new.commit {
+        let text = format!(
+            "up to {} is dropped, with commit index {}",
+            new.base, new.commit
+        );
+        return Err((Rule::StateMachineSafety, text));
+    }
     if let Some(committed) = committed {
         check_committed(committed, &new.log, new.commit)?;
     }
@@ -51,6 +59,22 @@ pub(crate) fn check_step(
         }
     }
     Ok(step)
+}
+
+/// Checks that the core follows the last change of members, even if it has dropped that entry.
+pub(crate) fn check_members(
+    core: &Raft,
+    disk: &Disk,
+    first: Configuration,
+) -> Result<(), (Rule, String)> {
+    let changes = whole_log(core, disk).filter_map(|entry| entry.payload.members());
+    let expected = changes.last().unwrap_or_else(|| first.into());
+    let (_, members) = core.members();
+    if *members == expected {
+        return Ok(());
+    }
+    let text = format!("it follows {members:?}, and its log says {expected:?}");
+    Err((Rule::OneConfiguration, text))
 }
 
 /// Checks that the state machine gets the entries of the log up to the commit index.

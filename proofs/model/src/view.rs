@@ -1,8 +1,10 @@
 //! A summary of a replica, for the rules.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use telegraft_cluster::raft::{Entry, LogIndex, NodeId, Payload, Raft, Role};
+use telegraft_cluster::time::Time;
 
 use crate::bounds::MAX_NODES;
 use crate::disk::Disk;
@@ -65,6 +67,10 @@ pub(crate) struct View {
     pub(crate) matches: [LogIndex; MAX_NODES],
     pub(crate) durable_index: LogIndex,
     pub(crate) commit: usize,
+    /// The number of entries that its checkpoint replaces. `log` and `disk` include them.
+    pub(crate) base: usize,
+    /// The last entry that it may drop if it waits for no follower.
+    pub(crate) forgettable: u8,
     pub(crate) log: Box<[Brief]>,
     /// The durable log.
     pub(crate) disk: Box<[Brief]>,
@@ -73,7 +79,7 @@ pub(crate) struct View {
 }
 
 impl View {
-    pub(crate) fn new(core: &Raft, disk: &Disk) -> Self {
+    pub(crate) fn new(core: &Raft, disk: &Disk, now: Time) -> Self {
         let status = core.status();
         let mut matches = [0; MAX_NODES];
         for peer in &status.peers {
@@ -89,7 +95,9 @@ impl View {
             durable_term: small(disk.hard_state.term),
             durable_vote: small(disk.hard_state.vote.unwrap_or(0)),
             commit: usize::try_from(status.commit_index).expect("logs are short"),
-            log: core.entries().map(Brief::new).collect(),
+            base: disk.base,
+            forgettable: small(core.forgettable(now, Duration::ZERO)),
+            log: whole_log(core, disk).map(Brief::new).collect(),
             disk: disk.entries.iter().map(Brief::new).collect(),
             writes: u8::try_from(disk.writes.len()).expect("writes are few"),
         }
@@ -98,6 +106,14 @@ impl View {
     pub(crate) fn leads(&self) -> bool {
         self.role == Role::Leader
     }
+}
+
+/// A replica's log in memory, after the entries that its checkpoint replaces.
+pub(crate) fn whole_log<'a>(core: &'a Raft, disk: &'a Disk) -> impl Iterator<Item = &'a Entry> {
+    let kept = core
+        .entries()
+        .filter(|entry| entry.index > disk.base as u64);
+    disk.checkpoint().iter().chain(kept)
 }
 
 /// The place of a replica in arrays of all replicas.

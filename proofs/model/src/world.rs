@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use stateright::{Model, Property};
 use telegraft_cluster::raft::{AppendResult, Body, NodeId, Role};
 
-use crate::bounds::{MAX_NODES, MAX_WRITES, Used};
+use crate::bounds::{MAX_CHECKPOINTS, MAX_NODES, MAX_WRITES, Used};
 use crate::explorer::Explorer;
 use crate::history::{Broken, History};
 use crate::input::Input;
@@ -30,7 +30,9 @@ pub struct World {
     pub(crate) network: Arc<[u32]>,
     /// The sum of their hashes, for each naming.
     pub(crate) network_prints: Prints,
-    history: History,
+    /// The numbers of the checkpoints so far.
+    checkpoints: [Option<u32>; MAX_CHECKPOINTS],
+    pub(crate) history: History,
     pub(crate) used: Used,
     pub(crate) broken: Option<Rule>,
     /// A hash that is equal for worlds that differ only in the ids of their replicas.
@@ -93,6 +95,8 @@ impl Explorer {
             Input::Read(_) => used.reads += 1,
             Input::Transfer(_) => used.transfers += 1,
             Input::Change(_) => used.changes += 1,
+            Input::Drop(_) => used.checkpoints += 1,
+            Input::Install { .. } => used.installs += 1,
             _ => {}
         }
         let before = world.replicas[at];
@@ -120,6 +124,9 @@ impl Explorer {
         let mut after = world.clone();
         after.used = used;
         after.replicas[at] = next;
+        if let Input::Drop(_) = input {
+            after.checkpoints[usize::from(world.used.checkpoints)] = Some(self.checkpoint_of(next));
+        }
         let network_grew = self.carry(&mut after, sent, removed, next != before);
         if next == before && !network_grew && !answers && removed.is_none() {
             return None;
@@ -162,6 +169,8 @@ impl Explorer {
                 Input::Read(_) => Sight::ReadAsked,
                 Input::Transfer(_) => Sight::HandOverAsked,
                 Input::Change(_) => Sight::ChangeAsked,
+                Input::Drop(_) => Sight::Dropped,
+                Input::Install { .. } => Sight::Installed,
                 Input::Deliver(_) | Input::MessageLost(_) => {
                     unreachable!("letters have actions of their own")
                 }
@@ -296,7 +305,11 @@ impl Explorer {
                 mix(sum)
             })
             .min();
-        let least = least.expect("there is a naming");
+        let mut least = least.expect("there is a naming");
+        // Checkpoints hold committed entries, so their lengths identify them.
+        for checkpoint in world.checkpoints.into_iter().flatten() {
+            least = least.wrapping_add(mix(self.checkpoints.get(checkpoint).len() as u64));
+        }
         mix(least ^ mix(world.history.print() ^ mix(world.used.print())))
     }
 }
@@ -316,6 +329,7 @@ impl Model for Explorer {
             replicas,
             network: Arc::from([]),
             network_prints: [0; MAX_NAMINGS],
+            checkpoints: [None; _],
             history: History::new(self.bounds.first_voters()),
             used: Used::default(),
             broken: None,
@@ -334,9 +348,25 @@ impl Model for Explorer {
         for at in 0..nodes {
             let view = self.view(world.replicas[usize::from(at)]);
             let mut push = |input| actions.push(Action::Happen(at, input));
+            let restart = used.crashes.saturating_add(used.installs + 1);
+            if used.checkpoints < bounds.checkpoints {
+                let kept = (1..=view.forgettable).skip(view.base);
+                kept.for_each(|index| push(Input::Drop(index)));
+            }
+            for checkpoint in world.checkpoints.into_iter().flatten() {
+                if used.installs < bounds.checkpoints && self.may_install(world, view, checkpoint) {
+                    for survive in 0..=view.writes {
+                        push(Input::Install {
+                            checkpoint,
+                            survive,
+                            restart,
+                        });
+                    }
+                }
+            }
             if used.crashes < bounds.crashes {
                 for survive in 0..=view.writes {
-                    let crash = used.crashes + 1;
+                    let crash = restart;
                     push(Input::Crash { survive, crash });
                 }
             }

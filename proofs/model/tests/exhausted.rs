@@ -86,6 +86,31 @@ fn three_replicas_whose_members_change() {
 }
 
 #[test]
+fn three_replicas_that_drop_entries_and_install_checkpoints() {
+    let report = exhaust(Bounds {
+        checkpoints: 1,
+        ..Bounds::new(3, 2)
+    });
+    for sight in [
+        Sight::CheckpointNeeded,
+        Sight::LogBegunAnew,
+        Sight::LateCheckpoint,
+    ] {
+        assert!(report.sights.contains(&sight), "{sight:?} was not seen");
+    }
+}
+
+#[test]
+fn a_checkpoint_replaces_a_change_of_members() {
+    let report = exhaust(Bounds {
+        checkpoints: 1,
+        changes: 1,
+        ..Bounds::new(3, 1)
+    });
+    assert!(report.progress.unique > 10_000, "{:?}", report.progress);
+}
+
+#[test]
 fn bounds_that_are_none_are_refused() {
     for bounds in [
         Bounds::new(4, 2),
