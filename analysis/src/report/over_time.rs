@@ -14,6 +14,9 @@ use crate::plots::{self, Mark, MarkKind};
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
 const MAX_RUNS_OVER_TIME: usize = 6;
+/// Checkpoints within so many seconds share a mark. Replicas write theirs at about the same time, and a
+/// label for each would leave no room for other events.
+const SAME_CHECKPOINT_S: f64 = 2.0;
 
 /// Selects the runs to plot: first one run with faults of each configuration, then one run of each
 /// workload.
@@ -43,19 +46,29 @@ fn over_time<'a>(context: &Context<'a>) -> Vec<&'a Run> {
 
 /// Returns the faults and leader changes of a run.
 fn marks(run: &Run) -> Vec<Mark> {
-    let has_faults = run.has_faults();
-    let events = run.events.iter();
-    let events = events.filter(|event| has_faults || event.event != EventKind::Checkpoint);
-    let events = events.map(|event| Mark {
-        at_s: event.at_s,
-        label: format!("{} {}", event.event, event.replica),
-        kind: if event.event == EventKind::Leader {
-            MarkKind::Leader
+    let mut marks = Vec::new();
+    let mut last_checkpoint_s = f64::NEG_INFINITY;
+    for event in &run.events {
+        let label = if event.event == EventKind::Checkpoint {
+            if !run.has_faults() || event.at_s < last_checkpoint_s + SAME_CHECKPOINT_S {
+                continue;
+            }
+            last_checkpoint_s = event.at_s;
+            event.event.to_string()
         } else {
-            MarkKind::Fault
-        },
-    });
-    events.collect()
+            format!("{} {}", event.event, event.replica)
+        };
+        marks.push(Mark {
+            at_s: event.at_s,
+            label,
+            kind: if event.event == EventKind::Leader {
+                MarkKind::Leader
+            } else {
+                MarkKind::Fault
+            },
+        });
+    }
+    marks
 }
 
 /// Plots throughput and p99 over time.

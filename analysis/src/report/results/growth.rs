@@ -6,7 +6,7 @@ use telegraft_loadgen::results::{EventKind, EventRow, LatencyUs};
 
 use crate::data::{Run, SEND};
 use crate::number::{count, sig3, spread};
-use crate::report::cells::{self, count_f64, ms};
+use crate::report::cells::{self, ms};
 use crate::report::conditions::listed;
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, Table};
@@ -15,9 +15,9 @@ use crate::summary::Group;
 
 const CAPTION: &str = "\
 Response times of sends while the cluster has additional work. Each number is the median over the seconds with this work \
-alone.";
+alone. The ratios compare it with no additional work, before the cluster has more replicas.";
 
-const COLUMNS: [Column; 8] = [
+const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::text("meanwhile", "meanwhile"),
@@ -25,7 +25,8 @@ const COLUMNS: [Column; 8] = [
     Column::number("took_s", "it took", "s"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
-    Column::number("p99_ratio", "p99, compared with no additional work", "×"),
+    Column::number("p99_ratio", "p99 ratio", "×"),
+    Column::number("p50_ratio", "p50 ratio", "×"),
 ];
 
 /// What the cluster does besides its usual work.
@@ -100,6 +101,19 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
     phases.collect()
 }
 
+/// Whether the cluster did only this task in a second, or none at all.
+fn shows(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
+    let mut overlapping = phases.iter().filter(|phase| phase.overlaps(second));
+    // A larger cluster is slower, and would make all tasks look cheaper.
+    let has_grown = |phase: &Phase| phase.task == Task::Join && phase.from_s < f64::from(second);
+    match overlapping.next() {
+        None => task.is_none() && !phases.iter().any(has_grown),
+        Some(first) => {
+            task == Some(first.task) && overlapping.all(|phase| phase.task == first.task)
+        }
+    }
+}
+
 /// What was measured while the cluster did one thing, or nothing else.
 #[derive(Clone, Copy, Debug)]
 struct Measured {
@@ -115,16 +129,8 @@ struct Measured {
 fn measured(run: &Run, task: Option<Task>) -> Option<Measured> {
     let phases = phases(&run.events);
     let timeline = run.timeline.as_ref()?;
-    let seconds = timeline.operations.get(SEND)?.iter().filter(|second| {
-        let mut overlapping = phases.iter().filter(|phase| phase.overlaps(second.second));
-        match task {
-            None => overlapping.next().is_none(),
-            Some(task) => {
-                let mut overlapping = overlapping.peekable();
-                overlapping.peek().is_some() && overlapping.all(|phase| phase.task == task)
-            }
-        }
-    });
+    let seconds = timeline.operations.get(SEND)?.iter();
+    let seconds = seconds.filter(|second| shows(&phases, task, second.second));
     let (mut p50, mut p99) = (Vec::new(), Vec::new());
     for second in seconds {
         p50.extend(second.p50_us.map(ms));
@@ -184,6 +190,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Cell::number(Some(measured.p50_ms)),
                 Cell::number(Some(measured.p99_ms)),
                 Cell::number(ratio.map(|usual| measured.p99_ms / usual.p99_ms)),
+                Cell::number(ratio.map(|usual| measured.p50_ms / usual.p50_ms)),
             ]);
         }
     }
@@ -194,7 +201,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let sentences = grown(context).into_iter().filter_map(|(group, run)| {
         let usual = measured(run, None)?;
-        let entries = (count_f64(usual.entries?) / 1e5).round() as u64 * 100_000;
+        let entries = usual.entries?;
         let mut text = format!(
             "{}, with {} entries in the log of {}",
             group.any().workload,
@@ -276,5 +283,17 @@ mod tests {
         assert_eq!(seconds(&phases[0]), [2]);
         assert_eq!(seconds(&phases[1]), [5, 6, 7, 8, 9, 10, 11]);
         assert_eq!(seconds(&phases[3]), [7, 8]);
+        let alone = |task| -> Vec<u32> {
+            (0..12)
+                .filter(|second| shows(&phases, task, *second))
+                .collect()
+        };
+        assert_eq!(alone(None), [0, 1, 3, 4]);
+        assert_eq!(alone(Some(Task::Join)), [5, 9, 10, 11]);
+        let joined = Phase {
+            to_s: Some(6.0),
+            ..phases[1]
+        };
+        assert!(!shows(&[joined], None, 7), "the cluster has grown");
     }
 }
