@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::node::Mailbox;
-use telegraft_loadgen::stress::{self, FaultKind, Job, Judgement, Outcome};
+use telegraft_loadgen::stress::{self, FaultKind, Job, Judgement, MoreOptions, Outcome};
 use telegraft_loadgen::values::parse_duration;
 
 use crate::args::{self, Format};
@@ -22,6 +22,9 @@ Examples:
 
   Repeat the faults of a run by its seed:
     telegraft stress --seed 7 --faults kill,pause,partition --duration 20s
+
+  Let the cluster drop old messages, so that replicas need checkpoints:
+    telegraft stress --retain-messages 200
 
   See when which fault will happen:
     telegraft stress --seed 7 --explain
@@ -83,6 +86,13 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ORDER", help_heading = heading::CLUSTER)]
     #[arg(value_parser = args::mailbox(), default_value_t)]
     mailbox: Mailbox,
+    /// Drop old messages, and keep at least N of the newest ones [default: keep all].
+    ///
+    /// With a few hundred, a replica that was away needs a checkpoint from its leader. A message
+    /// that is dropped too early counts as lost.
+    #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..1 << 53))]
+    retain_messages: Option<u64>,
     /// Cut links in the kernel instead of in proxies (as root).
     ///
     /// Each replica runs in its own network namespace. The links between them can be cut, but not
@@ -120,16 +130,20 @@ fn fault_kind() -> impl TypedValueParser<Value = FaultKind> {
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
     let (format, explain) = (args.format, args.explain);
+    let mut more = MoreOptions::default();
+    more.retain_messages = args.retain_messages;
     let job = args.job()?;
     if explain {
-        output::print(&stress::explain(job)?)?;
+        output::print(&stress::explain_with(job, more)?)?;
         return Ok(Exit::Done);
     }
     let runtime = runtime::stress()?;
     let outcome = runtime.block_on(async {
         let mut interrupts = Interrupts::new()?;
         let interrupt = async || interrupts.next().await;
-        stress::run(job, interrupt).await.map_err(Failure::from)
+        stress::run_with(job, more, interrupt)
+            .await
+            .map_err(Failure::from)
     })?;
     let printed = match format {
         Format::Text => output::print(&format!("{}\n", outcome.summary)),

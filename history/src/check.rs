@@ -21,7 +21,7 @@ use crate::source::Source;
 use crate::store::{Ending, Store};
 use crate::sweep::sweep;
 use crate::verdict::{Operations, Verdict};
-use crate::{inboxes, log_order, pages, unplaced};
+use crate::{dropped, inboxes, log_order, pages, unplaced};
 
 /// Checks the history in a file.
 pub fn check_file(path: &Path, options: &CheckOptions<'_>) -> Result<Verdict, HistoryError> {
@@ -131,7 +131,7 @@ impl<'a> Loading<'a> {
 }
 
 fn judge(
-    store: Store,
+    mut store: Store,
     source: &mut (impl Read + Seek),
     path: &Path,
     options: &CheckOptions<'_>,
@@ -146,6 +146,7 @@ fn judge(
     inboxes::witness(&store, &mut places, &mut found);
     places.settle(&store, &mut found);
     go_on()?;
+    dropped::judge(&mut store, &places, &mut found);
     pages::judge(&store, &places, &mut found);
     go_on()?;
     let swept = sweep(&store, &places, &mut found);

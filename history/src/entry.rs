@@ -4,7 +4,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::error::LineError;
 use crate::fault::Fault;
-use crate::line::{Event, Line, parse_line};
+use crate::line::{Dropping, Event, Line, parse_whole_line};
 use crate::op::{Completion, Consistency, Kind, Op};
 
 /// The XXH3 hash of an id, 128 bits long, which stands for the id. Among n ids, the probability
@@ -29,6 +29,7 @@ pub(crate) struct Value {
 pub(crate) struct Entry {
     pub(crate) index: Option<u64>,
     pub(crate) time_ns: u64,
+    pub(crate) retain_messages: Option<u64>,
     pub(crate) event: EntryEvent,
 }
 
@@ -89,16 +90,20 @@ pub(crate) enum Outcome {
         /// 0 in a read of a room.
         cursor: u64,
     },
+    /// A read failed because the messages up to this seq or cursor are dropped.
+    Dropped {
+        through: u64,
+    },
     Fail,
     Unknown,
 }
 
 /// Parses any line, given without its line end, and adds its values to `pool`.
 pub(crate) fn any_line(line: &[u8], pool: &mut Vec<Value>) -> Result<Entry, LineError> {
-    parse_line(line).map(|line| without_texts(line, pool))
+    parse_whole_line(line).map(|(line, dropping)| without_texts(line, &dropping, pool))
 }
 
-fn without_texts(line: Line, pool: &mut Vec<Value>) -> Entry {
+fn without_texts(line: Line, dropping: &Dropping, pool: &mut Vec<Value>) -> Entry {
     let event = match line.event {
         Event::Invoke { process, op } => match op {
             Op::Send { room, id } => EntryEvent::Send {
@@ -155,7 +160,10 @@ fn without_texts(line: Line, pool: &mut Vec<Value>) -> Entry {
             kind,
             room,
             id: id.map(|id| id_of(id.as_bytes())),
-            outcome: outcome(completion, pool),
+            outcome: match (completion, dropping.through) {
+                (Completion::Fail, Some(through)) => Outcome::Dropped { through },
+                (completion, _) => outcome(completion, pool),
+            },
         },
         Event::Nemesis(fault) => EntryEvent::Fault(fault),
         Event::Member { room, user } => EntryEvent::Member { room, user },
@@ -172,6 +180,7 @@ fn without_texts(line: Line, pool: &mut Vec<Value>) -> Entry {
     Entry {
         index: line.index,
         time_ns: line.time_ns,
+        retain_messages: dropping.retain_messages,
         event,
     }
 }

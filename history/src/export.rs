@@ -12,6 +12,7 @@
 //! - Sequence numbers, terms and log indexes: the reads show the order of a list.
 //! - Reads that may be stale (`local`): they would count as violations of real-time order.
 //! - Inboxes, digests, faults and members.
+//! - Pages with `after` 0, if a file says that the cluster drops old messages: they may begin later.
 //! - Full pages: they do not show where the list ends.
 //! - Pages that begin after a message that no client had been told of when the page was asked for.
 //!   All other pages are completed by the messages before them, as acknowledgements and fresh reads
@@ -26,7 +27,7 @@ use serde_json::{Value, json};
 
 use crate::error::HistoryError;
 use crate::limits::{MAX_LINE_BYTES, MAX_WHOLE_BYTES};
-use crate::line::{Event, Line, is_torn, parse_line};
+use crate::line::{Event, Line, is_torn, parse_whole_line};
 use crate::op::{Completion, EventType, Op};
 use crate::source::Source;
 
@@ -69,17 +70,19 @@ pub enum ExportError {
 
 /// Exports the history in a file; see [`elle`]. A torn last line and empty lines are ignored.
 pub fn elle_file(path: &Path, out: impl Write) -> Result<Exported, ExportError> {
-    let lines = read_lines(path)?;
-    elle(lines, out).map_err(ExportError::Write)
+    let (lines, drops) = read_lines(path)?;
+    write_elle(lines, drops, out).map_err(ExportError::Write)
 }
 
-fn read_lines(path: &Path) -> Result<Vec<Line>, HistoryError> {
+/// Returns the lines, and whether the cluster drops old messages.
+fn read_lines(path: &Path) -> Result<(Vec<Line>, bool), HistoryError> {
     let unreadable = |error| HistoryError::Read {
         path: path.to_owned(),
         error,
     };
     let mut file = BufReader::new(Source::open(path, MAX_WHOLE_BYTES, "an export")?);
     let (mut lines, mut bytes) = (Vec::new(), Vec::new());
+    let mut drops = false;
     for number in 1.. {
         bytes.clear();
         let mut line = file.by_ref().take(MAX_LINE_BYTES as u64 + 1);
@@ -93,8 +96,11 @@ fn read_lines(path: &Path) -> Result<Vec<Line>, HistoryError> {
                 line: number,
             });
         }
-        match parse_line(&bytes) {
-            Ok(line) => lines.push(line),
+        match parse_whole_line(&bytes) {
+            Ok((line, dropping)) => {
+                drops |= dropping.retain_messages.is_some();
+                lines.push(line);
+            }
             Err(_) if bytes.trim_ascii().is_empty() => {}
             Err(_) if !whole && is_torn(&bytes) => break,
             Err(cause) => {
@@ -106,7 +112,7 @@ fn read_lines(path: &Path) -> Result<Vec<Line>, HistoryError> {
             }
         }
     }
-    Ok(lines)
+    Ok((lines, drops))
 }
 
 /// Writes a history's lines as a list-append history, in the order of their times. Where two times
@@ -118,6 +124,14 @@ fn read_lines(path: &Path) -> Result<Vec<Line>, HistoryError> {
 /// The whole history is kept in memory, and each read is written with its whole list: a long room
 /// that is read often makes a long file.
 pub fn elle(lines: impl IntoIterator<Item = Line>, out: impl Write) -> io::Result<Exported> {
+    write_elle(lines, false, out)
+}
+
+fn write_elle(
+    lines: impl IntoIterator<Item = Line>,
+    drops: bool,
+    out: impl Write,
+) -> io::Result<Exported> {
     let operations = operations(lines);
     let mut moments: Vec<(u64, bool, usize)> = Vec::new();
     for (number, operation) in operations.iter().enumerate() {
@@ -129,6 +143,7 @@ pub fn elle(lines: impl IntoIterator<Item = Line>, out: impl Write) -> io::Resul
     moments.sort_unstable();
     let mut export = Export {
         out,
+        drops,
         written: 0,
         rooms: HashMap::new(),
         is_invoked: vec![false; operations.len()],
@@ -226,6 +241,8 @@ impl Room {
 
 struct Export<W> {
     out: W,
+    /// Whether the cluster drops old messages.
+    drops: bool,
     /// The number of operations written.
     written: u64,
     rooms: HashMap<u64, Room>,
@@ -247,7 +264,7 @@ impl<W: Write> Export<W> {
             }
             Op::Read { room, after, .. } => {
                 let known = self.rooms.get(room).map_or(0, |room| room.list.len());
-                if *after > known as u64 {
+                if *after > known as u64 || (*after == 0 && self.drops) {
                     self.exported.pages += 1;
                     return Ok(());
                 }

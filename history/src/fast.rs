@@ -238,6 +238,7 @@ impl Fields {
             },
         };
         Some(Entry {
+            retain_messages: None,
             index: self.index,
             time_ns: self.time_ns?,
             event,

@@ -72,9 +72,13 @@
 //!   `member` lines of a user's rooms come before the first read of the user's inbox.
 //! - `replica` is the replica that answers. It is 0 or absent if that is unknown, for example because
 //!   a client without an answer turns to another replica.
-//! - A read that fails because messages were trimmed (status 410) is recorded as `fail`. No server
-//!   sends this status yet. It would become another answer to a read, with the first seq that is
-//!   still kept.
+//!
+//! Dropped messages:
+//!
+//! - If the cluster drops old messages, the first line has the field `retain_messages`: the number of
+//!   the newest messages that it must keep. Pages with `after` 0 then begin with the first kept one.
+//! - A read that is refused because of dropped messages (status 410) is a `fail` with the field
+//!   `dropped_through`: the value of `after` with which the client can go on.
 //!
 //! Faults and damaged files:
 //!
@@ -108,6 +112,8 @@
 //!    its log and may have applied less. A restart is a fault of a kind in [`RESTARTS`] between the
 //!    invocation of the first read and the answer to the second.
 //! 6. Digests at the same index are equal.
+//! 7. As an exception to rule 3, an answer may skip the oldest messages if the log has
+//!    `retain_messages` newer ones by then.
 //!
 //! For everything but local reads, rules 1 to 4 are linearizability: each room is a list to which
 //! messages are appended, and one order holds over all rooms. Local reads see a prefix of the same
@@ -155,6 +161,8 @@
 //!   cursor or after its end. The check knows which one if other inboxes of the user lead from the
 //!   log's beginning to that cursor. Otherwise it concludes nothing for such messages. A client that
 //!   reads its inbox page by page from the beginning has no other cursors.
+//! - For rule 7, a send with an unknown outcome counts as a newer message wherever it could be one. The
+//!   check also does not compare which messages two answers skip; the digests cover that.
 //! - After a violation, its consequences may or may not be reported too. The last step, whether all
 //!   unknown indexes fit together, runs only if no violation was found before.
 //! - Ids are compared by hashes of 128 bits. Two among ten million collide with a probability below
@@ -169,10 +177,11 @@
 //! # The modules
 //!
 //! In the order in which a check runs them: `source` opens the file; `feed`, `fast`, `line` and `entry`
-//! parse its lines; `load` pairs them in a `store`. The judges are `places`, `pages`, `sweep`,
-//! `log_order`, `inboxes` and `unplaced`. `explain` and `svg` describe what they find.
+//! parse its lines; `load` pairs them in a `store`. The judges are `places`, `dropped`, `pages`,
+//! `sweep`, `log_order`, `inboxes` and `unplaced`. `explain` and `svg` describe what they find.
 
 mod check;
+mod dropped;
 mod entry;
 mod error;
 mod explain;

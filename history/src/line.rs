@@ -93,10 +93,21 @@ struct Fields<'a> {
     #[serde(default, deserialize_with = "cursor")]
     cursor: Option<u64>,
     detail: Option<String>,
+    retain_messages: Option<Whole>,
+    #[serde(default, deserialize_with = "cursor")]
+    dropped_through: Option<u64>,
+}
+
+/// What a line says about dropped messages.
+pub(crate) struct Dropping {
+    /// The cluster keeps at least this many of the newest messages.
+    pub(crate) retain_messages: Option<u64>,
+    /// A read failed because the messages up to this seq or cursor are dropped.
+    pub(crate) through: Option<u64>,
 }
 
 /// The names of the fields in [`Fields`].
-const NAMES: [&str; 20] = [
+const NAMES: [&str; 22] = [
     "index",
     "process",
     "type",
@@ -117,6 +128,8 @@ const NAMES: [&str; 20] = [
     "applied_index",
     "cursor",
     "detail",
+    "retain_messages",
+    "dropped_through",
 ];
 
 /// A whole number, which may also be written as `1.0` or `1e3`: tools that know only floating-point
@@ -193,13 +206,22 @@ fn cursor<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u64>, D::Error> {
 
 /// Parses one line, given without its line end.
 pub fn parse_line(line: &[u8]) -> Result<Line, LineError> {
+    parse_whole_line(line).map(|(line, _)| line)
+}
+
+pub(crate) fn parse_whole_line(line: &[u8]) -> Result<(Line, Dropping), LineError> {
     check_fields(line)?;
     let fields: Fields<'_> = serde_json::from_slice(line).map_err(|error| json_error(&error))?;
-    Ok(Line {
+    let dropping = Dropping {
+        retain_messages: fields.retain_messages.map(u64::from),
+        through: fields.dropped_through,
+    };
+    let line = Line {
         index: fields.index.map(u64::from),
         time_ns: fields.time_ns.into(),
         event: event(fields)?,
-    })
+    };
+    Ok((line, dropping))
 }
 
 fn event(fields: Fields<'_>) -> Result<Event, LineError> {

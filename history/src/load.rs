@@ -8,7 +8,7 @@ use crate::numbers::{IdHash, Numbers, check_numbers, last_index};
 use crate::op::{Consistency, Kind};
 use crate::store::{
     Clock, Digest, Ending, Inbox, InboxValue, Irregular, NONE, Outcomes, Owner, PackedOwner, Read,
-    Send, Store, User, irregular,
+    Send, Skip, Store, User, irregular,
 };
 
 /// A process, and the time of its last event.
@@ -102,6 +102,7 @@ impl Loader {
         self.index = entry.index.or(self.index.map(|last| last.wrapping_add(1)));
         check_numbers(&entry.event, values)?;
         self.times.push(entry.time_ns);
+        self.store.retain_messages = self.store.retain_messages.or(entry.retain_messages);
         let owner = match entry.event {
             EntryEvent::Send { process, room, id } => {
                 let room = self.room(room);
@@ -281,7 +282,7 @@ impl Loader {
         known.time_ns = time_ns;
         let next = match outcome {
             Outcome::Unknown => State::Gone,
-            Outcome::Sent { .. } | Outcome::Page { .. } | Outcome::Fail => State::Idle,
+            _ => State::Idle,
         };
         match std::mem::replace(&mut known.state, next) {
             State::Idle | State::Gone => Err(Conflict::NothingOpen { process }),
@@ -342,7 +343,7 @@ impl Loader {
                 send.ending = Ending::Acknowledged;
                 (send.seq, send.log_index) = (seq, log_index);
             }
-            Outcome::Fail => {
+            Outcome::Fail | Outcome::Dropped { .. } => {
                 outcomes.failed += 1;
                 send.ending = Ending::Failed;
             }
@@ -362,6 +363,18 @@ impl Loader {
     ) -> Result<Owner, Conflict> {
         let outcomes: &mut Outcomes = &mut self.store.outcomes[counter(request)];
         let (count, applied_index, cursor) = match outcome {
+            Outcome::Dropped { through } => {
+                outcomes.failed += 1;
+                let room = request.is_read.then(|| self.room(request.room_or_user));
+                self.store.skips.push(Skip {
+                    room,
+                    after: request.after,
+                    through,
+                    applied_index: None,
+                    lines: [invoke, complete],
+                });
+                return Ok(Owner::Nothing);
+            }
             Outcome::Fail => {
                 outcomes.failed += 1;
                 return Ok(Owner::Nothing);
@@ -399,7 +412,22 @@ impl Loader {
         let room = self.room(request.room_or_user);
         let replica = self.replica(request.replica);
         let number = last_index(self.store.reads.len() + 1)?;
-        let wrong = irregular(request.after, request.limit, values);
+        let mut after = request.after;
+        if after == 0
+            && self.store.retain_messages.is_some()
+            && let Some(first) = values.first().filter(|first| first.seq > 1)
+        {
+            // The page begins with the first message that is kept.
+            after = first.seq - 1;
+            self.store.skips.push(Skip {
+                room: Some(room),
+                after: 0,
+                through: after,
+                applied_index: Some(applied_index),
+                lines: [invoke, complete],
+            });
+        }
+        let wrong = irregular(after, request.limit, values);
         let values_at = self.store.values.len();
         let mut count = 0;
         if wrong.is_none() {
@@ -412,7 +440,7 @@ impl Loader {
         self.store.reads.push(Read {
             room,
             replica,
-            after: request.after,
+            after,
             applied_index,
             min_index: request.min_index,
             values_at,

@@ -8,7 +8,8 @@ use strum::{Display, EnumString, IntoStaticStr};
 )]
 #[strum(serialize_all = "kebab-case")]
 pub enum Rule {
-    /// An acknowledged message is gone: the last read that had to show it does not.
+    /// An acknowledged message is gone: the last read that had to show it does not, or it was dropped
+    /// too early.
     Lost,
     /// A message is at two places.
     Duplicate,

@@ -237,6 +237,21 @@ pub(crate) struct Irregular {
     pub(crate) why: String,
 }
 
+/// An answer that skips messages because they are dropped: a refusal, or the first page of a room.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Skip {
+    /// None for an inbox. `after` and `through` are log indexes then, and seqs otherwise.
+    pub(crate) room: Option<u32>,
+    /// Where the client wanted to begin.
+    pub(crate) after: u64,
+    /// The end of the dropped messages.
+    pub(crate) through: u64,
+    /// None for a refusal.
+    pub(crate) applied_index: Option<u64>,
+    /// The lines of the invocation and of the answer.
+    pub(crate) lines: [u32; 2],
+}
+
 /// A whole history.
 #[derive(Debug, Default)]
 pub(crate) struct Store {
@@ -260,6 +275,9 @@ pub(crate) struct Store {
     pub(crate) faults: Vec<(u32, Fault)>,
     pub(crate) digests: Vec<Digest>,
     pub(crate) irregular: Vec<Irregular>,
+    /// How many of the newest messages the cluster must keep; none for all.
+    pub(crate) retain_messages: Option<u64>,
+    pub(crate) skips: Vec<Skip>,
     /// By kind and consistency; see `load::COUNTERS`.
     pub(crate) outcomes: [Outcomes; 7],
     /// For each block, its first line and the byte at which it begins.

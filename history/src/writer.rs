@@ -14,12 +14,21 @@ pub struct Writer<W: Write> {
     out: W,
     index: u64,
     line: Vec<u8>,
+    /// Goes into the first line.
+    retain_messages: Option<u64>,
 }
 
 impl<W: Write> Writer<W> {
     /// Creates a writer of an empty history.
     pub fn new(out: W) -> Self {
+        Writer::with_retention(out, None)
+    }
+
+    /// Creates a writer for a cluster that keeps at least `retain_messages` of its newest messages; none
+    /// for all.
+    pub fn with_retention(out: W, retain_messages: Option<u64>) -> Self {
         Writer {
+            retain_messages,
             out,
             index: 0,
             line: Vec::new(),
@@ -88,18 +97,7 @@ impl<W: Write> Writer<W> {
         op: &Op,
         completion: &Completion,
     ) -> io::Result<()> {
-        self.begin();
-        self.number("process", process);
-        self.text("type", completion.event_type().name());
-        self.text("f", op.kind().name());
-        match op {
-            Op::Send { room, id } => {
-                self.number("room", *room);
-                self.text("value", id);
-            }
-            Op::Read { room, .. } => self.number("room", *room),
-            Op::Inbox { user, .. } => self.number("user", *user),
-        }
+        self.begin_outcome(process, op, completion.event_type());
         match (op, completion) {
             (_, Completion::Fail | Completion::Unknown) => {}
             (
@@ -150,6 +148,14 @@ impl<W: Write> Writer<W> {
             }
             (op, completion) => panic!("{completion:?} is no answer to {op:?}"),
         }
+        self.end(time_ns)
+    }
+
+    /// Records that the read `op` was refused, because the messages up to the seq or cursor `through` are
+    /// dropped.
+    pub fn dropped(&mut self, time_ns: u64, process: u64, op: &Op, through: u64) -> io::Result<()> {
+        self.begin_outcome(process, op, EventType::Fail);
+        self.number("dropped_through", through);
         self.end(time_ns)
     }
 
@@ -221,6 +227,21 @@ impl<W: Write> Writer<W> {
         put_number(&mut self.line, self.index);
     }
 
+    fn begin_outcome(&mut self, process: u64, op: &Op, outcome: EventType) {
+        self.begin();
+        self.number("process", process);
+        self.text("type", outcome.name());
+        self.text("f", op.kind().name());
+        match op {
+            Op::Send { room, id } => {
+                self.number("room", *room);
+                self.text("value", id);
+            }
+            Op::Read { room, .. } => self.number("room", *room),
+            Op::Inbox { user, .. } => self.number("user", *user),
+        }
+    }
+
     fn key(&mut self, key: &str) {
         self.line.extend_from_slice(b",\"");
         self.line.extend_from_slice(key.as_bytes());
@@ -251,6 +272,9 @@ impl<W: Write> Writer<W> {
     }
 
     fn end(&mut self, time_ns: u64) -> io::Result<()> {
+        if let Some(messages) = self.retain_messages.take() {
+            self.number("retain_messages", messages);
+        }
         self.number("time_ns", time_ns);
         self.line.extend_from_slice(b"}\n");
         self.out.write_all(&self.line)?;

@@ -110,6 +110,16 @@ impl fmt::Display for Failed {
     }
 }
 
+/// A failed try, with the replica's answer.
+#[derive(Debug)]
+pub(crate) struct FailedTry {
+    pub(crate) failed: Failed,
+    /// Whether the answer named a leader.
+    names_leader: bool,
+    /// Empty if there was no answer.
+    pub(crate) body: Bytes,
+}
+
 /// Counts the tries of one operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tries {
@@ -241,7 +251,11 @@ impl Caller {
         let mut maybe = false;
         let mut pause = FIRST_PAUSE;
         loop {
-            let (failed, names_leader) = match self.attempt(request, place, deadline, tries).await {
+            let FailedTry {
+                failed,
+                names_leader,
+                ..
+            } = match self.attempt(request, place, deadline, tries).await {
                 Ok(body) => return Ok(body),
                 Err(failed) => failed,
             };
@@ -265,20 +279,29 @@ impl Caller {
         place: Place,
         tries: &mut Tries,
     ) -> Result<Bytes, Failed> {
-        let deadline = Instant::now() + self.limits.operation;
-        let answer = self.attempt(request, place, deadline, tries).await;
-        answer.map_err(|(failed, _)| failed)
+        let answer = self.try_once(request, place, tries).await;
+        answer.map_err(|error| error.failed)
     }
 
-    /// Makes one try within the limits. The error also has whether the replica's answer named a
-    /// leader.
+    /// Like [`once`](Self::once), but the error has the replica's answer.
+    pub(crate) async fn try_once(
+        &self,
+        request: &Request<'_>,
+        place: Place,
+        tries: &mut Tries,
+    ) -> Result<Bytes, FailedTry> {
+        let deadline = Instant::now() + self.limits.operation;
+        self.attempt(request, place, deadline, tries).await
+    }
+
+    /// Makes one try within the limits.
     async fn attempt(
         &self,
         request: &Request<'_>,
         place: Place,
         deadline: Instant,
         tries: &mut Tries,
-    ) -> Result<Bytes, (Failed, bool)> {
+    ) -> Result<Bytes, FailedTry> {
         tries.attempts += 1;
         let until = deadline.min(Instant::now() + self.limits.attempt);
         let exchange = timeout_at(until, self.exchange(request, place)).await;
@@ -296,7 +319,11 @@ impl Caller {
             maybe: trouble.may_have_happened(),
             detail: detail(&body),
         };
-        Err((failed, names_leader))
+        Err(FailedTry {
+            failed,
+            names_leader,
+            body,
+        })
     }
 
     /// Sends the request and reads the answer.

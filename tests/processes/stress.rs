@@ -286,3 +286,24 @@ async fn a_full_disk_needs_the_right_to_mount_one() {
     assert!(schedule.contains("disk-full is left out: "), "{schedule}");
     assert!(!schedule.contains("full disk of"), "{schedule}");
 }
+
+#[tokio::test]
+async fn dropped_messages_are_lost_only_if_the_cluster_had_to_keep_them() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let mut command = stress(dir.path(), &["--duration", "12s", "--faults", "kill"]);
+    command.args(["--retain-messages", "20"]);
+    let verdict = verdict(&Running::start(&mut command).ended().await.exits_with(0));
+    assert!(verdict.refused_as_dropped > 0, "{verdict:?}");
+    assert!(
+        verdict.command.contains("--retain-messages 20"),
+        "{verdict:?}"
+    );
+
+    let path = history(dir.path());
+    let lines = fs::read_to_string(&path).expect("a history");
+    let stricter = lines.replace("\"retain_messages\":20,", "\"retain_messages\":60,");
+    fs::write(&path, stricter).expect("it is written");
+    let checked = check_file(&path, &CheckOptions::default()).expect("a verdict");
+    assert!(checked.violated.contains_key("lost"), "{checked:?}");
+}

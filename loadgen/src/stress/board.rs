@@ -19,6 +19,8 @@ pub(super) struct Board {
     pub(super) unknown: AtomicU64,
     /// The number of writes that a session has refused because they were below its window.
     pub(super) below_window: AtomicU64,
+    /// The number of reads that were refused because their messages were dropped.
+    pub(super) dropped: AtomicU64,
     /// The number of retries.
     pub(super) retries: AtomicU64,
     /// The number of large messages that clients still have to send, so that a replica notices its full

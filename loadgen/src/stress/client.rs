@@ -369,8 +369,13 @@ impl Client {
         began: Instant,
         tries: &Tries,
     ) {
+        self.world.journal.complete(self.process, op, completion);
+        self.count(kind, completion, began, tries);
+    }
+
+    /// Records the outcome of an operation in the measurements.
+    fn count(&mut self, kind: Kind, completion: &Completion, began: Instant, tries: &Tries) {
         let world = &self.world;
-        world.journal.complete(self.process, op, completion);
         let done = Instant::now();
         let (outcome, count) = match completion {
             Completion::Fail => (Outcome::Failed, &world.board.failed),

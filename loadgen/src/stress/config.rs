@@ -26,6 +26,8 @@ struct Stress<'a> {
     links: &'a str,
     segment_bytes: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
+    retain_messages: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     disk_bytes: Option<u64>,
     skipped: &'a [String],
     command: String,
@@ -63,7 +65,8 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
             rooms: plan.job.rooms,
             mailbox: plan.job.mailbox,
             links: links(plan),
-            segment_bytes: super::plan::SEGMENT_BYTES,
+            segment_bytes: plan.segment_bytes(),
+            retain_messages: plan.retain_messages,
             disk_bytes: plan.disk().map(|disk| disk.bytes),
             skipped: &plan.skipped,
             command: plan.command(),

@@ -61,7 +61,11 @@ impl Write for Buffer {
 
 impl Journal {
     /// Creates the file, which must not exist.
-    pub(super) fn create(path: &Path, stop: Stop) -> io::Result<Self> {
+    pub(super) fn create(
+        path: &Path,
+        retain_messages: Option<u64>,
+        stop: Stop,
+    ) -> io::Result<Self> {
         let began = Instant::now();
         let buffer = Buffer {
             file: BufWriter::with_capacity(BUFFER_BYTES, File::create_new(path)?),
@@ -70,7 +74,7 @@ impl Journal {
         Ok(Journal {
             began,
             file: Mutex::new(Lines {
-                writer: Some(Writer::new(buffer)),
+                writer: Some(Writer::with_retention(buffer, retain_messages)),
                 failed: None,
             }),
             processes: AtomicU64::new(0),
@@ -91,6 +95,11 @@ impl Journal {
     /// Writes the outcome of an operation.
     pub(super) fn complete(&self, process: u64, op: &Op, completion: &Completion) {
         self.write(|writer, now| writer.complete(now, process, op, completion));
+    }
+
+    /// Writes that a read was refused, because the messages up to a seq or cursor are dropped.
+    pub(super) fn dropped(&self, process: u64, op: &Op, through: u64) {
+        self.write(|writer, now| writer.dropped(now, process, op, through));
     }
 
     /// Writes that a fault begins or ends.

@@ -89,6 +89,14 @@ pub struct Job {
     pub quiet: bool,
 }
 
+/// Options that only some runs need, in addition to the [`Job`].
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct MoreOptions {
+    /// The cluster drops old messages, and keeps at least this many. By default it keeps all.
+    pub retain_messages: Option<u64>,
+}
+
 /// The outcome of a stress run. The files are in the result directory.
 #[derive(Debug)]
 pub struct Outcome {
@@ -106,9 +114,21 @@ pub struct Outcome {
 ///
 /// # Errors
 /// When there is no verdict. Violations are no errors: the [`Outcome`] has them.
-pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<Outcome, StressError> {
+pub async fn run(job: Job, interrupt: impl AsyncFnMut()) -> Result<Outcome, StressError> {
+    run_with(job, MoreOptions::default(), interrupt).await
+}
+
+/// Like [`run`], with more options.
+///
+/// # Errors
+/// Those of [`run`].
+pub async fn run_with(
+    job: Job,
+    more: MoreOptions,
+    mut interrupt: impl AsyncFnMut(),
+) -> Result<Outcome, StressError> {
     plan::check(&job)?;
-    let plan = Plan::new(job)?;
+    let plan = Plan::new(job, more)?;
     let place = place::prepare(&plan)?;
     let history = place.history.clone();
     let stop = Stop::default();
@@ -138,6 +158,14 @@ fn boxed(
 /// # Errors
 /// When the options make no sense, or this machine does not allow them.
 pub fn explain(job: Job) -> Result<String, StressError> {
+    explain_with(job, MoreOptions::default())
+}
+
+/// Like [`explain`], with more options.
+///
+/// # Errors
+/// Those of [`explain`].
+pub fn explain_with(job: Job, more: MoreOptions) -> Result<String, StressError> {
     plan::check(&job)?;
-    Ok(Plan::new(job)?.text())
+    Ok(Plan::new(job, more)?.text())
 }

@@ -1,10 +1,13 @@
 //! A stress run: starts a cluster, loads it under faults, waits until it has recovered, reads everything,
 //! and checks the history.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader};
+use std::path::Path;
 use std::sync::Arc;
 
 use telegraft_cluster::local::LocalCluster;
+use telegraft_cluster::node::CHECKPOINT_RECEIVED;
 
 use super::journal::Journal;
 use super::keep::keep;
@@ -33,7 +36,7 @@ pub(super) async fn run(plan: Plan, place: Place, stop: Stop) -> Result<Outcome,
         progress.note(line);
     }
     progress.stage(&format!("starting {} replicas", plan.job.replicas));
-    let journal = Journal::create(&place.history, stop.clone());
+    let journal = Journal::create(&place.history, plan.retain_messages, stop.clone());
     let journal = journal
         .map(Arc::new)
         .map_err(ResultsError::io("write", &place.history))?;
@@ -70,6 +73,11 @@ pub(super) async fn run(plan: Plan, place: Place, stop: Stop) -> Result<Outcome,
         let why = format!("the replicas' data is not kept: {error}");
         loaded.failures.push(why);
     }
+    let checkpoints_received = checkpoints_received(&place.data_dir, plan.job.replicas)
+        .unwrap_or_else(|error| {
+            loaded.failures.push(error.to_string());
+            0
+        });
     if let Err(error) = cluster.stop().await {
         loaded.failures.push(format!("stopping: {error}"));
     }
@@ -83,6 +91,7 @@ pub(super) async fn run(plan: Plan, place: Place, stop: Stop) -> Result<Outcome,
         cuts_counted: loaded.cuts_counted,
         board: &loaded.board,
         heal: loaded.heal,
+        checkpoints_received,
         failures: &loaded.failures,
         window: loaded.window,
     };
@@ -115,4 +124,20 @@ pub(super) async fn run(plan: Plan, place: Place, stop: Stop) -> Result<Outcome,
         summary: summary::text(&verdict, place.results.path()),
         verdict,
     })
+}
+
+/// Counts the checkpoints that replicas have received. It reads their output, because their metrics do not
+/// survive a restart.
+fn checkpoints_received(data_dir: &Path, replicas: usize) -> Result<u64, ResultsError> {
+    let mut count = 0;
+    for id in 1..=replicas {
+        let log = data_dir.join(format!("node-{id}.log"));
+        let failed = || ResultsError::io("read", &log);
+        let file = File::open(&log).map_err(failed())?;
+        for line in BufReader::new(file).split(b'\n') {
+            let line = line.map_err(failed())?;
+            count += u64::from(String::from_utf8_lossy(&line).contains(CHECKPOINT_RECEIVED));
+        }
+    }
+    Ok(count)
 }

@@ -1,11 +1,12 @@
 //! Converts the pages that replicas return into completions for the history.
 
 use bytes::Bytes;
-use telegraft_cluster::http::api::{InboxPage, MessagePage};
+use telegraft_cluster::http::api::{InboxPage, MessagePage, Problem};
 use telegraft_history::{Completion, Consistency};
 
 use super::ReadError;
 use crate::body::{self, MessageId};
+use crate::call::{FailedTry, Trouble};
 
 /// The length to which an altered body is cut in the history, in characters.
 const MAX_SHOWN: usize = 64;
@@ -52,6 +53,27 @@ pub(super) fn read_path(
 pub(super) fn inbox_path(user: u64, after: u64, limit: u32, consistency: Consistency) -> String {
     let consistency = consistency.name();
     format!("/v1/users/{user}/inbox?after={after}&limit={limit}&consistency={consistency}")
+}
+
+/// The outcome of a read.
+pub(super) enum Answer {
+    Completed(Completion),
+    /// The messages up to this seq or cursor are dropped. The client can go on from there.
+    Dropped {
+        through: u64,
+    },
+}
+
+/// Returns the last dropped seq or cursor, if a read was refused because of dropped messages.
+pub(super) fn dropped_through(refusal: &FailedTry) -> Option<u64> {
+    if refusal.failed.trouble != Trouble::Status(410) {
+        return None;
+    }
+    let problem: Problem = serde_json::from_slice(&refusal.body).ok()?;
+    match problem.first_seq {
+        Some(first) => first.checked_sub(1),
+        None => problem.cursor?.parse().ok(),
+    }
 }
 
 /// Parses a page of a room.

@@ -9,7 +9,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Retention;
 use telegraft_cluster::testbed::conditions::Conditions;
 
-use super::plan::{Plan, SEGMENT_BYTES};
+use super::plan::Plan;
 use super::{StressError, config};
 use crate::job::{create_data_dir, new_nonce, result_dir};
 use crate::results::{ResultDir, ResultsError};
@@ -62,9 +62,12 @@ pub(super) fn options(plan: &Plan, data_dir: &Path) -> LocalOptions {
         ready_timeout: READY,
         links: plan.links(),
         disk: plan.disk(),
-        segment_bytes: Some(SEGMENT_BYTES),
+        segment_bytes: Some(plan.segment_bytes()),
         http_threads: None,
-        retention: Retention::default(),
+        retention: Retention {
+            messages: plan.retain_messages,
+            bytes: None,
+        },
         program: None,
         conditions: Conditions::default(),
     }

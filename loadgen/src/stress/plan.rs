@@ -5,17 +5,17 @@ use std::time::Duration;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
 use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
-use telegraft_cluster::node::Mailbox;
+use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Mailbox};
 
 use super::client::BALLAST_BYTES;
 use super::fault::FaultKind;
 use super::schedule::{Request, Schedule, possible};
-use super::{Impossible, Job, StressError, UsageError};
+use super::{Impossible, Job, MoreOptions, StressError, UsageError};
 use crate::values::duration_text;
 
 /// The size of the replicas' log segments, in bytes. Small segments are sealed often, and their replica
 /// soon notices a full disk.
-pub(super) const SEGMENT_BYTES: u64 = 2 << 20;
+const SEGMENT_BYTES: u64 = 2 << 20;
 /// The room on a disk for segments that a replica allocates in advance, in bytes.
 const DISK_BASE: u64 = 32 << 20;
 /// The room on a disk for what one client writes in a second, in bytes: twice what it needs.
@@ -30,6 +30,8 @@ const DISK_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     pub(super) job: Job,
+    /// How many messages the cluster keeps; none for all.
+    pub(super) retain_messages: Option<u64>,
     pub(super) seed: u64,
     /// The kinds of faults in the schedule.
     pub(super) kinds: Vec<FaultKind>,
@@ -43,7 +45,7 @@ impl Plan {
     ///
     /// # Errors
     /// [`StressError::Usage`] if an option makes no sense or this machine does not allow it.
-    pub(super) fn new(job: Job) -> Result<Plan, StressError> {
+    pub(super) fn new(job: Job, more: MoreOptions) -> Result<Plan, StressError> {
         if job.namespaces {
             can_use_namespaces().map_err(UsageError::Namespaces)?;
         }
@@ -82,10 +84,22 @@ impl Plan {
         Ok(Plan {
             schedule,
             job,
+            retain_messages: more.retain_messages,
             seed,
             kinds,
             skipped,
         })
+    }
+
+    /// Returns the size of the replicas' log segments.
+    pub(super) fn segment_bytes(&self) -> u64 {
+        if self.retain_messages.is_some() {
+            // Replicas remove whole segments. With the smallest ones, a replica needs a checkpoint after a few
+            // seconds away.
+            MIN_SEGMENT_BYTES
+        } else {
+            SEGMENT_BYTES
+        }
     }
 
     /// Returns how the replicas reach each other.
@@ -129,6 +143,9 @@ impl Plan {
             self.seed,
             kinds.join(",")
         );
+        if let Some(messages) = self.retain_messages {
+            command.push_str(&format!(" --retain-messages {messages}"));
+        }
         if self.job.mailbox == Mailbox::Fifo {
             command.push_str(" --mailbox fifo");
         }

@@ -11,7 +11,8 @@ use tokio::time::{Instant, sleep};
 
 use super::journal::Journal;
 use super::lookout::{Lookout, leader};
-use super::{ReadError, RunFailure, pages};
+use super::pages::{self, Answer};
+use super::{ReadError, RunFailure};
 use crate::call::{Caller, Limits, Request, Tries};
 use crate::connections::Connections;
 use crate::routes::{Place, Routes};
@@ -171,17 +172,20 @@ impl Reader<'_> {
                 min_index,
             };
             let path = pages::read_path(room, after, limit, self.consistency, min_index);
-            let page = self.ask(&op, &path, pages::read).await?;
-            let Completion::Read { values, .. } = page else {
-                return Ok(());
-            };
-            match values.last() {
-                // A page that is not full or has nothing new is the last one.
-                Some((last, _)) if values.len() == limit as usize && *last > after => {
-                    after = *last;
+            let next = match self.ask(&op, &path, pages::read).await? {
+                Answer::Completed(Completion::Read { values, .. })
+                    if values.len() == limit as usize =>
+                {
+                    values.last().map_or(after, |(seq, _)| *seq)
                 }
-                _ => return Ok(()),
+                Answer::Dropped { through } => through,
+                // A page that is not full is the last one.
+                Answer::Completed(_) => after,
+            };
+            if next <= after {
+                return Ok(());
             }
+            after = next;
         }
     }
 
@@ -199,7 +203,8 @@ impl Reader<'_> {
             let path = pages::inbox_path(user, after, PAGE, self.consistency);
             let page = self.ask(&op, &path, pages::inbox).await?;
             match page {
-                Completion::Inbox { values, cursor, .. }
+                Answer::Dropped { through } if through > after => after = through,
+                Answer::Completed(Completion::Inbox { values, cursor, .. })
                     if values.len() == PAGE as usize && cursor > after =>
                 {
                     after = cursor;
@@ -215,21 +220,26 @@ impl Reader<'_> {
         op: &Op,
         path: &str,
         parse: impl Fn(&Bytes, &str) -> Result<Completion, ReadError>,
-    ) -> Result<Completion, RunFailure> {
+    ) -> Result<Answer, RunFailure> {
         let Readers { journal, nonce, .. } = self.readers;
         let request = Request::get(path);
         journal.invoke(self.process, op);
         let answer = self
             .caller
-            .once(&request, self.place, &mut Tries::default())
+            .try_once(&request, self.place, &mut Tries::default())
             .await;
-        let answer = answer.map_err(ReadError::Request);
+        if let Some(through) = answer.as_ref().err().and_then(pages::dropped_through) {
+            journal.dropped(self.process, op, through);
+            return Ok(Answer::Dropped { through });
+        }
+        let answer = answer.map_err(|refusal| ReadError::Request(refusal.failed));
         let page = answer.and_then(|bytes| parse(&bytes, nonce));
         journal.complete(self.process, op, page.as_ref().unwrap_or(&Completion::Fail));
-        page.map_err(|reason| RunFailure::Read {
-            replica: self.place as u64 + 1,
-            path: path.to_owned(),
-            reason,
-        })
+        page.map(Answer::Completed)
+            .map_err(|reason| RunFailure::Read {
+                replica: self.place as u64 + 1,
+                path: path.to_owned(),
+                reason,
+            })
     }
 }

@@ -37,6 +37,13 @@ pub(super) fn text(verdict: &StressVerdict, directory: &Path) -> String {
             verdict.retries, verdict.refused_below_window
         ),
     ));
+    let (reads, checkpoints) = (verdict.refused_as_dropped, verdict.checkpoints_received);
+    if reads + checkpoints > 0 {
+        let text = format!(
+            "{reads} reads asked for dropped messages; replicas received {checkpoints} checkpoints"
+        );
+        lines.push(field("Dropped", &text));
+    }
     let faults = verdict.faults.iter().map(|(kind, tally)| {
         let of = match tally.scheduled {
             scheduled if scheduled == tally.happened => String::new(),

@@ -153,6 +153,12 @@ pub struct StressVerdict {
     pub retries: u64,
     /// The number of writes with a key below their session's window, which the cluster rightly refused.
     pub refused_below_window: u64,
+    /// The number of reads that were refused because their messages were dropped.
+    #[serde(default)]
+    pub refused_as_dropped: u64,
+    /// The number of checkpoints that replicas received because they lacked dropped entries.
+    #[serde(default)]
+    pub checkpoints_received: u64,
     /// The result of checking the history: violations, counts, staleness, the longest outage, digests.
     pub check: telegraft_history::Verdict,
 }
@@ -168,6 +174,7 @@ pub(super) struct Facts<'a> {
     pub(super) cuts_counted: bool,
     pub(super) board: &'a Board,
     pub(super) heal: Option<Duration>,
+    pub(super) checkpoints_received: u64,
     pub(super) failures: &'a [String],
     pub(super) window: Window,
 }
@@ -236,6 +243,8 @@ impl Facts<'_> {
             wrong_examples: wrong.examples().to_vec(),
             retries: self.board.retries.load(Ordering::Relaxed),
             refused_below_window: self.board.below_window.load(Ordering::Relaxed),
+            refused_as_dropped: self.board.dropped.load(Ordering::Relaxed),
+            checkpoints_received: self.checkpoints_received,
             check,
         }
     }

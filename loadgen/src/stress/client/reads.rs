@@ -13,7 +13,7 @@ use crate::plan::Kind;
 use crate::routes::Place;
 use crate::stress::ReadError;
 use crate::stress::board::Source;
-use crate::stress::pages;
+use crate::stress::pages::{self, Answer};
 
 impl Client {
     /// Reads a page of a random room.
@@ -51,7 +51,7 @@ impl Client {
         let answered = self.ask(Kind::Read, op, &path, place, |bytes| {
             pages::read(bytes, &world.nonce)
         });
-        if let Some(Completion::Read { values, .. }) = answered.await
+        if let Answer::Completed(Completion::Read { values, .. }) = answered.await
             && let Some((seq, _)) = values.last()
         {
             room.learn(*seq);
@@ -80,12 +80,17 @@ impl Client {
         let answered = self.ask(Kind::Inbox, op, &path, place, |bytes| {
             pages::inbox(bytes, &world.nonce)
         });
-        if let Some(Completion::Inbox { cursor, .. }) = answered.await {
-            self.cursors.insert(user, cursor);
-        }
+        let next = match answered.await {
+            Answer::Completed(Completion::Inbox { cursor, .. }) => cursor,
+            Answer::Completed(_) => after,
+            // There are two ways to go on. The messages after the offered cursor are often dropped by the next read.
+            Answer::Dropped { through } if self.draws.below(4) == 0 => through,
+            Answer::Dropped { .. } => 0,
+        };
+        self.cursors.insert(user, next);
     }
 
-    /// Asks the replica at `place`, without retries: a failed read had no effect. Returns the page.
+    /// Asks the replica at `place`, without retries: a failed read had no effect.
     async fn ask(
         &mut self,
         kind: Kind,
@@ -93,7 +98,7 @@ impl Client {
         path: &str,
         place: Place,
         parse: impl Fn(&Bytes) -> Result<Completion, ReadError>,
-    ) -> Option<Completion> {
+    ) -> Answer {
         let world = Arc::clone(&self.world);
         let request = Request::get(path);
         self.caller.limits = READ;
@@ -109,7 +114,7 @@ impl Client {
         world.journal.invoke(self.process, &op);
         let answer = tokio::select! {
             biased;
-            answer = self.caller.once(&request, place, &mut tries) => Some(answer),
+            answer = self.caller.try_once(&request, place, &mut tries) => Some(answer),
             () = world.stop.stopped() => None,
         };
         let completion = match answer {
@@ -121,7 +126,15 @@ impl Client {
                     Completion::Fail
                 })
             }
-            Some(Err(failed)) => {
+            Some(Err(refusal)) => {
+                if let Some(through) = pages::dropped_through(&refusal) {
+                    // The check of the history decides whether the cluster may have dropped them.
+                    world.journal.dropped(self.process, &op, through);
+                    world.board.dropped.fetch_add(1, Ordering::Relaxed);
+                    self.count(kind, &Completion::Fail, began, &tries);
+                    return Answer::Dropped { through };
+                }
+                let failed = refusal.failed;
                 let must_know = !matches!(
                     op,
                     Op::Read {
@@ -149,7 +162,7 @@ impl Client {
             }
         };
         self.done(kind, &op, &completion, began, &tries);
-        Some(completion).filter(|completion| *completion != Completion::Fail)
+        Answer::Completed(completion)
     }
 
     /// Draws the consistency of a read.

@@ -1,0 +1,172 @@
+//! Judges answers that leave out old messages. A cluster may drop a message only if it has as many
+//! newer ones as it promises to keep.
+//!
+//! A page with `after` 0 begins with the first message that is kept. If the cluster may have dropped
+//! the earlier ones, this judge moves the page's `after` past them. So the other judges need to know
+//! nothing about dropped messages.
+
+use crate::found::Found;
+use crate::places::Places;
+use crate::rule::Rule;
+use crate::store::{Ending, Inbox, InboxValue, NONE, Read, Skip, Store};
+
+pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Found) {
+    let Some(kept) = store.retain_messages else {
+        for skip in &store.skips {
+            found.add(Rule::Lost, &skip.lines, || {
+                let claim = claim(store, skip);
+                format!("{claim}, but the cluster must keep all messages.")
+            });
+        }
+        return;
+    };
+    let log = Log::new(store, places, kept);
+    for skip in &store.skips {
+        log.judge(store, skip, found);
+    }
+    for read in &mut store.reads {
+        if read.after == 0 && read.count == 0 {
+            log.move_empty_page(read);
+        }
+    }
+    for inbox in store.inboxes.iter_mut().filter(|inbox| inbox.after == 0) {
+        let shown = &store.inbox_values[inbox.values_at..][..inbox.count as usize];
+        log.move_inbox(inbox, shown, &store.users[inbox.user as usize].rooms);
+    }
+}
+
+fn claim(store: &Store, skip: &Skip) -> String {
+    let end = match skip.room {
+        Some(room) => format!(
+            "seq {} of room {}",
+            skip.through, store.rooms[room as usize]
+        ),
+        None => format!("log index {}", skip.through),
+    };
+    format!("An answer says that the messages up to {end} are dropped")
+}
+
+/// What the history reveals about the number of messages in a part of the log. Where sends with an
+/// unknown outcome leave a doubt, it assumes the most messages, so it raises no false alarm.
+struct Log<'a> {
+    places: &'a Places,
+    kept: u64,
+    /// The number of sends to each room that did not fail.
+    sent: Vec<u64>,
+    /// Ranks of events in order, each with the most entries that can have been committed by then.
+    committed: Vec<(u32, u64)>,
+}
+
+impl<'a> Log<'a> {
+    fn new(store: &Store, places: &'a Places, kept: u64) -> Self {
+        let mut sent = vec![0; store.rooms.len()];
+        let mut committed = Vec::new();
+        for send in &store.sends {
+            sent[send.room as usize] += u64::from(send.ending != Ending::Failed);
+            if send.ending == Ending::Acknowledged {
+                committed.push((store.clock.rank(send.invoke), send.log_index - 1));
+            }
+        }
+        let fresh = store
+            .reads
+            .iter()
+            .filter(|read| read.consistency.is_fresh());
+        committed.extend(fresh.map(|read| (store.clock.rank(read.invoke), read.applied_index)));
+        committed.sort_unstable();
+        // A bound holds for all earlier events, too.
+        let mut least = u64::MAX;
+        for (_, most) in committed.iter_mut().rev() {
+            least = least.min(*most);
+            *most = least;
+        }
+        Log {
+            places,
+            kept,
+            sent,
+            committed,
+        }
+    }
+
+    fn judge(&self, store: &Store, skip: &Skip, found: &mut Found) {
+        let [invoke, complete] = skip.lines;
+        if skip.applied_index.is_none() && !(1..skip.through).contains(&skip.after) {
+            return found.add(Rule::NotAPrefix, &skip.lines, || {
+                let (claim, after) = (claim(store, skip), skip.after);
+                format!("{claim}. That is no reason to refuse a read after {after}.")
+            });
+        }
+        let applied = skip.applied_index.unwrap_or_else(|| {
+            let answered = store.clock.rank(complete);
+            let next = self.committed.partition_point(|(rank, _)| *rank < answered);
+            self.committed.get(next).map_or(u64::MAX, |(_, most)| *most)
+        });
+        let (index, line) = match skip.room {
+            // The room does not have that message yet, so none is newer.
+            Some(room) if skip.through > self.most_seq(room, applied) => (applied, NONE),
+            Some(room) => self.last_acknowledged(room, skip.through),
+            None => (skip.through, NONE),
+        };
+        let newer = self.most_between(index, applied);
+        if newer < self.kept {
+            found.add(Rule::Lost, &[line, invoke, complete], || {
+                let (claim, kept) = (claim(store, skip), self.kept);
+                format!("{claim}. The cluster must keep {kept}, and has at most {newer} left.")
+            });
+        }
+    }
+
+    /// Lets an empty page begin after all messages of its room, if they may be dropped.
+    fn move_empty_page(&self, read: &mut Read) {
+        if self.may_drop(&[read.room], read.applied_index, read.applied_index) {
+            read.after = self.most_seq(read.room, read.applied_index);
+        }
+    }
+
+    /// Lets an inbox begin with its first message whose log index is known, if those before it may
+    /// be dropped.
+    fn move_inbox(&self, inbox: &mut Inbox, shown: &[InboxValue], rooms: &[u32]) {
+        let first = (0..).zip(shown).find_map(|(unknown, value)| {
+            let slot = self.places.rooms[value.room as usize].slot(value.seq)?;
+            Some((unknown, slot.log_index.checked_sub(1)?))
+        });
+        let (unknown, after) = first.unwrap_or((inbox.count, inbox.cursor));
+        if unknown <= inbox.limit && self.may_drop(rooms, after, inbox.applied_index) {
+            inbox.after = after;
+            inbox.values_at += unknown as usize;
+            inbox.count -= unknown;
+            inbox.limit -= unknown;
+        }
+    }
+
+    /// Whether the state at `applied` may lack all messages of these rooms up to a log index.
+    fn may_drop(&self, rooms: &[u32], through: u64, applied: u64) -> bool {
+        let newest = rooms.iter().map(|&room| {
+            let seq = self.places.rooms[room as usize].applied_at(through);
+            self.last_acknowledged(room, seq).0
+        });
+        self.most_between(newest.max().unwrap_or(0), applied) >= self.kept
+    }
+
+    /// The log index and the line of a room's last acknowledged message up to a seq.
+    fn last_acknowledged(&self, room: u32, seq: u64) -> (u64, u32) {
+        let slots = self.places.rooms[room as usize].slots.iter();
+        let last = slots.take(seq as usize).rfind(|slot| slot.log_index > 0);
+        last.map_or((0, NONE), |slot| (slot.log_index, slot.line))
+    }
+
+    /// The highest seq that a room can have at a log index.
+    fn most_seq(&self, number: u32, index: u64) -> u64 {
+        let room = &self.places.rooms[number as usize];
+        let next = room.first_applied(room.applied_at(index), u64::MAX);
+        next.map_or(self.sent[number as usize], |(seq, _)| seq - 1)
+    }
+
+    /// The most messages that the log can have above the index `after` and up to `through`.
+    fn most_between(&self, after: u64, through: u64) -> u64 {
+        let of_rooms = (0..).zip(&self.places.rooms).map(|(number, room)| {
+            let last = self.most_seq(number, through);
+            last.saturating_sub(room.applied_at(after))
+        });
+        of_rooms.sum::<u64>().min(through.saturating_sub(after))
+    }
+}
