@@ -250,6 +250,8 @@ fn the_page_has_the_fields_of_a_history() {
     };
     writer.invoke(1_000, 3, &send).unwrap();
     writer.complete(9_000, 3, &send, &sent).unwrap();
+    let mut dropping = Writer::with_retention(Vec::new(), Some(200));
+    dropping.dropped(1, 3, &read_room, 50).unwrap();
     for (op, completion) in [(read_room, shown), (inbox, read_inbox)] {
         writer.invoke(1, 3, &op).unwrap();
         writer.complete(2, 3, &op, &completion).unwrap();
@@ -257,7 +259,8 @@ fn the_page_has_the_fields_of_a_history() {
     writer.nemesis(3, "pause", Some(1), "the leader").unwrap();
     writer.member(4, 12, 7).unwrap();
     writer.digest(5, 1, 907, "0abc").unwrap();
-    let history = String::from_utf8(writer.finish().unwrap()).unwrap();
+    let lines = [writer.finish().unwrap(), dropping.finish().unwrap()];
+    let history = String::from_utf8(lines.concat()).unwrap();
 
     let mut written: BTreeMap<String, BTreeSet<&'static str>> = BTreeMap::new();
     for line in history.lines() {

@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::MutexGuard;
 
-use super::links::Local;
-use super::wire::Frame;
+use super::local::Local;
 use crate::log::{IdentityError, KnownPeers};
 use crate::raft::{Members, NodeId};
 
@@ -29,7 +28,7 @@ fn update<T>(local: &Local, change: impl FnOnce(&mut KnownPeers) -> T) -> T {
     let outcome = change(&mut known);
     if known.directories().len() > before {
         local.context.shared.note_ids(known.directories().keys());
-        local.more_peers.send_replace(());
+        local.more_peers.notify_waiters();
     }
     outcome
 }
@@ -43,9 +42,16 @@ pub(super) fn check(local: &Local, peer: NodeId, directory_id: &str) -> Result<(
     Ok(())
 }
 
-/// Returns the frame that tells a peer the directories of the other replicas.
-pub(super) fn frame(local: &Local) -> Frame {
-    Frame::Directories(lock(local).directories().clone())
+/// Waits until this replica knows more than `told` directories, and returns all of them.
+pub(super) async fn news(local: &Local, told: usize) -> Directories {
+    loop {
+        let more = local.more_peers.notified();
+        let known = lock(local).directories().clone();
+        if known.len() > told {
+            return known;
+        }
+        more.await;
+    }
 }
 
 /// Learns the directories that a peer knows. Returns false if it cannot record them, for example on a full disk. The peer

@@ -9,7 +9,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
 use super::directories;
-use super::links::Local;
+use super::local::Local;
 use super::mailbox::Input;
 use super::wire::{Hello, ReadError, Welcome, read_frame};
 use crate::env::Stream;

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -12,22 +13,21 @@ use bytes::BytesMut;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinHandle};
 use tokio::time::timeout;
 
 use super::applier::Ask;
-use super::context::Context;
 use super::directories;
 use super::handshake::{self, ConnectError};
+use super::local::Local;
 use super::mailbox::Input;
 use super::outbox::{Outbox, Outgoing, outbox};
-use super::transfers::Transfer;
 use super::wire::{Frame, ReadError, WireError, read_frame};
 use crate::codec::DecodeError;
 use crate::env::{Listener, Stream};
 use crate::http::MAX_MEMBERS;
-use crate::log::{Identity, KnownPeers, USE_LATER};
+use crate::log::USE_LATER;
 use crate::raft::NodeId;
 
 /// About how much to write to a connection at once, in bytes.
@@ -39,22 +39,6 @@ const REDIAL: (Duration, Duration) = (Duration::from_millis(20), Duration::from_
 /// The most connections of peers at once, including those in their handshake. Each member may open a new one before its
 /// old one has ended.
 const MAX_CONNECTIONS: usize = 2 * MAX_MEMBERS;
-
-/// What the links need of this node.
-#[derive(Debug)]
-pub(crate) struct Local {
-    pub(crate) context: Context,
-    pub(crate) identity: Identity,
-    /// The HTTP address that this replica tells its peers.
-    pub(crate) url: String,
-    pub(crate) known_peers: Mutex<KnownPeers>,
-    /// Tells the links that `known_peers` has grown.
-    pub(crate) more_peers: watch::Sender<()>,
-    /// The way to the applier.
-    pub(crate) asks: mpsc::Sender<Ask>,
-    /// The way to the actor that sends and receives checkpoints.
-    pub(crate) transfers: mpsc::Sender<(NodeId, Transfer)>,
-}
 
 /// Starts the link to `peer` and returns its outbox and its task.
 pub(crate) fn dial(local: &Arc<Local>, peer: NodeId, address: String) -> (Outbox, JoinHandle<()>) {
@@ -153,14 +137,16 @@ impl Link {
     /// Sends frames until the connection breaks. Frames that wait at the same time are sent together.
     async fn send_frames(&mut self, mut stream: Box<dyn Stream>) -> io::Error {
         let mut buffer = Vec::new();
-        let mut more_peers = self.local.more_peers.subscribe();
-        more_peers.mark_changed();
+        let mut more_peers = pin!(directories::news(&self.local, 0));
         let mut nothing = [0; 1];
         loop {
             let first = tokio::select! {
                 biased;
                 // ⚠ This comes first, so the peer knows a replica's directory before the entry that lets it vote.
-                Ok(()) = more_peers.changed() => directories::frame(&self.local),
+                known = &mut more_peers => {
+                    more_peers.set(directories::news(&self.local, known.len()));
+                    Frame::Directories(known)
+                }
                 Some(frame) = self.frames.next() => frame,
                 // The peer sends nothing on this connection, so reading only detects its end.
                 read = stream.read(&mut nothing) => {

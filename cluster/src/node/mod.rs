@@ -40,6 +40,7 @@ mod error;
 mod handle;
 mod handshake;
 mod links;
+mod local;
 pub(crate) mod mailbox;
 mod metrics;
 mod options;

@@ -7,7 +7,8 @@ use std::sync::atomic::Ordering;
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-use super::links::{self, Local};
+use super::links;
+use super::local::Local;
 use super::outbox::Outbox;
 use super::wire::Frame;
 use crate::http::MAX_MEMBERS;

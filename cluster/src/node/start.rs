@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinHandle;
 
 use super::applier::{self, Applier, blocking};
@@ -15,6 +15,7 @@ use super::checkpoints::{self, Checkpoints, Start};
 use super::consensus::{self, Consensus};
 use super::context::Context;
 use super::handle::{Inner, Node};
+use super::local::Local;
 use super::mailbox::mailbox;
 use super::peers::Peers;
 use super::state::{Applied, View};
@@ -116,12 +117,12 @@ pub async fn start(
         serving: false,
     });
 
-    let local = Arc::new(links::Local {
+    let local = Arc::new(Local {
         context: context.clone(),
         identity,
         url,
         known_peers: Mutex::new(known_peers),
-        more_peers: watch::Sender::default(),
+        more_peers: Notify::new(),
         asks: asks_tx.clone(),
         transfers: transfers_tx,
     });
