@@ -95,9 +95,8 @@ async fn the_scarce_resource_is_named() {
     assert!(found.starts_with("processor ("), "{found}");
 }
 
-/// How often the generator is tried. Tests without a cluster may use its only processor meanwhile, so the tries must
-/// outlast them.
-const TRIES: usize = 30;
+/// How often the generator is tried. Other programs may need its only processor, too.
+const TRIES: usize = 5;
 
 /// Starts a command that may use one processor only.
 fn start_on_one_processor(arguments: &[&str]) -> Running {
