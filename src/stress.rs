@@ -88,7 +88,7 @@ pub(crate) struct Args {
     mailbox: Mailbox,
     /// Drop old messages, and keep at least N of the newest ones [default: keep all].
     ///
-    /// With a few hundred, a replica that was away needs a checkpoint from its leader. A message
+    /// With a few hundred, a replica that was away may need a checkpoint from its leader. A message
     /// that is dropped too early counts as lost.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..1 << 53))]

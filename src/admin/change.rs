@@ -53,7 +53,7 @@ impl Change {
             may_be_made |= refused.is("change-unanswered")
                 || refused.is("unanswered")
                 || matches!(refused, RequestError::Unknown { .. });
-            // ⚠ A status also shows members that are not committed. They are if the replica has committed its whole log, or
+            // ⚠ A status also shows members that are not committed. Trust it only if the whole log is committed, or
             // if the leader says that the replica to remove is gone.
             let is_gone = refused.is("no-such-node");
             if may_be_made

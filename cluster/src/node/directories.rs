@@ -86,11 +86,11 @@ fn to_record(
     let news = others.filter_map(|(peer, told)| match ours.get(&peer) {
         None => Some((peer, told)),
         Some(own) if *own == told => None,
-        // ⚠ Either directory may be the lost one, and the peer may vote by an entry that this replica still lacks.
+        // ⚠ Either directory may be the lost one, and an entry that this replica lacks may have promoted the peer.
         Some(_) if !members.is_voter(peer) => Some((peer, SEVERAL.to_owned())),
         // A voter has learned the right directory before the entry that lets the peer vote.
         Some(_) if members.is_voter(id) => None,
-        // Following a doubt would make this replica switch to and fro between two peers' records.
+        // Keep the record. Otherwise it would alternate between `SEVERAL` and a directory, with a restart each time.
         Some(own) if own == SEVERAL || told == SEVERAL => None,
         // A new replica may have met the peer before it heard from any other voter.
         Some(_) => Some((peer, told)),

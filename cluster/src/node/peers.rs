@@ -28,8 +28,8 @@ struct Peer {
 pub(crate) struct Peers {
     local: Arc<Local>,
     links: BTreeMap<NodeId, Peer>,
-    /// The addresses of former members, and of replicas that have introduced themselves. Either may be a member by
-    /// entries that this replica lacks.
+    /// The addresses of former members, and of replicas that have introduced themselves. Entries that this replica
+    /// lacks may have made them members.
     met: BTreeMap<NodeId, String>,
     outboxes: watch::Sender<Outboxes>,
 }
@@ -95,8 +95,8 @@ impl Peers {
         self.connect_to_met(id);
     }
 
-    /// Makes sure that a replica without a leader can answer a message. ⚠ Its vote may be needed by a candidate that it
-    /// takes for no member. If that one's connection is still open from earlier, it does not introduce itself again.
+    /// Makes sure that a replica without a leader can answer a message. ⚠ A candidate may need its vote although
+    /// its log does not list that candidate. A candidate whose connection is still open does not send its address again.
     pub(crate) fn heard_from(&mut self, id: NodeId) {
         if !self.local.context.shared.has_leader.load(Ordering::Relaxed) {
             self.connect_to_met(id);

@@ -94,7 +94,7 @@ impl Plan {
     /// Returns the size of the replicas' log segments.
     pub(super) fn segment_bytes(&self) -> u64 {
         if self.retain_messages.is_some() {
-            // Replicas remove whole segments. With the smallest ones, a replica needs a checkpoint after a few
+            // Replicas remove whole segments. With the smallest ones, a replica may need a checkpoint after a few
             // seconds away.
             MIN_SEGMENT_BYTES
         } else {

@@ -95,7 +95,7 @@ fn a_story_tells_faults_roles_and_calls() {
     }
 }
 
-/// In these seeds, a replica gets messages from a leader or a candidate that it takes for no member.
+/// These seeds failed when a replica could not answer a leader or candidate that its log did not list.
 #[test]
 fn a_replica_answers_a_member_that_it_does_not_know_of() {
     for seed in [15_181, 26_094, 63_239] {

@@ -25,7 +25,7 @@ pub(super) enum OpenChange {
 /// What a request has begun.
 enum Begun {
     Change,
-    /// The cluster is as the request wants it.
+    /// The cluster already has the requested state.
     Nothing,
 }
 

@@ -83,7 +83,7 @@ impl Client {
         let next = match answered.await {
             Answer::Completed(Completion::Inbox { cursor, .. }) => cursor,
             Answer::Completed(_) => after,
-            // There are two ways to go on. The messages after the offered cursor are often dropped by the next read.
+            // Mostly start again with 0: the offered cursor is often outdated before the next read.
             Answer::Dropped { through } if self.draws.below(4) == 0 => through,
             Answer::Dropped { .. } => 0,
         };
