@@ -22,7 +22,7 @@ pub(crate) struct Place {
     #[arg(long, value_name = "ADDRESS")]
     peer: Option<String>,
     /// Longest time to wait until the new replica has caught up.
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10m")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "20m")]
     timeout: Duration,
 }
 

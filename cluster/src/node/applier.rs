@@ -65,6 +65,8 @@ pub(crate) struct Work {
     /// The last committed entry that is durable on this replica. Entries may be committed before this
     /// replica's disk has them.
     pub(crate) durable: LogIndex,
+    /// How many further entries the leader has committed.
+    pub(crate) lag: u64,
     /// The clients of these entries, in order.
     pub(crate) writes: Vec<CommittedWrite>,
     /// Reads whose read index is known.
@@ -225,7 +227,7 @@ impl Applier {
                 tokio::task::consume_budget().await;
             }
             self.publish();
-            self.offer_checkpoint();
+            self.offer_checkpoint(work.lag);
         }
         for write in writes.0 {
             // The entry of this write was not among the committed ones.

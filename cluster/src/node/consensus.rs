@@ -347,6 +347,7 @@ impl Consensus {
         if let Some(committed) = committed {
             let status = self.core.status();
             work.durable = status.durable_index.min(status.commit_index);
+            work.lag = self.core.lag();
             work.writes = self.committed_writes(committed.through, now);
             work.committed = Some((committed, now));
         }

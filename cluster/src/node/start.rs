@@ -42,7 +42,7 @@ const MAX_INFLIGHT_APPENDS: usize = 2;
 /// larger batches. With the limit, a replica that joins takes little time from the others.
 const SPARE_PACE: SparePace = SparePace {
     delay: Duration::from_millis(10),
-    bytes_per_second: NonZeroU32::new(4 << 20),
+    bytes_per_second: NonZeroU32::new(2 << 20),
 };
 /// The most proposals that are not committed yet, or not durable on the leader's own disk, in bytes.
 /// These are 100,000 messages of 128 bytes, far more than all clients together have open. The bound

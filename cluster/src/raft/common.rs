@@ -271,7 +271,7 @@ impl Common {
 
     /// Asks the driver to read entries from `first` on for `peer`, unless a read for this peer is
     /// already open.
-    pub(super) fn fetch(&mut self, peer: NodeId, first: LogIndex, spare: bool) {
+    pub(super) fn fetch(&mut self, peer: NodeId, first: LogIndex, max_bytes: usize) {
         if self.open_fetches.contains_key(&peer) {
             return;
         }
@@ -282,11 +282,7 @@ impl Common {
             // Also entries that are still in memory. Otherwise the follower could not get past the first of them, which
             // moves on all the time.
             last: self.log.durable(),
-            max_bytes: if spare {
-                self.spare.piece(self.config.max_append_bytes)
-            } else {
-                self.config.max_append_bytes
-            },
+            max_bytes,
         });
     }
 

@@ -51,6 +51,8 @@ pub(super) struct Follower {
     pub(super) leader: Option<NodeId>,
     /// The log is known to equal the leader's up to this index.
     matched: LogIndex,
+    /// The highest commit index that the leader's messages named.
+    pub(super) leader_commit: LogIndex,
     /// The last index that this follower has acknowledged.
     acknowledged: LogIndex,
     /// The newest round that the leader's messages named.
@@ -66,6 +68,7 @@ impl Follower {
             leader,
             // Every leader has all committed entries.
             matched: common.commit,
+            leader_commit: 0,
             acknowledged: 0,
             round: 0,
             reply_due: false,
@@ -85,6 +88,7 @@ impl Follower {
             return;
         }
         self.round = self.round.max(message.round);
+        self.leader_commit = self.leader_commit.max(message.commit);
         self.reads.ask_again(common, now);
         let end = message.prev_index + message.entries.len() as LogIndex;
         let is_heartbeat = message.entries.is_empty();
@@ -179,6 +183,8 @@ impl Follower {
         let Follower {
             leader,
             matched,
+            // No decision of the core depends on it.
+            leader_commit: _,
             acknowledged,
             round,
             reply_due,

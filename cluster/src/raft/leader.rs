@@ -13,6 +13,7 @@ use super::io::{PeerProgress, ProposeRefusal, ReadMode};
 use super::message::{AppendResult, Body};
 use super::progress::Progress;
 use super::reads::{Asker, LeaderReads, Rounds};
+use super::spare::Allowance;
 use super::types::{Entry, LogIndex, NodeId, Payload, Term};
 use crate::time::Time;
 
@@ -101,6 +102,9 @@ impl Leader {
             return Err(ProposeRefusal::Overloaded);
         }
         self.open_bytes += bytes;
+        for peer in self.peers.values_mut() {
+            peer.allowance.proposed(bytes);
+        }
         let index = common.append(Payload::Command(command));
         Ok((common.term(), index))
     }
@@ -253,13 +257,7 @@ impl Leader {
 
     /// Sends entries that were read from the log for a follower far behind. Without entries, the
     /// read failed.
-    pub(super) fn fetched(
-        &mut self,
-        common: &mut Common,
-        now: Time,
-        peer: NodeId,
-        entries: Vec<Entry>,
-    ) {
+    pub(super) fn fetched(&mut self, common: &mut Common, peer: NodeId, entries: Vec<Entry>) {
         let Some(progress) = self.peers.get_mut(&peer) else {
             return;
         };
@@ -273,7 +271,7 @@ impl Leader {
             entry.index == index && common.log.term(index) == Some(entry.term)
         });
         if wanted && ours && progress.may_send(common.config.max_inflight_appends) {
-            send_entries(common, now, peer, progress, self.rounds.newest(), entries);
+            send_entries(common, peer, progress, self.rounds.newest(), entries);
         }
     }
 
@@ -310,7 +308,7 @@ impl Leader {
     pub(super) fn poll_timeout(&self) -> Time {
         let heartbeat = (!self.peers.is_empty()).then_some(self.heartbeat_at);
         let transfer = self.transfer.as_ref().map(|transfer| transfer.until);
-        let entries = self.peers.values().filter_map(Progress::send_at);
+        let entries = self.peers.values().filter_map(|peer| peer.send_by);
         let next = heartbeat.into_iter().chain(transfer).chain(entries).min();
         next.unwrap_or(Time::from_nanos(u64::MAX))
     }
@@ -335,19 +333,21 @@ impl Leader {
             if beat {
                 peer.fetch_failed = false;
             }
-            peer.spare = spare.contains(id);
-            let delay = if peer.spare && !beat {
+            let is_spare = spare.contains(id);
+            if is_spare {
+                peer.allowance.refill(common, now);
+            } else {
+                peer.allowance = Allowance::unlimited(now);
+            }
+            let delay = if is_spare && !beat && !peer.has_full_message(common) {
                 common.spare.delay
             } else {
                 Duration::ZERO
             };
-            let last = common.log.last();
-            if !peer.rests(last, now) {
-                if peer.waits(last, now, delay) {
-                    continue;
-                }
-                send_what_is_missing(common, now, *id, peer, round);
+            if peer.waits(common.log.last(), now, delay) {
+                continue;
             }
+            send_what_is_missing(common, *id, peer, round);
             if beat {
                 append_entries(common, *id, peer, round, Vec::new());
             }
@@ -405,19 +405,12 @@ impl Leader {
     }
 }
 
-/// Sends a follower the next entries, as far as its window allows.
-fn send_what_is_missing(
-    common: &mut Common,
-    now: Time,
-    id: NodeId,
-    peer: &mut Progress,
-    round: u64,
-) {
+/// Sends a follower the next entries, as far as its window and its allowance permit.
+fn send_what_is_missing(common: &mut Common, id: NodeId, peer: &mut Progress, round: u64) {
     let max_in_flight = common.config.max_inflight_appends;
-    let max_bytes = common.config.max_append_bytes;
     while peer.next_index <= common.log.last()
         && peer.may_send(max_in_flight)
-        && peer.rest.is_none()
+        && let Some(max_bytes) = peer.allowance.next_message(common)
     {
         let in_memory = peer.next_index >= common.log.tail_first();
         let entries = if in_memory {
@@ -427,31 +420,27 @@ fn send_what_is_missing(
             Vec::new()
         } else {
             if !peer.fetch_failed {
-                common.fetch(id, peer.next_index, peer.spare);
+                common.fetch(id, peer.next_index, max_bytes);
             }
             return;
         };
-        send_entries(common, now, id, peer, round, entries);
+        send_entries(common, id, peer, round, entries);
     }
 }
 
-/// Sends a follower its next entries. If it lacks more of them and is not needed now, it then rests.
+/// Sends a follower its next entries.
 fn send_entries(
     common: &mut Common,
-    now: Time,
     id: NodeId,
     peer: &mut Progress,
     round: u64,
     entries: Vec<Entry>,
 ) {
-    let count = entries.len();
     let bytes = entries.iter().map(Entry::encoded_len).sum();
-    let last = peer.next_index - 1 + count as LogIndex;
+    let last = peer.next_index - 1 + entries.len() as LogIndex;
     append_entries(common, id, peer, round, entries);
     peer.sent(last);
-    if let Some(time) = common.spare.time_for(bytes) {
-        peer.rest(common.log.last(), count, now, time);
-    }
+    peer.allowance.sent(bytes);
 }
 
 /// Sends an AppendEntries that begins at the follower's next index. Without entries it is a

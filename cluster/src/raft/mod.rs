@@ -135,6 +135,16 @@ impl Raft {
         self.common.spare = pace;
     }
 
+    /// How many committed entries of its leader this replica still lacks, as far as it knows.
+    pub fn lag(&self) -> u64 {
+        match &self.role {
+            RoleState::Follower(follower) => {
+                follower.leader_commit.saturating_sub(self.common.commit)
+            }
+            _ => 0,
+        }
+    }
+
     /// Handles a message from another replica.
     pub fn step(&mut self, now: Time, from: NodeId, message: Message) {
         let Message { term, body } = message;
@@ -285,7 +295,7 @@ impl Raft {
     /// not be read.
     pub fn entries_fetched(
         &mut self,
-        now: Time,
+        _now: Time,
         peer: NodeId,
         first: LogIndex,
         entries: Vec<Entry>,
@@ -295,7 +305,7 @@ impl Raft {
         }
         self.common.open_fetches.remove(&peer);
         if let RoleState::Leader(leader) = &mut self.role {
-            leader.fetched(&mut self.common, now, peer, entries);
+            leader.fetched(&mut self.common, peer, entries);
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::explore::Fingerprint;
 use super::log::RaftLog;
-use super::spare::Rest;
+use super::spare::Allowance;
 use super::types::{LogIndex, Term};
 use crate::time::Time;
 
@@ -39,12 +39,8 @@ pub(super) struct Progress {
     pace: Pace,
     /// When to send the entries that wait for further ones; none if none wait.
     pub(super) send_by: Option<Time>,
-    /// Whether a majority has the newest entries without this follower.
-    pub(super) spare: bool,
-    /// A spare follower that lacks many entries gets no more of them for now.
-    pub(super) rest: Option<Rest>,
-    /// When the last such pause was to end.
-    pub(super) rested_until: Time,
+    /// Limits what the follower gets while no majority needs it.
+    pub(super) allowance: Allowance,
     /// The newest round that the follower answered.
     pub(super) round: u64,
     /// When that round was sent. ⚠ The lease counts from this time, not from the answer.
@@ -65,9 +61,7 @@ impl Progress {
             needs_checkpoint: false,
             pace: Pace::Probe { waiting: false },
             send_by: None,
-            spare: false,
-            rest: None,
-            rested_until: now,
+            allowance: Allowance::unlimited(now),
             round: 0,
             round_sent_at: None,
             heard_at: now,
@@ -186,9 +180,7 @@ impl Progress {
             pace,
             // Times are not part of the fingerprint.
             send_by: _,
-            spare: _,
-            rest: _,
-            rested_until: _,
+            allowance: _,
             round,
             round_sent_at: _,
             heard_at: _,

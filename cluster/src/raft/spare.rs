@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::common::Common;
 use super::leader::Leader;
 use super::progress::Progress;
-use super::types::{LogIndex, NodeId};
+use super::types::NodeId;
 use crate::time::Time;
 
 /// How fast a leader sends entries to a follower that no majority needs.
@@ -16,66 +16,75 @@ use crate::time::Time;
 pub struct SparePace {
     /// How long new entries may wait. The follower then gets them in fewer messages.
     pub delay: Duration,
-    /// The limit for a follower that lacks many entries, in encoded bytes. It gets more if clients send more than half as
-    /// much meanwhile, so that it catches up in any case.
+    /// The limit for a follower that lacks many entries, in encoded bytes. In addition, it gets twice as much as clients send
+    /// meanwhile, so that it catches up under load too.
     pub bytes_per_second: Option<NonZeroU32>,
 }
 
-/// How many messages a second bring a follower up to the limit. Each takes the processor from other replicas on the same
-/// machine, so short ones delay less.
-const PIECES_PER_SECOND: u32 = 64;
+/// ⚠ Each proposed byte adds this much to an allowance. Below 1, a follower would fall behind a busy leader for good.
+const PER_PROPOSED_BYTE: i64 = 2;
+/// A follower waits until it may get this fraction of a second's bytes, because each message costs it a sync.
+const LEAST_PART: u32 = 200;
 
-impl SparePace {
-    /// The most entries to read from the log for one message, in encoded bytes.
-    pub(super) fn piece(&self, most: usize) -> usize {
-        self.bytes_per_second.map_or(most, |limit| {
-            most.min((limit.get() / PIECES_PER_SECOND) as usize)
-        })
-    }
-
-    /// How long `bytes` take; none without a limit.
-    pub(super) fn time_for(&self, bytes: usize) -> Option<Duration> {
-        let second = Duration::from_secs(1).as_nanos() as u64;
-        self.bytes_per_second
-            .map(|limit| Duration::from_nanos(bytes as u64 * second / u64::from(limit.get())))
-    }
+/// How many bytes of entries a follower may get now: a token bucket. A message takes all that has gathered. So messages are
+/// short on a fast network, where they then disturb little, and long on a slow one, where few can be on their way.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Allowance {
+    /// None if nothing limits the follower. It is negative after an entry that was longer than the allowance.
+    bytes: Option<i64>,
+    /// When it last grew with the time.
+    at: Time,
 }
 
-/// A pause between two messages to a follower that lacks many entries.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Rest {
-    /// When it ends.
-    until: Time,
-    /// ⚠ It also ends with this new entry. The follower would never catch up if clients sent more than it gets.
-    or_with: LogIndex,
+impl Allowance {
+    pub(super) fn unlimited(now: Time) -> Self {
+        Allowance {
+            bytes: None,
+            at: now,
+        }
+    }
+
+    /// Adds the bytes for the time since the last call. A follower that was not limited begins with a full allowance.
+    pub(super) fn refill(&mut self, common: &Common, now: Time) {
+        let Some(rate) = common.spare.bytes_per_second else {
+            return;
+        };
+        let full = (common.config.max_append_bytes * common.config.max_inflight_appends) as i64;
+        let earned = (now.since(self.at).as_secs_f64() * f64::from(rate.get())) as i64;
+        self.bytes = Some(self.bytes.map_or(full, |bytes| full.min(bytes + earned)));
+        // Keep the time that was too short for a byte.
+        if earned > 0 {
+            self.at = now;
+        }
+    }
+
+    pub(super) fn proposed(&mut self, bytes: usize) {
+        self.bytes = self
+            .bytes
+            .map(|left| left + PER_PROPOSED_BYTE * bytes as i64);
+    }
+
+    pub(super) fn sent(&mut self, bytes: usize) {
+        self.bytes = self.bytes.map(|left| left - bytes as i64);
+    }
+
+    /// The most bytes for the next message; none if the follower must wait.
+    pub(super) fn next_message(&self, common: &Common) -> Option<usize> {
+        let most = common.config.max_append_bytes;
+        let (Some(bytes), Some(rate)) = (self.bytes, common.spare.bytes_per_second) else {
+            return Some(most);
+        };
+        let bytes = usize::try_from(bytes).ok()?;
+        let least = most.min((rate.get() / LEAST_PART) as usize);
+        (bytes >= least).then_some(bytes.min(most))
+    }
 }
 
 impl Progress {
-    /// Whether the follower gets no entries for now. `last` is the leader's last entry.
-    pub(super) fn rests(&mut self, last: LogIndex, now: Time) -> bool {
-        let spare = self.spare;
-        self.rest
-            .take_if(|rest| !spare || now >= rest.until || last >= rest.or_with);
-        if self.rest.is_some() {
-            self.send_by = None;
-        }
-        self.rest.is_some()
-    }
-
-    /// When to send the entries that wait; none if none wait.
-    pub(super) fn send_at(&self) -> Option<Time> {
-        self.send_by.or(self.rest.map(|rest| rest.until))
-    }
-
-    /// Begins a rest after `sent` entries, if the follower lacks more of them and is not needed now.
-    pub(super) fn rest(&mut self, last: LogIndex, sent: usize, now: Time, time: Duration) {
-        if self.spare && !self.is_probing() && self.next_index <= last {
-            let or_with = last + (sent as LogIndex / 2).max(1);
-            // Reading the log took a part of the time.
-            let until = self.rested_until.clamp(now - time, now) + time;
-            self.rested_until = until;
-            self.rest = Some(Rest { until, or_with });
-        }
+    /// Whether this follower is far behind and may get a full message. A delay could not make that message longer.
+    pub(super) fn has_full_message(&self, common: &Common) -> bool {
+        self.next_index < common.log.tail_first()
+            && self.allowance.next_message(common) == Some(common.config.max_append_bytes)
     }
 }
 

@@ -485,6 +485,67 @@ fn a_replica_that_lacks_dropped_entries_gets_a_checkpoint() {
     });
 }
 
+/// Starts a cluster, and a follower that lacks `messages` messages with this text. Returns that follower too.
+async fn with_a_follower_behind(
+    messages: u64,
+    text: &str,
+    checkpoint_entries: u64,
+) -> (Cluster, NodeId) {
+    let limits = node::Limits {
+        raft_tail_bytes: 1 << 20,
+        checkpoint_entries,
+        ..node::Limits::default()
+    };
+    let mut cluster = Cluster::start_with(10, 3, Mailbox::Lanes, limits).await;
+    cluster.create_lobby().await;
+    let behind = cluster.leader().await % 3 + 1;
+    cluster.crash(behind);
+    for _ in 0..messages {
+        cluster.write(send(text), None).await;
+    }
+    cluster.boot(behind, false).await;
+    (cluster, behind)
+}
+
+/// The client sends several times as much as a follower gets from an idle leader.
+#[test]
+fn a_follower_catches_up_with_a_busy_leader() {
+    simulate(async {
+        let text = "x".repeat(60_000);
+        let (cluster, behind) = with_a_follower_behind(100, &text, 100_000).await;
+        for _ in 0..500 {
+            cluster.write(send(&text), None).await;
+        }
+        let applied = |id| cluster.nodes[&id].0.applied().0;
+        let lag = applied(cluster.leader().await) - applied(behind);
+        assert!(lag < 10, "the follower lacks {lag} entries");
+    });
+}
+
+#[test]
+fn a_follower_writes_few_checkpoints_while_it_catches_up() {
+    simulate(async {
+        const MESSAGES: u64 = 6_000;
+        let (cluster, behind) = with_a_follower_behind(MESSAGES, &"x".repeat(900), 200).await;
+        let mut checkpoints: Vec<u64> = Vec::new();
+        for _ in 0..500 {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            let metrics = cluster.nodes[&behind].0.metrics();
+            let index = metrics
+                .lines()
+                .find_map(|line| line.strip_prefix("telegraft_checkpoint_index "));
+            checkpoints.push(index.unwrap().parse().unwrap());
+        }
+        checkpoints.dedup();
+        // The others have written 30.
+        assert!(checkpoints.len() < 10, "{checkpoints:?}");
+        assert!(
+            checkpoints.last() > Some(&(MESSAGES - 200)),
+            "{checkpoints:?}"
+        );
+    });
+}
+
 #[test]
 fn metrics_count_log_writes_and_stages() {
     simulate(async {

@@ -11,10 +11,13 @@ const CHECKPOINT_PART: u64 = 64;
 
 impl Applier {
     /// Hands over the state for a checkpoint if enough entries were applied since the last one.
-    pub(super) fn offer_checkpoint(&mut self) {
+    ///
+    /// A replica that lacks `lag` entries waits until it has come half of the way. It applies entries much faster than usual,
+    /// and so many checkpoints would slow down the other replicas on its machine.
+    pub(super) fn offer_checkpoint(&mut self, lag: u64) {
         let messages = self.chat.kept_messages();
         let distance = self.checkpoint_distance.max(messages / CHECKPOINT_PART);
-        let due = self.since_checkpoint >= distance
+        let due = self.since_checkpoint >= distance.max(lag)
             || self.bytes_since_checkpoint >= self.checkpoint_bytes;
         if due && let Ok(place) = self.channels.images.try_reserve() {
             place.send(self.chat.image());
