@@ -14,10 +14,10 @@ use crate::report::text::Text;
 use crate::summary::Group;
 
 const CAPTION: &str = "\
-Response times of sends while the cluster has additional work. Each number is the median over the seconds with this work \
+Response times of sends while the cluster has additional work. p50 and p99 are medians over the seconds with this work \
 alone. The ratios compare it with no additional work, before the cluster has more replicas.";
 
-const COLUMNS: [Column; 9] = [
+const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::text("meanwhile", "meanwhile"),
@@ -27,6 +27,7 @@ const COLUMNS: [Column; 9] = [
     Column::number("p99_ms", "p99", "ms"),
     Column::number("p99_ratio", "p99 ratio", "×"),
     Column::number("p50_ratio", "p50 ratio", "×"),
+    Column::number("worst_p99_ms", "p99 of the worst second", "ms"),
 ];
 
 /// What the cluster does besides its usual work.
@@ -123,6 +124,8 @@ struct Measured {
     took_s: Option<f64>,
     p50_ms: f64,
     p99_ms: f64,
+    /// The highest p99 of a single second, which the median hides.
+    worst_p99_ms: f64,
 }
 
 /// Returns what was measured during a task, or without any. None if there was no second with this alone.
@@ -151,6 +154,7 @@ fn measured(run: &Run, task: Option<Task>) -> Option<Measured> {
         entries: entries.filter_map(|second| second.commit_index).max(),
         took_s,
         p50_ms: spread(p50)?.median,
+        worst_p99_ms: p99.iter().copied().reduce(f64::max)?,
         p99_ms: spread(p99)?.median,
     })
 }
@@ -191,13 +195,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Cell::number(Some(measured.p99_ms)),
                 Cell::number(ratio.map(|usual| measured.p99_ms / usual.p99_ms)),
                 Cell::number(ratio.map(|usual| measured.p50_ms / usual.p50_ms)),
+                Cell::number(Some(measured.worst_p99_ms)),
             ]);
         }
     }
     table
 }
 
-/// Describes each configuration in a sentence or two.
+/// Describes each configuration in a few sentences.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let sentences = grown(context).into_iter().filter_map(|(group, run)| {
         let usual = measured(run, None)?;
@@ -212,6 +217,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         for (task, what) in [
             (Task::Restart, "a follower serves again after"),
             (Task::Join, "a new replica votes after"),
+            (Task::Replace, "a replica is replaced after"),
         ] {
             if let Some(took) = measured(run, Some(task)).and_then(|measured| measured.took_s) {
                 times.push(format!("{what} {} s", sig3(took)));
@@ -220,17 +226,14 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         if !times.is_empty() {
             text += &format!(": {}", listed(&times, "and"));
         }
-        let tasks = [Task::Checkpoint, Task::Join, Task::Replace];
-        let ratios = tasks.into_iter().filter_map(|task| {
-            let ratio = measured(run, Some(task))?.p99_ms / usual.p99_ms;
-            Some(format!("{} times as high while {task}", sig3(ratio)))
-        });
-        let ratios: Vec<String> = ratios.collect();
-        if !ratios.is_empty() {
-            let ratios = listed(&ratios, "and");
-            text += &format!(
-                ". Compared with a cluster without additional work, the p99 of sends is {ratios}"
-            );
+        for task in [Task::Checkpoint, Task::Join, Task::Replace] {
+            if let Some(measured) = measured(run, Some(task)) {
+                text += &format!(
+                    ". While {task}, sends have {} times their usual p50 and {} times their usual p99",
+                    sig3(measured.p50_ms / usual.p50_ms),
+                    sig3(measured.p99_ms / usual.p99_ms)
+                );
+            }
         }
         Some(Text::plain(text + "."))
     });
