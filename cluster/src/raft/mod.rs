@@ -135,16 +135,6 @@ impl Raft {
         self.common.spare = pace;
     }
 
-    /// How many committed entries of its leader this replica still lacks, as far as it knows.
-    pub fn lag(&self) -> u64 {
-        match &self.role {
-            RoleState::Follower(follower) => {
-                follower.leader_commit.saturating_sub(self.common.commit)
-            }
-            _ => 0,
-        }
-    }
-
     /// Handles a message from another replica.
     pub fn step(&mut self, now: Time, from: NodeId, message: Message) {
         let Message { term, body } = message;

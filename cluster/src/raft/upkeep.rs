@@ -65,6 +65,16 @@ impl Raft {
         }
     }
 
+    /// How many committed entries of its leader this replica still lacks, as far as it knows.
+    pub fn lag(&self) -> u64 {
+        match &self.role {
+            RoleState::Follower(follower) => {
+                follower.leader_commit.saturating_sub(self.common.commit)
+            }
+            _ => 0,
+        }
+    }
+
     /// Returns a summary of the replica's state.
     pub fn status(&self) -> Status {
         let (role, serving, peers) = match &self.role {
