@@ -138,6 +138,11 @@ impl Cluster {
         panic!("no answer to {action:?}");
     }
 
+    async fn change(&self, change: MemberChange) {
+        let leader = &self.nodes[&self.leader().await].0;
+        leader.change_members(change, DEADLINE).await.unwrap();
+    }
+
     /// Creates a user and a room.
     async fn create_lobby(&self) {
         self.write(Action::CreateUser { name: "ada".into() }, None)
@@ -652,4 +657,58 @@ fn an_open_change_of_members_blocks_other_changes_and_its_own_retry() {
         assert_eq!(add(5).await, Err(ChangeRefused::InProgress));
         assert_eq!(node.status().await.unwrap().members.len(), 4);
     });
+}
+
+/// Replica 4 joins while another one is down. That one then catches up through older members, which lack replica 4.
+#[test]
+fn a_replica_answers_a_member_that_it_does_not_know_of() {
+    for leads_already in [true, false] {
+        simulate(meet_an_unknown_member(leads_already));
+    }
+}
+
+async fn meet_an_unknown_member(leads_already: bool) {
+    let mut cluster = Cluster::start(11, 3, Mailbox::Lanes).await;
+    cluster.create_lobby().await;
+    let leader = cluster.leader().await;
+    let (away, replaced) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    let put = |id, replaces: Option<NodeId>| MemberChange::Put {
+        id,
+        peer: format!("node{id}:1"),
+        voter: replaces.is_some(),
+        replaces,
+    };
+    let text = "x".repeat(60_000);
+    cluster.crash(away);
+    for change in [put(9, None), put(4, None)] {
+        // These take a second to catch up with.
+        for _ in 0..40 {
+            cluster.write(send(&text), None).await;
+        }
+        cluster.change(change).await;
+    }
+    cluster.disks.insert(4, Arc::new(SimDisk::new()));
+    cluster.boot(4, true).await;
+    cluster.settled().await;
+    cluster.change(put(4, Some(replaced))).await;
+    cluster.crash(replaced);
+    if leads_already {
+        cluster.change(MemberChange::Lead { id: 4 }).await;
+    }
+    cluster.boot(away, false).await;
+    if !leads_already {
+        for _ in 0..1000 {
+            if cluster.nodes[&away].0.applied().0 > 50 {
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        let members = cluster.nodes[&away].0.status().await.unwrap().members;
+        let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
+        assert_eq!(ids, [1, 2, 3, 9]);
+        // Only replica 4 can win now, and it needs this replica's vote.
+        cluster.crash(leader);
+    }
+    cluster.settled().await;
+    assert_eq!(cluster.leader().await, 4);
 }
