@@ -697,6 +697,10 @@ async fn meet_an_unknown_member(leads_already: bool) {
     }
     cluster.boot(away, false).await;
     if !leads_already {
+        // Replica 4 connects first: a replica that has a leader refuses strangers.
+        cluster.network.cut(leader, away);
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        cluster.network.mend();
         for _ in 0..1000 {
             if cluster.nodes[&away].0.applied().0 > 50 {
                 break;
