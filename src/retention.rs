@@ -1,6 +1,7 @@
 //! The options that say how many messages a cluster keeps.
 
 use telegraft_cluster::node::Retention;
+use telegraft_loadgen::values::{ValueError, parse_count, parse_size};
 
 /// How many messages a cluster keeps.
 #[derive(Clone, Copy, Debug, clap::Args)]
@@ -9,12 +10,12 @@ pub(crate) struct RetentionArgs {
     /// Drop old messages, and keep at least N of the newest ones [default: keep all].
     ///
     /// The setting of the current leader counts for all replicas.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "N", value_parser = messages)]
     retain_messages: Option<u64>,
     /// Drop old messages, and keep at least so many bytes of the log [default: keep all].
     ///
     /// A replica removes whole files of its log, so it needs disk space for two more of them (see --segment-bytes).
-    #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "BYTES", value_parser = bytes)]
     retain_bytes: Option<u64>,
 }
 
@@ -24,5 +25,60 @@ impl From<RetentionArgs> for Retention {
             messages: args.retain_messages,
             bytes: args.retain_bytes,
         }
+    }
+}
+
+/// Why a text does not say how much to keep.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum AmountError {
+    #[error(transparent)]
+    Value(#[from] ValueError),
+    #[error("it must be at least 1. To keep all messages, leave the option out")]
+    Zero,
+    #[error("it is too large for a history file")]
+    TooLarge,
+}
+
+fn messages(text: &str) -> Result<u64, AmountError> {
+    not_zero(text.parse().or_else(|_| parse_count(text))?)
+}
+
+/// Reads a number of messages for a history, whose numbers must be exact in every reader of JSON.
+pub(crate) fn recorded_messages(text: &str) -> Result<u64, AmountError> {
+    let messages = messages(text)?;
+    if messages < 1 << 53 {
+        Ok(messages)
+    } else {
+        Err(AmountError::TooLarge)
+    }
+}
+
+fn bytes(text: &str) -> Result<u64, AmountError> {
+    not_zero(text.parse().or_else(|_| parse_size(text))?)
+}
+
+fn not_zero(amount: u64) -> Result<u64, AmountError> {
+    if amount == 0 {
+        Err(AmountError::Zero)
+    } else {
+        Ok(amount)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_may_have_units() {
+        assert_eq!(messages("300"), Ok(300));
+        assert_eq!(messages("1.5M"), Ok(1_500_000));
+        assert_eq!(bytes("1GB"), Ok(1_000_000_000));
+        assert_eq!(bytes("0"), Err(AmountError::Zero));
+        assert_eq!(
+            recorded_messages("9007199254740992"),
+            Err(AmountError::TooLarge)
+        );
+        assert!(messages("1GB").is_err());
     }
 }

@@ -91,7 +91,7 @@ pub(crate) struct Args {
     /// With a few hundred, a replica that was away may need a checkpoint from its leader. A message
     /// that is dropped too early counts as lost.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
-    #[arg(value_parser = clap::value_parser!(u64).range(1..1 << 53))]
+    #[arg(value_parser = crate::retention::recorded_messages)]
     retain_messages: Option<u64>,
     /// Cut links in the kernel instead of in proxies (as root).
     ///
