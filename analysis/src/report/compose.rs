@@ -206,6 +206,7 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
     failover.table(failover::table(context));
 
     let mut growth = Section::new("growth", "What does a large log cost?");
+    growth.answer(growth::answer(context).as_deref());
     growth.list(growth::findings(context));
     growth.table(growth::table(context));
 

@@ -202,6 +202,24 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table
 }
 
+/// Names the highest cost of a new replica and the longest restart. None if no cluster got a new replica.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let (mut ratios, mut restarts) = (Vec::new(), Vec::new());
+    for (_, run) in grown(context) {
+        let ratio = |task| Some(measured(run, Some(task))?.p99_ms / measured(run, None)?.p99_ms);
+        ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
+        restarts.extend(measured(run, Some(Task::Restart)).and_then(|restart| restart.took_s));
+    }
+    let ratio = sig3(ratios.into_iter().reduce(f64::max)?);
+    let mut text = format!(
+        "While a new replica catches up, a typical second has up to {ratio} times the usual p99"
+    );
+    if let Some(longest) = restarts.into_iter().reduce(f64::max) {
+        text += &format!("; a restart takes up to {} s", sig3(longest));
+    }
+    Some(text + ".")
+}
+
 /// Describes each configuration in a few sentences.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let sentences = grown(context).into_iter().filter_map(|(group, run)| {

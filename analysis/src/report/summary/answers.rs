@@ -1,4 +1,4 @@
-//! One sentence for each question.
+//! A short answer to each question.
 
 use serde::Serialize;
 use strum::Display;
@@ -14,6 +14,7 @@ use crate::report::phrases::{
 };
 use crate::report::results::failover;
 use crate::report::results::floor;
+use crate::report::results::growth;
 use crate::report::results::latency::is_open;
 use crate::report::results::replicas::{latency_ratio, throughput_ratio};
 use crate::report::results::speed::several;
@@ -29,7 +30,7 @@ const MAX_WORKLOADS: usize = 2;
 pub struct Answer {
     /// The question.
     pub question: Question,
-    /// One sentence, computed from the data.
+    /// A sentence or two, computed from the data.
     pub text: String,
 }
 
@@ -59,9 +60,13 @@ pub enum Question {
 
 /// Returns the answers to all questions that the data answers.
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
+    let latency = latency(context).map(|usual| match growth::answer(context) {
+        Some(growth) => format!("{usual} {growth}"),
+        None => usual,
+    });
     let all = [
         (Question::Speed, speed(context)),
-        (Question::Latency, latency(context)),
+        (Question::Latency, latency),
         (Question::Replicas, by_replicas(context)),
         (Question::Workload, workload(context)),
         (Question::Disk, disk(context)),
