@@ -334,3 +334,32 @@ async fn restarting_a_follower_fails_no_operation() {
         "a quorum was always there: {ok:?}"
     );
 }
+
+#[tokio::test]
+async fn the_report_shows_what_a_new_replica_costs() {
+    let _slot = slot().await;
+    for (fault, meanwhile) in [
+        ("action = \"add\"", "a replica joins"),
+        (
+            "action = \"replace\"\nto = \"follower\"",
+            "a replica is replaced",
+        ),
+    ] {
+        let dir = TempDir::new().expect("a directory");
+        let (_, results) = bench(dir.path(), &suite(CLOSED, fault)).await;
+        assert!(events(&results).iter().any(|event| event.2 == 4));
+        // Reports leave out a run that a busy machine has made invalid.
+        if results.only().verdict.as_str() != "valid" {
+            continue;
+        }
+        let report = std::fs::read_to_string(dir.path().join("results/report.md"));
+        let report = report.expect("there is a report");
+        for words in [
+            "Cost of a large log",
+            "While a new replica catches up",
+            meanwhile,
+        ] {
+            assert!(report.contains(words), "{words}: {report}");
+        }
+    }
+}

@@ -9,7 +9,7 @@ use super::table::{MARK, Table};
 use super::text::{Text, one_line};
 
 /// The tables for the terminal.
-const SHOWN: [&str; 18] = [
+const SHOWN: [&str; 19] = [
     "directories",
     "shards",
     "stress-runs",
@@ -26,6 +26,7 @@ const SHOWN: [&str; 18] = [
     "read-modes",
     "slos",
     "failover",
+    "growth",
     "find-max",
     "original",
 ];

@@ -3,7 +3,7 @@
 use super::Table;
 
 /// All tables that a report can have: the names of their files, with their titles.
-pub(crate) const TITLES: [(&str, &str); 30] = [
+pub(crate) const TITLES: [(&str, &str); 31] = [
     ("configurations", "Configurations"),
     ("consistency", "Lag of the followers"),
     ("directories", "Result directories"),
@@ -13,6 +13,7 @@ pub(crate) const TITLES: [(&str, &str); 30] = [
     ("failover", "Time without writes after a fault"),
     ("find-max", "Search for the highest rate"),
     ("floor", "Sends beside network and disk"),
+    ("growth", "Cost of a large log"),
     ("latency", "Response time"),
     ("latency-typical", "Response time of the typical trial"),
     ("not-counted", "Runs that do not count"),
