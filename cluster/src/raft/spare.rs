@@ -49,7 +49,7 @@ impl Allowance {
         let Some(rate) = common.spare.bytes_per_second else {
             return;
         };
-        let full = (common.config.max_append_bytes * common.config.max_inflight_appends) as i64;
+        let full = signed(common.config.max_append_bytes * common.config.max_inflight_appends);
         let earned = (now.since(self.at).as_secs_f64() * f64::from(rate.get())) as i64;
         self.bytes = Some(self.bytes.map_or(full, |bytes| full.min(bytes + earned)));
         // Keep the time that was too short for a byte.
@@ -61,11 +61,11 @@ impl Allowance {
     pub(super) fn proposed(&mut self, bytes: usize) {
         self.bytes = self
             .bytes
-            .map(|left| left + PER_PROPOSED_BYTE * bytes as i64);
+            .map(|left| left + PER_PROPOSED_BYTE * signed(bytes));
     }
 
     pub(super) fn sent(&mut self, bytes: usize) {
-        self.bytes = self.bytes.map(|left| left - bytes as i64);
+        self.bytes = self.bytes.map(|left| left - signed(bytes));
     }
 
     /// The most bytes for the next message; none if the follower must wait.
@@ -78,6 +78,10 @@ impl Allowance {
         let least = most.min((rate.get() / LEAST_PART) as usize);
         (bytes >= least).then_some(bytes.min(most))
     }
+}
+
+fn signed(bytes: usize) -> i64 {
+    i64::try_from(bytes).unwrap_or(i64::MAX)
 }
 
 impl Progress {
