@@ -10,7 +10,7 @@ use telegraft_cluster::raft::NodeId;
 use telegraft_cluster::testbed::sim::{Cut, LinkFaults, NetworkCounts, SimDisk};
 use tokio::time::{sleep, timeout};
 
-use crate::data_dir::{DATA_DIR, is_log, log_dir};
+use crate::data_dir::{DATA_DIR, has_whole_log, is_log, log_dir};
 use crate::fault::{Disks, Fault, Shape, Target};
 use crate::plan::Due;
 use crate::rule::Rule;
@@ -439,9 +439,7 @@ impl Steer {
             .map(|name| directory.join(name))
             .chain([checkpoint])
             .partition(|path| is_log(path));
-        // Once the log has dropped entries, the node needs the checkpoint.
-        let is_whole = names.iter().any(|name| name == "0000000001.log");
-        let harmless = self.rng.random_bool(0.3) && is_whole;
+        let harmless = self.rng.random_bool(0.3) && has_whole_log(&disk);
         let files = if harmless { spare } else { segments };
         if !files.is_empty() {
             let path = &files[self.rng.random_range(0..files.len())];
