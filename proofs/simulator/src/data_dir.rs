@@ -21,13 +21,13 @@ pub(crate) fn log_dir() -> PathBuf {
 
 /// Whether a stopped node's log still begins with entry 1, so that the node can start without its checkpoint.
 ///
-/// ⚠ The file names do not tell: a power cut can bring back the file of a dropped segment. So this opens a copy of the log.
+/// ⚠ This opens a copy of the log instead of listing its files, because a power cut can bring back a dropped segment.
 pub(crate) fn has_whole_log(disk: &SimDisk) -> bool {
     Log::open(Arc::new(disk.fork()), &log_dir(), None, OPTIONS)
         .is_ok_and(|(_, recovered)| recovered.restored.base.0 == 0)
 }
 
-/// How to open a copy of a log. None of these options affects what recovery finds.
+/// The options for a copy of a log. They do not affect where the log begins.
 const OPTIONS: LogOptions = LogOptions {
     durability: Durability::Fsync,
     segment_bytes: 1 << 16,
