@@ -22,15 +22,18 @@
 //!
 //! # Entry points
 //!
-//! Other programs can call these functions. Each has an example in `analysis/examples/`.
+//! Other programs can call these functions. They stay compatible with the examples in `analysis/examples/`.
 //!
 //! | function | result | example |
 //! |---|---|---|
-//! | [`report::write`], [`report::write_all`] | the report of one or several result directories | `report.rs` |
-//! | [`compare::sides`], [`compare::trend`], [`compare::by`], [`compare::halves`] | a comparison of configurations | `compare.rs` |
-//! | [`export::json`], [`export::hdr_percentiles`] | results for other tools | `export.rs` |
-//! | [`write_up::write_up`] | a Markdown file with current numbers | `write_up.rs` |
-//! | [`stats::typical`], [`stats::ratio`], [`stats::welch`], [`stats::holm`], [`stats::judge`] | statistics over trials | `statistics.rs` |
+//! | [`report::write`], [`report::write_all`] | the report of one or several result directories | `write_reports` |
+//! | [`report::draft`] | the same report, before it is written | `report` |
+//! | [`compare::sides`] | a comparison of two sets of results | `compare` |
+//! | [`compare::trend`], [`compare::by`], [`compare::halves`] | a comparison over time, by a setting, or of odd and even trials | `comparisons` |
+//! | [`export::json`], [`export::hdr_percentiles`] | results for other tools | `export` |
+//! | [`write_up::write_up`] | a Markdown file with current numbers | `write_up` |
+//! | [`stats::typical`], [`stats::ratio`], [`stats::welch`], [`stats::holm`] | statistics over trials | `statistics` |
+//! | [`stats::judge`] | the verdict on a difference | `verdict` |
 
 mod alike;
 mod circumstances;

@@ -34,15 +34,15 @@
 //! | item | use | example |
 //! |---|---|---|
 //! | [`node::start`] | runs a replica inside a program; requests go to its [`Node`](node::Node) | `embedded_replica` |
-//! | [`node::run`] | runs a replica with its HTTP server until it is stopped | |
-//! | [`http::serve`] | serves any [`Backend`](http::Backend) over HTTP | |
+//! | [`node::run`] | runs a replica with its HTTP server until it is stopped | `run_replica` |
+//! | [`http::serve`] | serves any [`Backend`](http::Backend) over HTTP | `own_backend` |
 //! | [`local::LocalCluster`] | runs replicas as processes on this machine | `local_cluster` |
 //! | [`raft::Raft`] | the Raft core alone, without clock, disk and network | `raft_core` |
-//! | [`chat::Chat`] | the chat's state machine alone | |
-//! | [`log::Log`] | the log alone | |
+//! | [`chat::Chat`] | the chat's state machine alone | `chat_state` |
+//! | [`log::Log`] | the log alone | `durable_log` |
 //!
-//! The examples are in `cluster/examples/`. A node takes its clock, disk, network, threads and randomness
-//! from an [`Env`](env::Env): the operating system's, or a simulated one.
+//! The examples are in `cluster/examples/`. These items stay compatible with them. A node takes its clock,
+//! disk, network, threads and randomness from an [`Env`](env::Env): the operating system's, or a simulated one.
 
 pub mod chat;
 pub mod codec;

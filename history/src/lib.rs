@@ -4,14 +4,15 @@
 //!
 //! # Entry points
 //!
-//! 1. Record a history: [`Writer`] writes it to a file, [`History`] keeps it in memory.
-//! 2. Check it: [`check_file`] and [`check`] return a [`Verdict`], which prints as text and
-//!    serializes to JSON.
-//! 3. Look at a [`Violation`]: [`timeline_svg`] draws its operations over time.
-//! 4. Use the history elsewhere: [`parse_line`] parses single lines, and [`export`] converts a
-//!    history for other checkers.
+//! | item | use | example |
+//! |---|---|---|
+//! | [`Writer`], [`check_file`] | record a history in a file, and check it | `check_history` |
+//! | [`History`], [`check`] | record a history in memory, and check it | `use_history` |
+//! | [`Verdict`] | the result of a check, which prints as text and serializes to JSON | `use_history` |
+//! | [`Violation`], [`timeline_svg`] | draw the operations of a violation over time | `use_history` |
+//! | [`parse_line`], [`export`] | parse single lines, and convert a history for other checkers | `use_history` |
 //!
-//! `examples/check_history.rs` records a history in a file and checks it. In memory:
+//! The examples are in `history/examples/`. These items stay compatible with them. This is the shortest check:
 //!
 //! ```
 //! use telegraft_history::{Completion, History, Op, check};

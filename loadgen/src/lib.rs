@@ -22,14 +22,14 @@
 //!
 //! | item | purpose | example |
 //! |---|---|---|
-//! | [`suite::load`](suite::load()) | read a suite with its workloads | `examples/print_plan.rs` |
-//! | [`run::Scenario`] | compute the operations of a workload | `examples/print_plan.rs` |
-//! | [`load::run`] | load a running cluster | `examples/load_cluster.rs` |
-//! | [`results::ResultDir`] | read the results | `examples/load_cluster.rs` |
-//! | [`trace::Trace`] | read a recording | `examples/read_recording.rs` |
+//! | [`suite::load`](suite::load()) | read a suite with its workloads | `print_plan` |
+//! | [`run::Scenario`] | compute the operations of a workload | `print_plan` |
+//! | [`load::run`] | load a running cluster | `load_cluster` |
+//! | [`results::ResultDir`] | read the results | `load_cluster` |
+//! | [`trace::Trace`] | read a recording | `read_recording` |
 //!
-//! These items stay compatible with the examples. All others are public for the `telegraft` program, the
-//! analysis and the tests, and may change.
+//! The examples are in `loadgen/examples/`. These items stay compatible with them. All others are public for
+//! the `telegraft` program, the analysis and the tests, and may change.
 
 #![warn(
     clippy::print_stderr,
