@@ -1,10 +1,11 @@
 //! Tests that data directories of earlier versions can be opened completely. Each directory in `tests/data` holds a cluster
 //! of three replicas and the answers that its clients received.
 //!
-//! | format | what is new in it |
-//! |---|---|
-//! | 1 | |
-//! | 2 | checkpoints, a log that begins later because messages were dropped, and changes of members |
+//! | directory | format | what it shows |
+//! |---|---|---|
+//! | `format-1` | 1 | a log alone, as revision fc826b0 wrote it |
+//! | `format-2` | 2 | checkpoints, a log that begins later because messages were dropped, and changes of members |
+//! | `changed-members` | 2 | checkpoints, dropped messages, and replica 4 in the place of 3, as revision e9169b5 wrote them |
 
 use std::collections::BTreeMap;
 use std::io;
@@ -47,7 +48,11 @@ struct Redirected(BTreeMap<String, String>);
 
 impl Transport for Redirected {
     fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
-        TcpTransport.connect(self.0[&address].clone())
+        match self.0.get(&address) {
+            Some(current) => TcpTransport.connect(current.clone()),
+            // A removed replica does not run.
+            None => Box::pin(async { Err(io::ErrorKind::ConnectionRefused.into()) }),
+        }
     }
 }
 
@@ -69,8 +74,8 @@ async fn listen() -> (TcpListener, String) {
     (listener, address)
 }
 
-fn data(format: u32) -> PathBuf {
-    let name = format!("tests/data/format-{format}");
+fn data(sample: &str) -> PathBuf {
+    let name = format!("tests/data/{sample}");
     Path::new(env!("CARGO_MANIFEST_DIR")).join(name)
 }
 
@@ -79,13 +84,18 @@ fn read_json<T: for<'a> Deserialize<'a>>(path: &Path) -> T {
     serde_json::from_str(&text).expect("it is JSON")
 }
 
-/// Starts the replicas of a data directory in this process, and returns them with their HTTP
+/// Starts the members in a data directory in this process, and returns them with their HTTP
 /// addresses.
 async fn start_all(dir: &Path) -> (Vec<Node>, Vec<String>) {
     let layout: Value = read_json(&dir.join("cluster.json"));
-    let places = layout["replicas"].as_array().expect("replicas");
+    let list = |name: &str| layout[name].as_array().into_iter().flatten();
+    let places: Vec<&Value> = list("replicas")
+        .chain(list("joined"))
+        .filter(|place| list("removed").all(|id| *id != place["id"]))
+        .collect();
+    assert_eq!(places.len(), 3);
     let (mut peers, mut routes) = (Vec::new(), BTreeMap::new());
-    for place in places {
+    for place in &places {
         let (listener, address) = listen().await;
         let recorded = place["peer_listen"].as_str().expect("an address");
         routes.insert(recorded.to_owned(), address);
@@ -138,27 +148,33 @@ async fn start_all(dir: &Path) -> (Vec<Node>, Vec<String>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_format_opens_completely() {
-    opens_completely(1).await;
+    opens_completely("format-1", "three-replicas").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_second_format_opens_completely() {
-    opens_completely(2).await;
+    opens_completely("format-2", "three-replicas").await;
 }
 
-async fn opens_completely(format: u32) {
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_with_a_replaced_member_opens_completely() {
+    opens_completely("changed-members", "changed-members").await;
+}
+
+/// The archive has one directory, of the same name.
+async fn opens_completely(sample: &str, archive: &str) {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
     let unpacked = Command::new("tar")
         .arg("xzf")
-        .arg(data(format).join("three-replicas.tar.gz"))
+        .arg(data(sample).join(format!("{archive}.tar.gz")))
         .arg("-C")
         .arg(dir.path())
         .status();
     assert!(unpacked.expect("tar runs").success());
-    let expected: Expected = read_json(&data(format).join("expected.json"));
+    let expected: Expected = read_json(&data(sample).join("expected.json"));
     assert_eq!(expected.retries.len(), 10);
-    let (nodes, urls) = start_all(&dir.path().join("three-replicas")).await;
+    let (nodes, urls) = start_all(&dir.path().join(archive)).await;
 
     let client = http();
     // Waits until the replica serves linearizable reads.
