@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use telegraft_cluster::env::Env;
+use telegraft_cluster::http::api::FullStatus;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{self, Mailbox, MoreOptions, NodeError, NodeOptions};
 use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_loadgen::target::parse_target;
+use telegraft_loadgen::values::parse_duration;
 use tokio::runtime::Handle;
 
-use crate::admin::Remote;
+use crate::admin::{Remote, RequestError};
 use crate::args;
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
@@ -19,6 +22,9 @@ use crate::help::heading;
 use crate::retention::RetentionArgs;
 use crate::runtime::{self, Interrupts};
 use crate::tracing_setup;
+
+/// How often a replica that joins asks a cluster that is not up yet.
+const JOIN_INTERVAL: Duration = Duration::from_millis(250);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -56,7 +62,8 @@ pub(crate) struct Args {
     /// First members of the cluster, with this one.
     ///
     /// Each has the address where it listens for its peers. A new replica writes them into its log. Later
-    /// the log has the members, and this option has no effect.
+    /// the log has the members, and `telegraft admin` changes them. If this option then has another address for a member,
+    /// the replica tries both. So all replicas can move at once.
     #[arg(
         long,
         value_name = "ID=ADDRESS,…",
@@ -73,10 +80,17 @@ pub(crate) struct Args {
     #[arg(long, value_name = "URL,…", help_heading = heading::CLUSTER, value_delimiter = ',')]
     #[arg(value_parser = parse_target, conflicts_with_all = ["bootstrap", "peers", "cluster_id"])]
     join: Vec<String>,
+    /// Longest time to wait until a replica of --join answers.
+    #[arg(long, value_name = "TIME", help_heading = heading::CLUSTER)]
+    #[arg(value_parser = parse_duration, default_value = "2m")]
+    join_timeout: Duration,
     /// Create the replica if its data directory is empty.
+    ///
+    /// Leave this out after the first start. Otherwise a replica that has lost its directory begins a second cluster, and
+    /// serves until a peer reaches it.
     #[arg(long, help_heading = heading::CLUSTER)]
     bootstrap: bool,
-    /// Name of the cluster [default: a hash of --peers].
+    /// Name of the cluster [default: that of the data directory, or a hash of --peers].
     #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER)]
     cluster_id: Option<String>,
     /// Order in which the replica handles its messages.
@@ -188,23 +202,48 @@ async fn join(args: &Args) -> Result<Joined, Failure> {
             is_new: false,
         });
     }
-    let status = Remote::new(args.join.clone()).status().await?;
-    let mut members = BTreeMap::new();
-    for member in status.members.into_iter().filter(|member| member.voter) {
-        if member.id == args.id {
-            return Err(Failure::usage(format!(
-                "the cluster has a replica {} that votes, and {} is empty: a new replica needs a new --id",
-                args.id,
-                args.data_dir.display()
-            )));
-        }
-        members.insert(member.id, member.peer);
+    let full = wait_for_cluster(args).await?;
+    let status = full.answer.status;
+    let voters = status.members.into_iter().filter(|member| member.voter);
+    let members: BTreeMap<u64, String> = voters.map(|member| (member.id, member.peer)).collect();
+    let (id, votes) = (args.id, members.contains_key(&args.id));
+    if votes || full.details.used_ids.contains(&id) {
+        let has = if votes {
+            format!("has a replica {id} that votes")
+        } else {
+            format!("knows a replica {id} by another data directory")
+        };
+        let example = full.answer.next_id.map(|id| format!(", such as {id}"));
+        return Err(Failure::usage(format!(
+            "the cluster {has}, and {} is empty: a new replica needs a new --id{}",
+            args.data_dir.display(),
+            example.unwrap_or_default()
+        )));
     }
     Ok(Joined {
         cluster_id: status.cluster_id,
         members,
         is_new: true,
     })
+}
+
+/// Asks the cluster for its status until a replica answers.
+async fn wait_for_cluster(args: &Args) -> Result<FullStatus, RequestError> {
+    let remote = Remote::new(args.join.clone());
+    let since = Instant::now();
+    let mut is_told = false;
+    loop {
+        match remote.full_status().await {
+            Err(error @ RequestError::Unreachable(_)) if since.elapsed() < args.join_timeout => {
+                if !std::mem::replace(&mut is_told, true) {
+                    let seconds = args.join_timeout.as_secs();
+                    tracing::warn!("waiting up to {seconds} s for the cluster, because {error}");
+                }
+                tokio::time::sleep(JOIN_INTERVAL).await;
+            }
+            answer => return answer,
+        }
+    }
 }
 
 impl Args {

@@ -51,7 +51,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 If replica {id} goes on alone:
 - ⚠ Messages that were acknowledged are lost if this replica does not have them.
 - Messages that nobody acknowledged may appear.
-- ⚠ The other replicas must never start again. Delete their data directories first.
+- The cluster gets a new id, which locks the other replicas out. ⚠ Stop them for good: most of them together would
+  still serve as the old cluster.
 
 Run this command for each replica that is left. The one whose log ends with the latest term has the most
 messages. If the terms are equal, it is the one with the highest entry.
@@ -64,7 +65,7 @@ Nothing was changed. To let replica {id} go on alone:
     }
     survivor.go_on_alone()?;
     output::print(&format!(
-        "Replica {id} is the only member now. Start it as before, and add new replicas with `telegraft admin add`.\n"
+        "Replica {id} is the only member now, and the other replicas are locked out. Start it as before, and add new replicas with `telegraft admin add`.\n"
     ))?;
     Ok(Exit::Done)
 }

@@ -6,23 +6,22 @@ use reqwest::Method;
 use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::{MemberWanted, NewLeader};
 
-use super::remote::{Remote, RequestError};
+use super::remote::{NO_WAY_TO_LEADER, Remote, RequestError};
 
 /// How often to try again.
 const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 /// How long an election or another change may take.
 pub(super) const BUSY_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// These refusals pass by themselves.
-const BUSY: [&str; 8] = [
+/// How long a new replica may refuse the leader. It does so at first if it has not heard of that leader.
+const WRONG_PEER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// These refusals pass by themselves, as do those of [`NO_WAY_TO_LEADER`].
+const BUSY: [&str; 4] = [
     "members-busy",
     "change-unanswered",
     "unanswered",
-    "no-leader",
-    "not-leader",
-    "leader-unreachable",
     "overloaded",
-    "stopping",
 ];
 
 /// A change of members.
@@ -41,10 +40,11 @@ impl Change {
         remote: &Remote,
         timeout: Duration,
         for_learner: bool,
-        waiting: impl Fn(&RequestError),
+        mut waiting: impl FnMut(&RequestError),
     ) -> Result<(), RequestError> {
         let since = Instant::now();
         let mut may_be_made = false;
+        let mut wrong_since = None;
         loop {
             let refused = match self.request(remote).await {
                 Ok(()) => return Ok(()),
@@ -63,7 +63,10 @@ impl Change {
             {
                 return Ok(());
             }
-            let passes = BUSY.iter().any(|kind| refused.is(kind))
+            let is_wrong = refused.is("wrong-peer");
+            wrong_since = is_wrong.then(|| wrong_since.unwrap_or_else(Instant::now));
+            let passes = BUSY.iter().chain(&NO_WAY_TO_LEADER).any(|kind| refused.is(kind))
+                || wrong_since.is_some_and(|since| since.elapsed() < WRONG_PEER_TIMEOUT)
                 || matches!(refused, RequestError::Unknown { .. })
                 // The target may lag behind the leader.
                 || may_be_made && is_gone

@@ -1,17 +1,21 @@
 //! Adds a replica, waits until it has caught up, and lets it vote.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::MemberWanted;
+use telegraft_cluster::http::api::{FullStatus, MemberWanted, StatusAnswer};
+use telegraft_cluster::say;
 use telegraft_loadgen::values::parse_duration;
 
 use super::change::{BUSY_TIMEOUT, Change};
 use super::remote::{Remote, RequestError};
 use crate::exit::Failure;
 use crate::runtime;
+
+/// Without a terminal, a reason to wait is printed once it has stayed the same for so long.
+const TOLD_AFTER: Duration = Duration::from_secs(2);
 
 /// Where a new replica is, and how long to wait for it.
 #[derive(Debug, clap::Args)]
@@ -55,37 +59,56 @@ impl Place {
     }
 }
 
-/// Refuses the number of a member. A learner with the same address passes, so that an interrupted command can be repeated.
-pub(crate) fn check_new(status: &NodeStatus, id: u64, peer: &str) -> Result<(), Failure> {
-    let taken = match status.members.iter().find(|member| member.id == id) {
-        Some(member) if member.voter => "votes already".to_owned(),
-        Some(member) if member.peer != peer => format!("is a learner at {}", member.peer),
-        _ => return Ok(()),
-    };
-    Err(Failure::failed(format!(
-        "replica {id} {taken}: a new replica needs a new number"
-    )))
+/// Refuses the number of a member, and the address of one that is not `replaced`. A learner with the same number and address
+/// passes, so that an interrupted command can be repeated.
+pub(crate) fn check_new(
+    status: &NodeStatus,
+    id: u64,
+    peer: &str,
+    replaced: Option<u64>,
+) -> Result<(), Failure> {
+    for member in &status.members {
+        let other = member.id;
+        let mistake = if other == id && member.voter {
+            format!("replica {id} votes already: a new replica needs a new number")
+        } else if other == id && member.peer != peer {
+            format!(
+                "replica {id} is a learner at {}: a new replica needs a new number. To correct the address of this one: \
+                 telegraft admin move {id} --peer {peer}",
+                member.peer
+            )
+        } else if other != id && member.peer == peer && replaced != Some(other) {
+            format!(
+                "replica {other} has this address. If replica {id} takes its place: telegraft admin replace {other} \
+                 --with {id} --peer {peer}"
+            )
+        } else {
+            continue;
+        };
+        return Err(Failure::failed(mistake));
+    }
+    Ok(())
 }
 
 /// Adds a member that votes once it has caught up. It takes the place of `replaced`, if there is one. Returns what was done.
 pub(crate) async fn add(
     remote: &Remote,
+    before: &FullStatus,
     id: Option<u64>,
     place: &Place,
     replaced: Option<u64>,
 ) -> Result<String, Failure> {
-    let status = remote.status().await?;
-    let id = match id {
-        Some(id) => id,
-        None => remote.next_id().await?,
-    };
-    let peer = place.address(&status, id)?;
-    check_new(&status, id, &peer)?;
-    if let Some(old) = replaced
-        && status.members.iter().all(|member| member.id != old)
-    {
-        return Err(Failure::failed(format!("replica {old} is no member")));
-    }
+    let StatusAnswer { status, next_id } = &before.answer;
+    let member = |id| status.members.iter().find(|member| member.id == id);
+    // Replicas of earlier versions name only the present members.
+    let highest = status.members.iter().map(|member| member.id).max();
+    let id = id.or(*next_id).unwrap_or(highest.unwrap_or(0) + 1);
+    let peer = place.address(status, id)?;
+    check_new(status, id, &peer, replaced)?;
+    let old = replaced.map(|old| {
+        member(old).ok_or_else(|| Failure::failed(format!("replica {old} is no member")))
+    });
+    let old = old.transpose()?;
     let put = |voter, replaces| Change::Put {
         id,
         wanted: MemberWanted {
@@ -94,33 +117,88 @@ pub(crate) async fn add(
             replaces,
         },
     };
-    put(false, None)
-        .make(remote, BUSY_TIMEOUT, false, |_| {})
-        .await?;
+    let added = put(false, None);
+    let added = added.make(remote, BUSY_TIMEOUT, false, |_| {}).await;
+    added.map_err(|reason| match old {
+        Some(old) if old.peer == peer && reason.is("change-refused") => Failure::failed(format!(
+            "{reason}. Stop replica {0} first. If it is stopped, run `telegraft admin remove {0}`, and then add the new one",
+            old.id
+        )),
+        _ => reason.into(),
+    })?;
 
-    let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
-    let progress = ProgressBar::new_spinner().with_style(style.expect("the template is valid"));
-    progress.enable_steady_tick(Duration::from_millis(100));
-    let interrupt = runtime::interrupt()?;
-    let promotion = put(true, replaced);
-    let promoted = promotion.make(remote, place.timeout, true, |reason| {
-        progress.set_message(format!("Waiting for replica {id}: {reason}"));
-    });
+    let is_new = member(id).is_none();
+    let used = if is_new && before.details.used_ids.contains(&id) {
+        format!(
+            "\nThe cluster has had a replica {id} before. Only that one's data directory is accepted: a new replica needs a \
+             new number."
+        )
+    } else {
+        String::new()
+    };
     let stays = format!(
         "Replica {id} stays a learner. To let it vote later: telegraft admin promote {id}. To remove it: telegraft admin \
          remove {id}"
     );
+    let promotion = put(true, replaced);
     let promoted = tokio::select! {
-        () = interrupt => Err(Failure::Interrupted(stays)),
-        promoted = promoted => promoted.map_err(|reason| match reason {
-            RequestError::Unconfirmed(_) => reason.into(),
-            _ => Failure::failed(format!("{reason}\n{stays}")),
-        }),
+        () = runtime::interrupt()? => return Err(Failure::Interrupted(stays)),
+        promoted = promote(remote, &promotion, id, place.timeout, &used) => promoted,
     };
-    progress.finish_and_clear();
-    promoted?;
-    Ok(match replaced {
-        Some(old) => format!("Replica {id} votes in the place of replica {old}, which is removed."),
-        None => format!("Replica {id} votes."),
-    })
+    match (promoted, replaced) {
+        (Ok(()), None) => Ok(format!("Replica {id} votes.")),
+        (Ok(()), Some(old)) => Ok(format!(
+            "Replica {id} votes in the place of replica {old}, which is removed."
+        )),
+        (Err(reason @ RequestError::Unconfirmed(_)), _) => Err(reason.into()),
+        (Err(reason), _) => {
+            // This learner will never catch up, and its address would be in the way of the next try.
+            let removal = Change::Remove { id };
+            let is_undone = is_new
+                && reason.is("wrong-peer")
+                && removal
+                    .make(remote, BUSY_TIMEOUT, false, |_| {})
+                    .await
+                    .is_ok();
+            let left = if is_undone {
+                "The members are as before."
+            } else {
+                &stays
+            };
+            Err(Failure::failed(format!("{reason}{used}\n{left}")))
+        }
+    }
+}
+
+/// Lets a learner vote once it has caught up, and shows meanwhile why it has not. `hint` follows a reason that lasts.
+async fn promote(
+    remote: &Remote,
+    promotion: &Change,
+    id: u64,
+    timeout: Duration,
+    hint: &str,
+) -> Result<(), RequestError> {
+    let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
+    let progress = ProgressBar::new_spinner()
+        .with_style(style.expect("the template is valid"))
+        .with_finish(ProgressFinish::AndClear);
+    progress.enable_steady_tick(Duration::from_millis(100));
+    let (mut last, mut since) = (String::new(), None);
+    let waiting = |reason: &RequestError| {
+        let reason = format!("Waiting for replica {id}: {reason}");
+        if reason != last {
+            progress.set_message(reason.clone());
+            (last, since) = (reason, Some(Instant::now()));
+        } else if since
+            .take_if(|since| since.elapsed() >= TOLD_AFTER)
+            .is_some()
+        {
+            if progress.is_hidden() {
+                say!("{reason}{hint}");
+            } else {
+                progress.set_message(format!("{reason}{hint}"));
+            }
+        }
+    };
+    promotion.make(remote, timeout, true, waiting).await
 }

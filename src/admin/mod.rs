@@ -1,15 +1,15 @@
 //! `telegraft admin`: shows and changes the members of a running cluster.
 
 mod change;
+mod digest;
 mod join;
 mod remote;
 mod table;
 
 use clap::Subcommand;
 use serde::Serialize;
-use serde_json::json;
 use telegraft_cluster::http::api::MemberWanted;
-use telegraft_cluster::say;
+use telegraft_cluster::http::{MemberStatus, NodeStatus};
 use telegraft_loadgen::target::parse_target;
 
 use crate::args::Format;
@@ -18,6 +18,7 @@ use crate::help::heading;
 use crate::output;
 use crate::runtime;
 use change::{BUSY_TIMEOUT, Change};
+use digest::Comparison;
 pub(crate) use remote::{Remote, RequestError};
 use table::Members;
 
@@ -39,17 +40,21 @@ Examples:
     telegraft admin replace 3 --with 4 --peer 127.0.0.1:9354 \\
       --target 127.0.0.1:8351
 
+  Tell the cluster that replica 2 listens for its peers at another address now:
+    telegraft admin move 2 --peer 127.0.0.1:9452
+
 Any replica can be the target: it passes a change on to the leader.";
 
 /// Show or change the replicas of a running cluster.
 ///
-/// A change is either made as a whole, or not at all. Clients can go on meanwhile.
+/// A change is either made as a whole, or not at all. Clients can go on meanwhile. The cluster refuses a change
+/// after which no majority of its voters would work.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
     #[command(subcommand)]
     command: Command,
-    /// Replicas to ask. The first one that answers is enough.
+    /// Replicas to ask. One member that knows the leader is enough.
     #[arg(long, value_name = "URL,…", global = true, help_heading = heading::CLUSTER)]
     #[arg(value_delimiter = ',', value_parser = parse_target, default_value = "127.0.0.1:8351")]
     target: Vec<String>,
@@ -60,11 +65,11 @@ pub(crate) struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show all replicas.
+    /// Show all replicas, and what is wrong with them.
     Status,
     /// Compare the states of all replicas.
     ///
-    /// Ends with 3 if they differ.
+    /// Ends with 3 if they differ. Replicas that do not answer or are too far behind are left out.
     Digest,
     /// Add a replica, and let it vote once it has caught up.
     ///
@@ -111,6 +116,18 @@ enum Command {
         #[arg(value_name = "ID", value_parser = id())]
         id: u64,
     },
+    /// Change the address at which the other replicas reach one.
+    ///
+    /// Start the replica at its new address first. To move all replicas at once, start each with the new addresses in
+    /// --peers, and then run this command for each.
+    Move {
+        /// The replica.
+        #[arg(value_name = "ID", value_parser = id())]
+        id: u64,
+        /// Address where it listens for the other replicas now.
+        #[arg(long, value_name = "ADDRESS")]
+        peer: String,
+    },
     /// Let another replica lead.
     Transfer {
         /// The next leader.
@@ -129,27 +146,42 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<Exit, Failure> {
+    let before = remote.full_status().await?;
+    let status = &before.answer.status;
     let done = match command {
         Command::Status => {
-            let members = Members::ask(remote).await?;
+            let members = Members::ask(remote, before).await;
             show(format, &members, &members.text())?;
             return Ok(Exit::Done);
         }
-        Command::Digest => return compare_digests(remote, format).await,
-        Command::Add { id, place } => join::add(remote, id, &place, None).await?,
-        Command::Replace { old, with, place } => join::add(remote, with, &place, Some(old)).await?,
+        Command::Digest => {
+            let members = Members::ask(remote, before).await;
+            let comparison = Comparison::make(remote, &members).await?;
+            show(format, &comparison, &comparison.text())?;
+            return Ok(comparison.exit());
+        }
+        _ if status.leader.is_none() && !remote::is_member(status) => {
+            return Err(Failure::failed(format!(
+                "replica {} is no member of its cluster, and knows no leader: name a member in --target",
+                status.id
+            )));
+        }
+        Command::Add { id, place } => join::add(remote, &before, id, &place, None).await?,
+        Command::Replace { old, with, place } => {
+            join::add(remote, &before, with, &place, Some(old)).await?
+        }
         Command::AddLearner { id, peer } => {
-            join::check_new(&remote.status().await?, id, &peer)?;
+            join::check_new(status, id, &peer, None)?;
             put(remote, id, peer, false).await?;
             format!("Replica {id} is a learner.")
         }
         Command::Promote { id } => {
-            let members = remote.status().await?.members;
-            let Some(member) = members.into_iter().find(|member| member.id == id) else {
-                return Err(Failure::failed(format!("replica {id} is no member")));
-            };
-            put(remote, id, member.peer, true).await?;
+            put(remote, id, member(status, id)?.peer.clone(), true).await?;
             format!("Replica {id} votes.")
+        }
+        Command::Move { id, peer } => {
+            put(remote, id, peer.clone(), member(status, id)?.voter).await?;
+            format!("Replica {id} is at {peer} now. Use this address wherever --peers names it.")
         }
         Command::Remove { id } => {
             make(remote, Change::Remove { id }).await?;
@@ -163,11 +195,16 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
     match format {
         Format::Text => output::print(&format!("{done}\n"))?,
         Format::Json => {
-            let members = Members::ask(remote).await?;
+            let members = Members::ask(remote, remote.full_status().await?).await;
             show(format, &members, "")?;
         }
     }
     Ok(Exit::Done)
+}
+
+fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
+    let member = status.members.iter().find(|member| member.id == id);
+    member.ok_or_else(|| Failure::failed(format!("replica {id} is no member")))
 }
 
 /// Adds a member, or changes it.
@@ -182,46 +219,6 @@ async fn put(remote: &Remote, id: u64, peer: String, voter: bool) -> Result<(), 
 
 async fn make(remote: &Remote, change: Change) -> Result<(), RequestError> {
     change.make(remote, BUSY_TIMEOUT, false, |_| {}).await
-}
-
-/// Compares the digests of all replicas after the newest entry that all of them have applied.
-async fn compare_digests(remote: &Remote, format: Format) -> Result<Exit, Failure> {
-    let members = Members::ask(remote).await?.members;
-    let applied = members.iter().filter_map(|member| member.applied_index);
-    let index = applied.min().unwrap_or(0);
-    let mut digests = Vec::new();
-    for member in members
-        .iter()
-        .filter(|member| member.applied_index.is_some())
-    {
-        if let Some(url) = &member.url {
-            digests.push((member.id, remote.digest_of(url, index).await?.digest));
-        }
-    }
-    let same = digests.windows(2).all(|pair| pair[0].1 == pair[1].1);
-    let mut text = format!("Digests after entry {index}:\n");
-    for (id, digest) in &digests {
-        text.push_str(&format!("  replica {id}: {digest}\n"));
-    }
-    text.push_str(if same {
-        "They are equal.\n"
-    } else {
-        "⚠ They differ: the replicas do not have the same state.\n"
-    });
-    let silent = members.len() - digests.len();
-    if silent > 0 {
-        say!(
-            "telegraft: {silent} of {} replicas did not answer",
-            members.len()
-        );
-    }
-    let digests: Vec<_> = digests
-        .iter()
-        .map(|(id, digest)| json!({"id": id, "digest": digest}))
-        .collect();
-    let document = json!({"index": index, "equal": same, "digests": digests});
-    show(format, &document, &text)?;
-    Ok(if same { Exit::Done } else { Exit::Inconsistent })
 }
 
 fn show(format: Format, document: &impl Serialize, text: &str) -> Result<(), Failure> {

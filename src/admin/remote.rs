@@ -7,11 +7,14 @@ use reqwest::{Method, RequestBuilder, Response};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::{DigestAnswer, Problem, StatusAnswer};
+use telegraft_cluster::http::api::{DigestAnswer, FullStatus, Problem};
 use telegraft_loadgen::call;
 
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+/// With these refusals a replica has done nothing, and another one may know the leader.
+pub(super) const NO_WAY_TO_LEADER: [&str; 4] =
+    ["no-leader", "not-leader", "leader-unreachable", "stopping"];
 
 /// Why a request has failed.
 #[derive(Debug, thiserror::Error)]
@@ -62,23 +65,35 @@ impl Remote {
         }
     }
 
-    /// The status of the first replica that answers.
-    pub(crate) async fn status(&self) -> Result<NodeStatus, RequestError> {
-        self.first(|url| self.http.get(format!("{url}/v1/status")))
-            .await
+    /// The status of the first member that knows a leader. If none does, that of the replica with the newest log.
+    pub(crate) async fn full_status(&self) -> Result<FullStatus, RequestError> {
+        let (mut failures, mut refusal, mut answers) = (String::new(), None, Vec::new());
+        for url in &self.urls {
+            match self.status_of(url).await {
+                Ok(full)
+                    if full.answer.status.leader.is_some() && is_member(&full.answer.status) =>
+                {
+                    return Ok(full);
+                }
+                Ok(full) => answers.push(full),
+                Err(RequestError::Unreachable(why)) => failures.push_str(&why),
+                Err(other) => refusal = refusal.or(Some(other)),
+            }
+        }
+        let newest = answers.into_iter().max_by_key(|full| {
+            let status = &full.answer.status;
+            (is_member(status), status.term, status.last_index)
+        });
+        newest.ok_or(refusal.unwrap_or(RequestError::Unreachable(failures)))
     }
 
-    /// A number for a new replica.
-    pub(crate) async fn next_id(&self) -> Result<u64, RequestError> {
-        let request = |url: &str| self.http.get(format!("{url}/v1/status"));
-        let StatusAnswer { status, next_id } = self.first(request).await?;
-        // Replicas of earlier versions name only the present members.
-        let highest = status.members.iter().map(|member| member.id).max();
-        Ok(next_id.unwrap_or(highest.unwrap_or(0) + 1))
+    /// The same without the details.
+    pub(crate) async fn status(&self) -> Result<NodeStatus, RequestError> {
+        Ok(self.full_status().await?.answer.status)
     }
 
     /// The status of the replica at `url`.
-    pub(crate) async fn status_of(&self, url: &str) -> Result<NodeStatus, RequestError> {
+    pub(crate) async fn status_of(&self, url: &str) -> Result<FullStatus, RequestError> {
         self.get(url, "/v1/status").await
     }
 
@@ -91,14 +106,14 @@ impl Remote {
         self.get(url, &format!("/v1/digest?index={index}")).await
     }
 
-    /// Changes the members, through the first replica that answers.
+    /// Changes the members, through the first replica that reaches the leader.
     pub(crate) async fn change(
         &self,
         method: Method,
         path: &str,
         body: Option<&impl Serialize>,
     ) -> Result<(), RequestError> {
-        let mut failures = String::new();
+        let (mut failures, mut last_refusal) = (String::new(), None);
         for url in &self.urls {
             let mut request = self.http.request(method.clone(), format!("{url}{path}"));
             if let Some(body) = body {
@@ -109,7 +124,13 @@ impl Remote {
             }
             match send(request).await {
                 Ok(answer) if answer.status().is_success() => return Ok(()),
-                Ok(answer) => return Err(refusal(url, answer).await),
+                Ok(answer) => {
+                    let refused = refusal(url, answer).await;
+                    if !NO_WAY_TO_LEADER.iter().any(|kind| refused.is(kind)) {
+                        return Err(refused);
+                    }
+                    last_refusal = Some(refused);
+                }
                 Err(error) if error.is_connect() => note(&mut failures, url, &error),
                 // Another replica must not get it, because the first one may have begun it.
                 Err(error) => {
@@ -120,7 +141,7 @@ impl Remote {
                 }
             }
         }
-        Err(RequestError::Unreachable(failures))
+        Err(last_refusal.unwrap_or(RequestError::Unreachable(failures)))
     }
 
     async fn get<T: DeserializeOwned>(&self, url: &str, path: &str) -> Result<T, RequestError> {
@@ -133,20 +154,11 @@ impl Remote {
             }
         }
     }
+}
 
-    async fn first<T: DeserializeOwned>(
-        &self,
-        request: impl Fn(&str) -> RequestBuilder,
-    ) -> Result<T, RequestError> {
-        let mut failures = String::new();
-        for url in &self.urls {
-            match send(request(url)).await {
-                Ok(answer) => return read(url, answer).await,
-                Err(error) => note(&mut failures, url, &error),
-            }
-        }
-        Err(RequestError::Unreachable(failures))
-    }
+/// Whether a replica is among the members that it knows.
+pub(super) fn is_member(status: &NodeStatus) -> bool {
+    status.members.iter().any(|member| member.id == status.id)
 }
 
 async fn send(request: RequestBuilder) -> Result<Response, reqwest::Error> {

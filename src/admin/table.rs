@@ -1,9 +1,11 @@
 //! Describes the members of a cluster, as a table or in JSON.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use serde::Serialize;
-use telegraft_cluster::http::NodeStatus;
+use telegraft_cluster::http::MemberStatus;
+use telegraft_cluster::http::api::FullStatus;
 use tokio::task::JoinSet;
 
 use super::remote::{Remote, RequestError};
@@ -30,70 +32,51 @@ pub(crate) struct Member {
     pub(crate) applied_index: Option<u64>,
     /// How many of the leader's entries the replica lacks, if the leader knows.
     behind: Option<u64>,
-    /// Why the replica does not answer.
+    /// The replica's own term.
+    term: Option<u64>,
+    /// Why the replica does not answer, or what else is wrong with it.
     error: Option<String>,
 }
 
+/// Each member's status, or why it has given none.
+type Answers = BTreeMap<u64, Result<FullStatus, String>>;
+
 impl Members {
-    /// Asks all members for their status.
-    pub(crate) async fn ask(remote: &Remote) -> Result<Members, RequestError> {
-        let first = remote.status().await?;
-        let mut asked = JoinSet::new();
-        for member in first.members.clone() {
-            let (remote, first) = (remote.clone(), first.clone());
-            asked.spawn(async move {
-                let answer = match &member.url {
-                    _ if member.id == first.id => Ok(first),
-                    Some(url) => remote.status_of(url).await.map_err(|error| match error {
-                        RequestError::Unreachable(why) => why.trim().to_owned(),
-                        other => other.to_string(),
-                    }),
-                    None => Err("it has not connected to its peers yet".to_owned()),
-                };
-                (member.id, answer)
-            });
-        }
-        let mut answers = asked.join_all().await;
-        answers.sort_by_key(|(id, _)| *id);
-        let known = answers
-            .iter()
-            .filter_map(|(_, answer)| answer.as_ref().ok());
-        let newest = known.max_by_key(|status| (status.term, status.role == "leader"));
+    /// Asks all members for their status. `first` names them.
+    pub(crate) async fn ask(remote: &Remote, first: FullStatus) -> Members {
+        let mut answers = Answers::from([(first.answer.status.id, Ok(first.clone()))]);
+        ask_others(remote, &first, &mut answers).await;
+        let known = answers.values().flatten();
+        let newest = known.max_by_key(|full| {
+            let status = &full.answer.status;
+            (status.term, status.role == "leader", status.last_index)
+        });
         let newest = newest.unwrap_or(&first).clone();
-        let member = |(id, answer): (u64, Result<NodeStatus, String>)| {
-            let listed = newest.members.iter().find(|member| member.id == id)?;
-            let peer = newest.peers.iter().find(|peer| peer.id == id);
-            let status = answer.as_ref().ok();
-            Some(Member {
-                id,
-                role: status.map(|status| status.role.clone()),
-                voter: listed.voter,
-                url: listed.url.clone(),
-                peer: listed.peer.clone(),
-                applied_index: status.map(|status| status.applied_index),
-                behind: peer.map(|peer| peer.lag),
-                error: answer.err(),
-            })
-        };
-        Ok(Members {
-            cluster_id: newest.cluster_id.clone(),
-            term: newest.term,
-            leader: newest.leader.as_ref().map(|leader| leader.id),
-            members: answers.into_iter().filter_map(member).collect(),
-        })
+        // The first replica may not know all present members.
+        ask_others(remote, &newest, &mut answers).await;
+        let status = &newest.answer.status;
+        let members = status.members.iter();
+        Members {
+            cluster_id: status.cluster_id.clone(),
+            term: status.term,
+            leader: status.leader.as_ref().map(|leader| leader.id),
+            members: members
+                .map(|listed| Member::new(listed, &answers[&listed.id], &newest))
+                .collect(),
+        }
     }
 
     /// The table for people.
     pub(crate) fn text(&self) -> String {
         let mut text = String::from(
-            "replica  role       votes  applied     behind      url                       peer\n",
+            "replica  role       votes  applied     behind      url                       peer                   term\n",
         );
         for member in &self.members {
             let number =
                 |value: Option<u64>| value.map_or("-".to_owned(), |value| value.to_string());
             let _ = writeln!(
                 text,
-                "{:<7}  {:<9}  {:<5}  {:<10}  {:<10}  {:<24}  {}",
+                "{:<7}  {:<9}  {:<5}  {:<10}  {:<10}  {:<24}  {:<21}  {}",
                 member.id,
                 member.role.as_deref().unwrap_or("no answer"),
                 if member.voter { "yes" } else { "no" },
@@ -101,16 +84,93 @@ impl Members {
                 number(member.behind),
                 member.url.as_deref().unwrap_or("-"),
                 member.peer,
+                number(member.term),
             );
         }
         for member in &self.members {
             if let Some(error) = &member.error {
-                let _ = writeln!(text, "\nReplica {} does not answer: {error}", member.id);
+                let silent = member.role.as_ref().map_or(" does not answer", |_| "");
+                let _ = writeln!(text, "\nReplica {}{silent}: {error}", member.id);
             }
         }
         if self.leader.is_none() {
             text.push_str("\nNo leader is known.\n");
         }
         text
+    }
+}
+
+impl Member {
+    /// Joins what a member says about itself, and what the replica with the `newest` view says about it.
+    fn new(
+        listed: &MemberStatus,
+        answer: &Result<FullStatus, String>,
+        newest: &FullStatus,
+    ) -> Self {
+        let id = listed.id;
+        let status = answer.as_ref().ok().map(|full| &full.answer.status);
+        let peer = newest.answer.status.peers.iter().find(|peer| peer.id == id);
+        let own_error = match answer {
+            Ok(full) => full.details.error.as_ref(),
+            Err(why) => Some(why),
+        };
+        let seen = newest.details.peer_errors.iter().find(|it| it.id == id);
+        Member {
+            id,
+            role: status.map(|status| status.role.clone()),
+            voter: listed.voter,
+            url: listed.url.clone(),
+            peer: listed.peer.clone(),
+            applied_index: status.map(|status| status.applied_index),
+            behind: peer.map(|peer| peer.lag),
+            term: status.map(|status| status.term),
+            error: match (own_error, seen) {
+                // Why the others cannot reach a replica often explains its silence.
+                (Some(own), Some(seen)) if answer.is_err() => {
+                    Some(format!("{own}; {}", seen.error))
+                }
+                (own, seen) => own.or(seen.map(|seen| &seen.error)).cloned(),
+            },
+        }
+    }
+}
+
+/// Asks the members that `source` names and that have not answered yet, all at once.
+async fn ask_others(remote: &Remote, source: &FullStatus, answers: &mut Answers) {
+    const NO_URL: &str = "it has not connected to its peers yet";
+    let source = &source.answer.status;
+    let mut asked = JoinSet::new();
+    for member in &source.members {
+        let id = member.id;
+        let answer = answers.entry(id).or_insert_with(|| Err(NO_URL.to_owned()));
+        if let Some(url) = member.url.clone()
+            && answer.as_ref().is_err_and(|why| why == NO_URL)
+        {
+            let (remote, cluster_id) = (remote.clone(), source.cluster_id.clone());
+            asked.spawn(async move { (id, ask_member(&remote, &url, id, &cluster_id).await) });
+        }
+    }
+    answers.extend(asked.join_all().await);
+}
+
+/// Asks one member for its status. Another replica may have taken its address.
+async fn ask_member(
+    remote: &Remote,
+    url: &str,
+    id: u64,
+    cluster_id: &str,
+) -> Result<FullStatus, String> {
+    let full = remote.status_of(url).await.map_err(|error| match error {
+        RequestError::Unreachable(why) => why.trim().to_owned(),
+        other => other.to_string(),
+    })?;
+    let found = &full.answer.status;
+    if found.id == id && found.cluster_id == cluster_id {
+        Ok(full)
+    } else {
+        Err(format!(
+            "{url} belongs to replica {} of cluster {}",
+            found.id, found.cluster_id
+        ))
     }
 }

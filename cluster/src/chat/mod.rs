@@ -255,7 +255,7 @@ impl Chat {
     }
 
     /// The term of an applied entry.
-    fn term_at(&self, index: LogIndex) -> Term {
+    pub(crate) fn term_at(&self, index: LogIndex) -> Term {
         let later = self.terms.partition_point(|(first, _)| *first <= index);
         let (_, term) = self.terms[later - 1];
         term

@@ -28,6 +28,30 @@ pub trait Disk: Debug + Send + Sync {
     /// returned value is dropped or the process ends. Fails with [`io::ErrorKind::WouldBlock`] if another
     /// process holds the lock.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Any + Send + Sync>>;
+    /// Returns the size of the file system that holds a directory; none if it is unknown or has no limit.
+    fn space(&self, _path: &Path) -> Option<Space> {
+        None
+    }
+}
+
+/// The size of a file system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Space {
+    /// The whole size.
+    pub total_bytes: u64,
+    /// How much of it this process can still use.
+    pub free_bytes: u64,
+}
+
+impl Space {
+    /// A file system with this size, of which so much is free.
+    pub fn new(total_bytes: u64, free_bytes: u64) -> Self {
+        Space {
+            total_bytes,
+            free_bytes,
+        }
+    }
 }
 
 /// An open file.

@@ -9,7 +9,7 @@ use std::path::Path;
 use rustix::fs::{FallocateFlags, FlockOperation, IFlags, ioctl_getflags, ioctl_setflags};
 use rustix::io::Errno;
 
-use super::{Disk, DiskFile};
+use super::{Disk, DiskFile, Space};
 
 /// How many zeros to write at once if the file system cannot allocate blocks, in bytes.
 const ZEROS_BYTES: usize = 256 << 10;
@@ -84,6 +84,19 @@ impl Disk for FsDisk {
         // process.
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
         Ok(Box::new(file))
+    }
+
+    fn space(&self, path: &Path) -> Option<Space> {
+        let found = rustix::fs::statvfs(path).ok()?;
+        // Root may also use the blocks that the file system keeps back for it.
+        let free = if rustix::process::geteuid().is_root() {
+            found.f_bfree
+        } else {
+            found.f_bavail
+        };
+        let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
+        // A file system without a limit reports no blocks.
+        (found.f_blocks > 0).then(|| Space::new(bytes(found.f_blocks), bytes(free)))
     }
 }
 

@@ -14,7 +14,7 @@ use rand::TryRng;
 use rand::rngs::{SysError, SysRng};
 
 pub use clock::{Clock, SystemClock};
-pub use disk::{Disk, DiskFile};
+pub use disk::{Disk, DiskFile, Space};
 pub use fs_disk::FsDisk;
 pub use observer::{Observer, Queues};
 pub use spawner::{BlockingActor, BlockingWork, Spawner, ThreadSpawner};

@@ -269,7 +269,7 @@ pub struct NodeStatus {
     pub digest: String,
 }
 
-/// The whole answer to `GET /v1/status`.
+/// The answer to `GET /v1/status`, without its details.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusAnswer {
     /// The state of the replica.
@@ -278,6 +278,44 @@ pub struct StatusAnswer {
     /// An id for a new replica: it is above those of all present and past replicas that this one knows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_id: Option<NodeId>,
+}
+
+/// The whole answer to `GET /v1/status`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FullStatus {
+    /// The state of the replica, and an id for a new one.
+    #[serde(flatten)]
+    pub answer: StatusAnswer,
+    /// The rest.
+    #[serde(flatten)]
+    pub details: StatusDetails,
+}
+
+/// The fields of `GET /v1/status` that are for operators. Empty ones are left out.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct StatusDetails {
+    /// The ids of the replica and of all whose data directories it knows, including removed ones.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub used_ids: Vec<NodeId>,
+    /// What is wrong with the replica.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// What is wrong with other members, as far as the replica can tell. The leader knows most.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub peer_errors: Vec<PeerError>,
+}
+
+/// What is wrong with another member, in [`StatusDetails`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PeerError {
+    /// The member.
+    pub id: NodeId,
+    /// What is wrong, in words.
+    pub error: String,
 }
 
 /// A member of the cluster, in [`NodeStatus`].

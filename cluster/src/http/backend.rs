@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::api::{LeaderInfo, NodeStatus};
+use super::api::{LeaderInfo, NodeStatus, StatusDetails};
 use super::read_answer::ReadResult;
 use crate::chat::{Action, DigestAt, Outcome, Query, SessionKey};
 use crate::env::BoxFuture;
@@ -105,6 +105,7 @@ pub enum MemberChange {
 
 /// Why a change of members was refused. Except after [`ChangeRefused::Unknown`], nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ChangeRefused {
     /// This replica does not lead.
     #[error("this replica does not lead")]
@@ -147,6 +148,45 @@ pub enum ChangeRefused {
     /// The system has no members to change.
     #[error("this system cannot change its members")]
     Unsupported,
+    /// Nothing answers at the learner's address.
+    #[error("the leader cannot reach node {id} at {reason}")]
+    Unreachable {
+        /// The learner.
+        id: NodeId,
+        /// Its address, and what happens there.
+        reason: String,
+    },
+    /// Something other than the learner answers at its address, or its id was used before.
+    #[error("the leader cannot use node {id} at {reason}")]
+    WrongPeer {
+        /// The learner.
+        id: NodeId,
+        /// Its address, and what happens there.
+        reason: String,
+    },
+    /// The cluster would stop after the change.
+    #[error(
+        "the cluster would stop, because no majority of its {voters} voters would work: {} not answer, or cannot store \
+         entries",
+        nodes_do(.silent)
+    )]
+    NoMajority {
+        /// The voters after the change that do not answer at their address, cannot store entries, or are being refilled.
+        silent: Vec<NodeId>,
+        /// The number of voters after the change.
+        voters: usize,
+    },
+    /// The next leader does not answer, cannot store entries, or is being refilled.
+    #[error("node {0} cannot lead: it does not answer, or cannot store entries")]
+    CannotLead(NodeId),
+}
+
+fn nodes_do(ids: &[NodeId]) -> String {
+    let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
+    match ids.as_slice() {
+        [id] => format!("node {id} does"),
+        _ => format!("nodes {} do", ids.join(", ")),
+    }
 }
 
 /// The system that the HTTP server serves.
@@ -181,6 +221,11 @@ pub trait Backend: Send + Sync + 'static {
     /// Returns an id for a new replica; none if the members cannot change.
     fn next_id(&self) -> Option<NodeId> {
         None
+    }
+
+    /// Returns what the status says besides [`NodeStatus`].
+    fn status_details(&self) -> StatusDetails {
+        StatusDetails::default()
     }
 
     /// Returns the status, unless the backend takes too long.
@@ -234,6 +279,8 @@ pub(crate) trait AnyBackend: Send + Sync {
 
     fn next_id(&self) -> Option<NodeId>;
 
+    fn status_details(&self) -> StatusDetails;
+
     fn status(&self) -> BoxFuture<'_, Result<NodeStatus, Refusal>>;
 
     fn digest(
@@ -280,6 +327,10 @@ impl<B: Backend> AnyBackend for B {
 
     fn next_id(&self) -> Option<NodeId> {
         Backend::next_id(self)
+    }
+
+    fn status_details(&self) -> StatusDetails {
+        Backend::status_details(self)
     }
 
     fn status(&self) -> BoxFuture<'_, Result<NodeStatus, Refusal>> {

@@ -5,7 +5,7 @@ use hyper::http::request::Parts;
 
 use super::action::{check_no_body, from_json, text};
 use super::answer::{self, Reply};
-use super::api::{MemberWanted, NewLeader, StatusAnswer};
+use super::api::{FullStatus, MemberWanted, NewLeader, StatusAnswer};
 use super::backend::{ChangeRefused, MemberChange};
 use super::handler::Handler;
 use super::headers::RequestHeaders;
@@ -75,7 +75,11 @@ impl Handler {
     pub(super) async fn status(&self) -> Result<Reply, Failure> {
         let status = self.backend.status().await?;
         let next_id = self.backend.next_id();
-        Ok(answer::json(200, &StatusAnswer { status, next_id }))
+        let status = FullStatus {
+            answer: StatusAnswer { status, next_id },
+            details: self.backend.status_details(),
+        };
+        Ok(answer::json(200, &status))
     }
 
     /// Changes the members, or lets the leader do it.
@@ -131,11 +135,16 @@ impl From<ChangeRefused> for Failure {
             ChangeRefused::NotLeader => problem::NOT_LEADER,
             ChangeRefused::NotYet | ChangeRefused::InProgress => problem::MEMBERS_BUSY,
             ChangeRefused::NoSuchMember(_) | ChangeRefused::NoSuchVoter(_) => problem::NO_SUCH_NODE,
-            ChangeRefused::Behind { .. } => problem::NOT_CAUGHT_UP,
+            ChangeRefused::Behind { .. } | ChangeRefused::Unreachable { .. } => {
+                problem::NOT_CAUGHT_UP
+            }
             ChangeRefused::LastVoter
             | ChangeRefused::NoLearner(_)
             | ChangeRefused::AddressTaken(_)
+            | ChangeRefused::NoMajority { .. }
+            | ChangeRefused::CannotLead(_)
             | ChangeRefused::TooMany => problem::CHANGE_REFUSED,
+            ChangeRefused::WrongPeer { .. } => problem::WRONG_PEER,
             ChangeRefused::Unknown => problem::CHANGE_UNANSWERED,
             ChangeRefused::Unsupported => problem::NOT_FOUND,
         };

@@ -51,7 +51,7 @@ mod process;
 mod read_answer;
 mod route;
 
-pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerStatus};
+pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus, StatusDetails};
 pub use backend::{Backend, ChangeRefused, Consistency, MAX_MEMBERS, MemberChange, Refusal};
 pub use null::Null;
 pub use read_answer::{MAX_READY_BYTES, MessageStream, ReadAnswer, ReadResult};

@@ -51,6 +51,7 @@ pub(super) const REQUEST_TIMEOUT: Kind = kind(
 );
 pub(super) const NO_SUCH_NODE: Kind = kind(404, "no-such-node", "There is no such node");
 const NAME_TAKEN: Kind = kind(409, "name-taken", "That name is taken");
+pub(super) const WRONG_PEER: Kind = kind(409, "wrong-peer", "The new member is not at its address");
 pub(super) const CHANGE_REFUSED: Kind = kind(
     409,
     "change-refused",

@@ -38,7 +38,7 @@ struct Maker {
 }
 
 /// Whether the error means that the disk is full.
-pub(super) fn is_out_of_space(error: &io::Error) -> bool {
+pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
@@ -117,9 +117,14 @@ impl Allocator {
         &self.maker.path
     }
 
-    /// Starts a thread that allocates the next file, unless there is one or `background` is off.
-    pub(super) fn prepare_ahead(&mut self) {
-        if self.background && self.preparing.is_none() {
+    /// Whether a thread has begun to allocate the next file.
+    pub(super) fn is_preparing(&self) -> bool {
+        self.preparing.is_some()
+    }
+
+    /// Starts a thread that allocates the next file, unless there is one, `background` is off, or there is no room.
+    pub(super) fn prepare_ahead(&mut self, has_room: impl FnOnce() -> bool) {
+        if self.background && self.preparing.is_none() && has_room() {
             let maker = self.maker.clone();
             // If no thread can start, `take` allocates the file.
             self.preparing = std::thread::Builder::new()
@@ -139,7 +144,7 @@ impl Allocator {
         match prepared {
             Some(file) => self.maker.extend(file, bytes),
             // No thread was started, or it found the disk full. There may be space now.
-            None => self.maker.make(bytes.max(self.maker.segment_bytes)),
+            None => self.maker.make(bytes),
         }
     }
 

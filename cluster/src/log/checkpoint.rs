@@ -27,7 +27,7 @@ use super::{Durability, USE_LATER};
 use crate::env::{Disk, DiskFile};
 use crate::raft::{LogIndex, Term};
 
-const FILE: &str = "checkpoint";
+pub(super) const FILE: &str = "checkpoint";
 /// The file in which this replica writes its own checkpoint.
 const OWN: &str = "checkpoint.tmp";
 /// The file for the pieces of another replica's checkpoint.
@@ -294,13 +294,18 @@ impl NewCheckpoint {
         remove_if_there(disk, &directory.join(OWN))
     }
 
+    /// Removes the unfinished copy of another replica's checkpoint.
+    pub(crate) fn discard_received(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+        remove_if_there(disk, &directory.join(RECEIVED))
+    }
+
     /// Removes all unfinished files of an earlier process.
     ///
     /// # Errors
     /// The system reported an error.
     pub fn discard_all(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
         NewCheckpoint::discard(disk, directory)?;
-        remove_if_there(disk, &directory.join(RECEIVED))
+        NewCheckpoint::discard_received(disk, directory)
     }
 }
 

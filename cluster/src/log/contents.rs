@@ -1,6 +1,6 @@
 //! The state that follows from a log's records: the last entry, all terms, the term and vote.
 
-use crate::raft::{Entry, HardState, LogIndex, Members, Term};
+use crate::raft::{Entry, HardState, LogIndex, Members, Restored, Term};
 
 /// Why an entry cannot follow the others.
 #[derive(Debug, thiserror::Error)]
@@ -52,6 +52,20 @@ impl Contents {
             runs: Vec::new(),
             members: vec![(base.0, members)],
             lowest: None,
+        }
+    }
+
+    /// The state that the core starts from.
+    pub(super) fn restored(&self, tail: Vec<Entry>, restarted: bool) -> Restored {
+        Restored {
+            hard_state: self.hard_state,
+            configuration: self.in_force().configuration.clone(),
+            members: self.members.clone(),
+            base: self.base,
+            term_runs: self.runs.clone(),
+            last_index: self.last.1,
+            tail,
+            restarted,
         }
     }
 

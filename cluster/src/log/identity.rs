@@ -18,6 +18,8 @@ const LOCK: &str = "LOCK";
 const IDENTITY: &str = "identity.json";
 /// The subdirectory with the log's segments.
 const LOG: &str = "log";
+/// A replica that goes on alone appends this and a random number to the id of its cluster.
+const RECOVERED: &str = ".recovered-";
 
 /// The cluster and replica that a data directory belongs to (`identity.json`).
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -134,6 +136,15 @@ pub struct DirectoryLock {
     _lock: Box<dyn Any + Send + Sync>,
 }
 
+impl DirectoryLock {
+    /// Locks a data directory without creating a file. Returns none if it has no lock file: then no replica runs in it.
+    pub(crate) fn of_existing(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, IdentityError> {
+        let names = disk.list(dir).map_err(IdentityError::io("list", dir))?;
+        let has_file = names.iter().any(|name| name == LOCK);
+        has_file.then(|| take_lock(disk, dir)).transpose()
+    }
+}
+
 impl Identity {
     /// The identity of the replica in a data directory, if there is one with a log.
     ///
@@ -149,6 +160,22 @@ impl Identity {
         identity
             .transpose()
             .map_err(IdentityError::unreadable(&path))
+    }
+
+    /// The identity of this replica once it goes on alone. ⚠ The new cluster id locks out all old replicas, also those that
+    /// this one has never heard of.
+    pub(crate) fn recovered(&self, seed: u64) -> Identity {
+        let number: u32 = StdRng::seed_from_u64(seed).random();
+        Identity {
+            cluster_id: format!("{}{RECOVERED}{number:08x}", self.cluster_id),
+            ..self.clone()
+        }
+    }
+
+    /// Writes the identity durably.
+    pub(crate) fn store(&self, disk: &dyn Disk, dir: &Path) -> Result<(), IdentityError> {
+        files::replace(disk, dir, IDENTITY, &files::encode_fields(self))
+            .map_err(IdentityError::io("write", &dir.join(IDENTITY)))
     }
 
     /// Locks a data directory and reads its identity. With `bootstrap`, an empty or missing directory becomes the
@@ -193,13 +220,12 @@ impl Identity {
                 node_id,
                 directory_id: random_id(seed),
             };
-            files::replace(disk, dir, IDENTITY, &files::encode_fields(&identity))
-                .map_err(IdentityError::io("write", &path))?;
+            identity.store(disk, dir)?;
             return Ok((identity, lock));
         };
         let identity: Identity =
             files::decode_fields(&bytes).map_err(IdentityError::unreadable(&path))?;
-        if identity.cluster_id != cluster_id {
+        if !descends_from(&identity.cluster_id, cluster_id) {
             return Err(IdentityError::OtherCluster {
                 directory: dir.to_owned(),
                 found: identity.cluster_id,
@@ -224,6 +250,12 @@ impl Identity {
         disk.sync_dir(dir).map_err(IdentityError::io("sync", dir))?;
         Ok((identity, lock))
     }
+}
+
+/// Whether the cluster with the id `cluster` is `origin`, or was recovered from it.
+pub(crate) fn descends_from(cluster: &str, origin: &str) -> bool {
+    let rest = cluster.strip_prefix(origin);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(RECOVERED))
 }
 
 fn take_lock(disk: &dyn Disk, dir: &Path) -> Result<DirectoryLock, IdentityError> {

@@ -11,8 +11,8 @@
 //!
 //! segment │ header │ batch │ batch │ batch │ zeros …                     │ reserve │
 //!         At least LogOptions::segment_bytes long: a batch that needs more room gets a longer
-//!         one. The whole file is allocated when it is made. Only terms and votes may go into
-//!         the reserve at its end.
+//!         one. Only a full disk leads to shorter ones (`writer/next_segment.rs`). The whole file
+//!         is allocated when it is made. Only terms and votes may go into the reserve at its end.
 //!
 //! header  │ magic 8 │ length 4 │ crc 4 │ version 4 │ salt 4 │ sequence 8 │ oldest 8
 //!         │ first batch 8 │ first index 8 │ previous term 8 │ term 8 │ vote 8
@@ -55,6 +55,7 @@
 //! `reader.rs`.
 
 mod allocate;
+mod ballast;
 mod check;
 mod checkpoint;
 mod contents;
@@ -63,6 +64,7 @@ mod files;
 mod identity;
 mod index;
 mod known_peers;
+mod notices;
 mod reader;
 mod recovery;
 mod sealed;
@@ -72,11 +74,15 @@ mod zeros;
 
 use std::path::{Path, PathBuf};
 
+pub(crate) use allocate::is_out_of_space;
+pub(crate) use ballast::Ballast;
 pub use check::Check;
 pub use checkpoint::{Checkpoint, CheckpointError, CheckpointFile, NewCheckpoint};
+pub(crate) use identity::descends_from;
 pub use identity::{DirectoryLock, Identity, IdentityError};
 pub use index::Beginning;
 pub use known_peers::KnownPeers;
+pub(crate) use notices::{Lost, Notice, Refill};
 pub use reader::LogReader;
 pub use writer::{Log, Written};
 

@@ -9,7 +9,7 @@ use super::files::Window;
 use super::index::{Beginning, Index, Place, SPACING_BYTES};
 use super::segment::{self, BATCH_HEADER_BYTES, BatchHeader, Record, RecordHeader, starts_batch};
 use crate::env::{Disk, DiskFile};
-use crate::raft::{Entry, LogIndex};
+use crate::raft::{Entry, LogIndex, Term};
 
 /// The most segment files that stay open between reads, so that a long log does not use up the file
 /// descriptors.
@@ -53,6 +53,12 @@ impl Shared {
 
     pub(super) fn index_mut(&self) -> RwLockWriteGuard<'_, Index> {
         self.index.write().expect("no holder of this lock panics")
+    }
+
+    /// Closes the files of removed segments. An open file would keep its disk space.
+    pub(super) fn close_before(&self, oldest: u64) {
+        let mut files = self.files.lock().expect("no holder of this lock panics");
+        files.retain(|(sequence, _)| *sequence >= oldest);
     }
 
     /// Returns the file of a segment, and opens it if necessary.
@@ -138,6 +144,15 @@ impl LogReader {
     /// The last entry that is durable and not about to be superseded.
     pub fn last(&self) -> LogIndex {
         self.shared.index().last_found()
+    }
+
+    /// Whether the entry with this index and term is durable in the log.
+    pub(crate) fn holds(&self, (index, term): (LogIndex, Term)) -> Result<bool, LogError> {
+        match self.read(index, index, 0) {
+            Ok(entries) => Ok(entries.first().is_some_and(|entry| entry.term == term)),
+            Err(LogError::NotThere(_)) => Ok(false),
+            Err(error) => Err(error),
+        }
     }
 
     /// The newest place where the log can begin so that it still has entry `first`; none if it has no such entry.

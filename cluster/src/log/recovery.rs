@@ -40,13 +40,26 @@ pub(super) struct Found {
     pub(super) unread_through: u64,
 }
 
+/// What recovery may do to the files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Access {
+    /// It only reads them. Nothing may be appended afterwards.
+    Read,
+    /// It removes a torn batch, and makes the rest durable.
+    Repair,
+}
+
 /// Finds out what the log in `dir` holds; none if there is no segment.
 pub(super) fn recover(
     disk: &dyn Disk,
     dir: &Path,
     options: &LogOptions,
+    access: Access,
 ) -> Result<Option<Found>, LogError> {
-    let durability = options.durability;
+    let durability = match access {
+        Access::Read => Durability::None,
+        Access::Repair => options.durability,
+    };
     let names = disk.list(dir).map_err(LogError::io("cannot list", dir))?;
     let mut sequences: Vec<u64> = names
         .iter()
@@ -82,11 +95,13 @@ pub(super) fn recover(
                 // Recovery has written nothing so far, so the files stay as the later version left them.
                 return Err(error);
             }
-            let torn = settle_end(&segment, &end, recovery.next_batch, durability)?;
-            // After a power cut, a log without syncs may have lost the segment after this one.
-            let index_file = sealed::path(dir, newest);
-            remove_if_there(disk, &index_file)
-                .map_err(LogError::io("cannot remove", &index_file))?;
+            let torn = settle_end(&segment, &end, recovery.next_batch, durability, access)?;
+            if access == Access::Repair {
+                // After a power cut, a log without syncs may have lost the segment after this one.
+                let index_file = sealed::path(dir, newest);
+                remove_if_there(disk, &index_file)
+                    .map_err(LogError::io("cannot remove", &index_file))?;
+            }
             if durability == Durability::Fsync {
                 // The segment's name may not be durable yet.
                 disk.sync_dir(dir)
@@ -455,6 +470,7 @@ fn settle_end(
     end: &End,
     next_batch: u64,
     durability: Durability,
+    access: Access,
 ) -> Result<bool, LogError> {
     let rest = segment.look_at_rest(end.offset, next_batch)?;
     if let Some(later) = rest.later_batch {
@@ -462,6 +478,9 @@ fn settle_end(
         return Err(segment.corrupt(end.offset, what));
     }
     let torn = rest.nonzero_end > end.offset;
+    if access == Access::Read {
+        return Ok(torn);
+    }
     let cannot_write = || LogError::io("cannot write", &segment.path);
     let mut offset = end.offset;
     while offset < rest.nonzero_end {

@@ -34,6 +34,9 @@ const KIND_ENTRY: u8 = 2;
 /// Bytes of a term-and-vote record.
 pub(super) const HARD_STATE_BYTES: usize = RECORD_HEADER_BYTES + 1 + 16;
 
+/// The largest segment, in bytes: offsets in the index have 32 bits.
+pub(super) const MAX_SEGMENT_BYTES: u64 = 1 << 30;
+
 /// Bytes of an entry's record.
 pub(super) fn entry_record_bytes(entry: &Entry) -> usize {
     RECORD_HEADER_BYTES + 1 + entry.encoded_len()

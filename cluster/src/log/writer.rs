@@ -1,6 +1,7 @@
 //! Appending to the log.
 
 mod beginning;
+mod next_segment;
 mod open;
 
 use std::collections::VecDeque;
@@ -8,11 +9,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::allocate::{Allocator, is_out_of_space};
+use super::ballast::Ballast;
 use super::contents::Contents;
-use super::create::{header, make_segment};
 use super::index::{SegmentId, Stage};
 use super::reader::Shared;
-use super::sealed::{Sealed, SealedFiles};
+use super::sealed::SealedFiles;
 use super::segment::{
     BATCH_HEADER_BYTES, BatchBuffer, HARD_STATE_BYTES, Header, MAX_BATCH_BYTES, entry_record_bytes,
     reserve_bytes,
@@ -93,6 +94,11 @@ pub struct Log {
     options: LogOptions,
     shared: Arc<Shared>,
     allocator: Allocator,
+    ballast: Option<Ballast>,
+    /// Whether the cluster drops old messages. Only then do entries get the ballast's room.
+    can_be_freed: bool,
+    /// Whether the current segment is a short one, because a usual one did not fit.
+    is_short: bool,
     zeros: Zeros,
     sealed_files: SealedFiles,
     /// The last segment that recovery has not read; 0 if it has read all.
@@ -154,7 +160,7 @@ impl Log {
         }
     }
 
-    /// Whether entries wait because the disk is full.
+    /// Whether the disk is full: entries wait, or they go into short segments.
     pub fn out_of_space(&self) -> bool {
         self.out_of_space
     }
@@ -234,9 +240,7 @@ impl Log {
                 return Ok(());
             }
             let (entries, bytes) = self.next_batch_size();
-            let reserve = reserve_bytes(self.segment.length);
-            let room = (self.segment.length - self.segment.end).saturating_sub(reserve);
-            if bytes > room && !self.next_segment(bytes)? {
+            if bytes > self.room() && !self.make_room(bytes)? {
                 self.out_of_space = true;
                 let hard_state_fits = self.segment.end
                     + (BATCH_HEADER_BYTES + HARD_STATE_BYTES) as u64
@@ -251,14 +255,24 @@ impl Log {
                 return Ok(());
             }
         }
-        self.out_of_space = false;
+        if self.is_short {
+            self.next_usual_segment(0)?;
+        }
+        self.out_of_space = self.is_short;
         if self.written.bytes - before <= SMALL_BYTES {
             self.zero_ahead();
         }
         if self.segment.end > self.segment.length / AHEAD_PART {
-            self.allocator.prepare_ahead();
+            let has_room = || self.ballast.as_ref().is_none_or(Ballast::fill);
+            self.allocator.prepare_ahead(has_room);
         }
         Ok(())
+    }
+
+    /// How many more bytes of entries fit into the current segment.
+    fn room(&self) -> u64 {
+        let reserve = reserve_bytes(self.segment.length);
+        (self.segment.length - self.segment.end).saturating_sub(reserve)
     }
 
     /// Lets a thread write zeros before the end of the log, if there are few. An idle log needs none.
@@ -389,47 +403,5 @@ impl Log {
             self.whole = (entry.term, entry.index);
         }
         entry
-    }
-
-    /// The header of the next segment.
-    fn header(&self) -> Header {
-        header(
-            self.segment.id.sequence + 1,
-            self.oldest,
-            self.next_batch,
-            &self.contents,
-            self.options.seed,
-        )
-    }
-
-    /// Starts a new segment with room for a batch of `bytes`. Returns false if the disk is full.
-    fn next_segment(&mut self, bytes: u64) -> Result<bool, LogError> {
-        let header = self.header();
-        let made = make_segment(
-            &self.disk,
-            &self.dir,
-            &header,
-            bytes,
-            &self.options,
-            &mut self.allocator,
-        )?;
-        let Some(segment) = made else {
-            return Ok(false);
-        };
-        let id = self.segment.id;
-        let sealed = Sealed {
-            id,
-            next_batch: self.next_batch,
-            end: self.segment.end,
-            changes: self.contents.changes(),
-            index: self.shared.index().segment(id).cloned(),
-        };
-        self.sealed_files.write(vec![sealed]);
-        self.contents.next_segment();
-        self.stage.next_segment(segment.id);
-        self.zeros.next_segment();
-        self.segment = segment;
-        self.remove_old_segments();
-        Ok(true)
     }
 }

@@ -4,9 +4,11 @@ mod checkpoint;
 mod requests;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::{MissedTickBehavior, interval};
 
 use super::Limits;
 use super::bodies::Bodies;
@@ -83,6 +85,8 @@ pub(crate) enum Ask {
         index: Option<LogIndex>,
         reply: oneshot::Sender<(LogIndex, DigestAt)>,
     },
+    /// The state for a checkpoint. There is no answer while the replica replays its log.
+    Image(oneshot::Sender<Image>),
     /// A follower's digest, which the leader compares with its own.
     Report {
         from: NodeId,
@@ -113,8 +117,8 @@ pub(crate) struct Applier {
     bytes_since_checkpoint: u64,
     /// Whether this replica has applied what was committed when it started. Before that, reads wait.
     up_to_date: bool,
-    /// The log must have this entry before reads are answered: it has the texts of the messages.
-    needs: LogIndex,
+    /// The log must have the entry with this index and term before reads are answered: it has the texts of the messages.
+    needs: Option<(LogIndex, Term)>,
     channels: Channels,
     context: Context,
 }
@@ -132,19 +136,19 @@ pub(crate) struct Channels {
 }
 
 impl Applier {
-    /// Goes on from the state `chat`, whose entries are durable in the log.
+    /// Goes on from the state `chat`. If the log does not reach that state yet, `needs` is the state's last entry.
     pub(crate) fn new(
         context: Context,
         chat: Chat,
+        needs: Option<(LogIndex, Term)>,
         reader: LogReader,
         limits: &Limits,
         channels: Channels,
     ) -> Self {
         let mut bodies = Bodies::new(limits.applier_tail_bytes, reader.clone());
-        let needs = chat.applied().0;
-        bodies.durable_through(needs);
+        bodies.durable_through(chat.applied().0);
         let retention = limits.retention;
-        let mut applier = Applier {
+        let applier = Applier {
             chat,
             bodies,
             reader,
@@ -165,7 +169,8 @@ impl Applier {
             channels,
             context,
         };
-        applier.look_at_log();
+        let has_texts = &applier.context.shared.has_texts;
+        has_texts.store(needs.is_none(), Ordering::Relaxed);
         applier.tell();
         let (applied, _) = applier.chat.applied();
         let metrics = &applier.context.metrics;
@@ -177,10 +182,14 @@ impl Applier {
     pub(crate) async fn run(mut self) {
         let mut asks = Vec::new();
         let life = self.context.life.clone();
+        // ⚠ The timer outlives each turn of the loop, and comes before the channels. Otherwise load would starve it.
+        let mut log_check = interval(LOG_CHECK_INTERVAL);
+        log_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 biased;
                 () = life.reaches(Phase::Stopped) => return,
+                _ = log_check.tick(), if !self.has_texts() => self.look_at_log().await,
                 work = self.channels.work.recv() => match work {
                     Some(work) => {
                         if !self.take(work).await {
@@ -193,9 +202,6 @@ impl Applier {
                     for ask in asks.drain(..) {
                         self.answer_ask(ask);
                     }
-                }
-                () = tokio::time::sleep(LOG_CHECK_INTERVAL), if !self.has_texts() => {
-                    self.look_at_log();
                 }
             }
         }

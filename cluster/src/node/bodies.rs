@@ -7,7 +7,7 @@ use bytes::Bytes;
 use crate::chat::{Answer, ChatMessage, MessageRef};
 use crate::http::{MAX_READY_BYTES, MessageStream, ReadAnswer, Refusal};
 use crate::log::LogReader;
-use crate::raft::{Entry, LogIndex, Payload};
+use crate::raft::{Entry, LogIndex, Payload, Term};
 
 /// The memory that an entry takes in addition to its command, in bytes.
 const ENTRY_OVERHEAD_BYTES: usize = 64;
@@ -90,11 +90,13 @@ impl Bodies {
     }
 
     /// Returns the messages of a page, or of an inbox with its next cursor. If they are long or not in
-    /// memory, they are read from the log while the client receives them.
+    /// memory, they are read from the log while the client receives them. `term_at` returns the term of an
+    /// applied entry.
     pub(super) fn page(
         &self,
         references: Vec<MessageRef>,
         cursor: Option<LogIndex>,
+        term_at: impl Fn(LogIndex) -> Term,
     ) -> Result<ReadAnswer, Refusal> {
         if let Some(messages) = self.short_page(&references)? {
             return Ok(ReadAnswer::Ready(match cursor {
@@ -112,8 +114,10 @@ impl Bodies {
             })
             .collect();
         let held_bytes = unwritten.iter().map(|(_, command)| command.len()).sum();
+        let terms: Vec<Term> = references.iter().map(|it| term_at(it.index)).collect();
         let messages = StoredMessages {
             reader: self.reader.clone(),
+            terms: terms.into_iter(),
             references: references.into_iter(),
             unwritten,
             fetched: VecDeque::new(),
@@ -144,6 +148,8 @@ impl Bodies {
 struct StoredMessages {
     reader: LogReader,
     references: std::vec::IntoIter<MessageRef>,
+    /// The term with which each of them was applied.
+    terms: std::vec::IntoIter<Term>,
     /// The commands that were not durable at the time of the request, in the order of their indexes.
     unwritten: VecDeque<(LogIndex, Bytes)>,
     /// Entries that were read ahead.
@@ -151,7 +157,7 @@ struct StoredMessages {
 }
 
 impl StoredMessages {
-    fn command(&mut self, index: LogIndex) -> Result<Bytes, Refusal> {
+    fn command(&mut self, index: LogIndex, term: Term) -> Result<Bytes, Refusal> {
         /// How much to read ahead, in bytes. Successive messages of a room are often close in the log.
         const READ_AHEAD_BYTES: usize = 64 << 10;
         if self.unwritten.front().is_some_and(|(at, _)| *at == index) {
@@ -176,10 +182,12 @@ impl StoredMessages {
                 .map_err(|error| Refusal::Storage(error.to_string()))?
                 .into();
         }
-        match self.fetched.pop_front().map(|entry| entry.payload) {
+        // ⚠ Only index and term together identify an entry. Another entry has the text of another message.
+        let entry = self.fetched.pop_front().filter(|entry| entry.term == term);
+        match entry.map(|entry| entry.payload) {
             Some(Payload::Command(command)) => Ok(command),
             _ => Err(Refusal::Storage(format!(
-                "entry {index} of the log is not a message"
+                "entry {index} of the log is not the message of term {term} that was applied"
             ))),
         }
     }
@@ -190,7 +198,8 @@ impl Iterator for StoredMessages {
 
     fn next(&mut self) -> Option<Self::Item> {
         let reference = self.references.next()?;
-        let command = self.command(reference.index);
+        let term = self.terms.next()?;
+        let command = self.command(reference.index, term);
         Some(command.and_then(|command| message(reference, command)))
     }
 }
@@ -229,8 +238,8 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_long_page_reads_only_durable_entries_from_the_log() {
+    /// A log whose three messages consist of a, x and y.
+    fn log() -> Log {
         let options = LogOptions {
             durability: Durability::Fsync,
             segment_bytes: 1 << 20,
@@ -248,8 +257,28 @@ mod tests {
             entries: vec![sent(1, "a"), sent(2, "x"), sent(3, "y")],
         }])
         .unwrap();
+        log
+    }
 
-        let mut bodies = Bodies::new(1 << 20, log.reader());
+    #[test]
+    fn an_entry_of_another_term_is_never_shown_as_the_message() {
+        let bodies = Bodies::new(0, log().reader());
+        let read = |applied_term| {
+            let reference = MessageRef {
+                room_id: 1,
+                seq: 2,
+                index: 2,
+            };
+            let page = bodies.page(vec![reference], None, |_| applied_term);
+            page.unwrap().read()
+        };
+        assert!(matches!(read(1), Ok(Answer::Messages(page)) if page[0].body[0] == b'x'));
+        assert!(matches!(read(2), Err(Refusal::Storage(_))));
+    }
+
+    #[test]
+    fn a_long_page_reads_only_durable_entries_from_the_log() {
+        let mut bodies = Bodies::new(1 << 20, log().reader());
         bodies.durable_through(1);
         for (index, text) in [(1, "a"), (2, "b"), (3, "c")] {
             bodies.push(&sent(index, text));
@@ -259,7 +288,7 @@ mod tests {
             seq: index,
             index,
         });
-        let page = bodies.page(references.collect(), None).unwrap();
+        let page = bodies.page(references.collect(), None, |_| 1).unwrap();
         assert!(matches!(page, ReadAnswer::Page(_)));
         let Ok(Answer::Messages(messages)) = page.read() else {
             panic!("no messages");

@@ -3,35 +3,49 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use super::applier::blocking;
+use super::applier::{Ask, blocking};
 use super::context::Context;
-use super::mailbox::{ClientInput, Input};
+use super::mailbox::Input;
 use super::metrics::gauge_value;
 use super::{NodeError, Retention};
 use crate::chat::{Action, Chat, Command, Image, SessionLimits};
 use crate::env::Disk;
-use crate::log::{Checkpoint, Durability, Log, LogError, LogReader, NewCheckpoint};
+use crate::log::{
+    Ballast, Checkpoint, CheckpointError, Durability, Log, LogReader, NewCheckpoint,
+    is_out_of_space,
+};
 use crate::raft::{LogIndex, Restored, Term};
 
 /// How many states may wait while another one is written.
 pub(crate) const QUEUE_CAPACITY: usize = 1;
 /// How often to look whether the log has caught up with a checkpoint.
 const LOG_CHECK_INTERVAL: Duration = Duration::from_millis(10);
-
+/// How often a replica with retention looks whether its disk lacks room.
+const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// Checkpoints for lack of room take at most this fraction of the time.
+const URGENT_PART: u32 = 4;
 /// How long to wait for the outcome of a proposal.
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The actor that writes checkpoints. After each one, the log may drop what the chat has dropped before, and the leader
 /// proposes to drop more messages if there are too many. Encoding and writing happen on other threads.
+///
+/// Usually the applier decides when a checkpoint is due, by the number of new entries. A full disk allows no new entries, so
+/// this actor then asks for the state by itself.
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
     pub(crate) images: mpsc::Receiver<Image>,
+    pub(crate) asks: mpsc::Sender<Ask>,
     pub(crate) reader: LogReader,
+    pub(crate) ballast: Ballast,
+    /// The last entry in the durable checkpoint.
+    pub(crate) written: LogIndex,
     pub(crate) directory: PathBuf,
     pub(crate) durability: Durability,
     pub(crate) retention: Retention,
@@ -46,52 +60,96 @@ impl Checkpoints {
     }
 
     async fn write_all(&mut self) {
-        while let Some(image) = self.images.recv().await {
+        let (mut pause, mut has_failed) = (SPACE_CHECK_INTERVAL, false);
+        while let Some(image) = self.next_image(pause).await {
             let (index, _) = image.applied();
-            let dropped = image.kept_from();
             let begun = self.context.now();
-            match self.write(image).await {
-                Ok(keep_from) => {
-                    let metrics = &self.context.metrics;
-                    metrics.checkpoint_index.set(gauge_value(index));
-                    let time = self.context.now().since(begun);
-                    metrics.checkpoint_seconds.set(time.as_secs_f64());
-                    // Sending fails only if the node has stopped.
-                    let dropped = Input::Dropped { first: dropped };
-                    let _ = self.context.lanes.peers.send(dropped).await;
-                    if let Some(keep_from) = keep_from {
-                        self.propose_to_drop(keep_from).await;
-                    }
-                }
+            let written = self.write(&image).await;
+            let took = self.context.now().since(begun);
+            pause = SPACE_CHECK_INTERVAL.max(took * URGENT_PART);
+            if let Err(error) = &written {
                 // The old checkpoint still serves.
-                Err(error) => {
+                if !has_failed {
                     tracing::warn!(index, "cannot write a checkpoint: {error}");
-                    self.discard().await;
                 }
+                self.discard(is_out_of_space(error)).await;
+            } else {
+                self.drop_old(image).await;
+            }
+            has_failed = written.is_err();
+        }
+    }
+
+    /// Waits for the next state that needs a checkpoint. Looks for a lack of room after each `pause`.
+    async fn next_image(&mut self, pause: Duration) -> Option<Image> {
+        if !self.retention.is_on() {
+            return self.images.recv().await;
+        }
+        loop {
+            if let Ok(image) = timeout(pause, self.images.recv()).await {
+                return image;
+            }
+            let ballast = self.ballast.clone();
+            let lacks_room = self.context.shared.disk_full.load(Ordering::Relaxed)
+                || !self
+                    .blocking(move || ballast.leaves_room_for_segment())
+                    .await;
+            let (reply, image) = oneshot::channel();
+            if lacks_room
+                && self.asks.try_send(Ask::Image(reply)).is_ok()
+                && let Ok(image) = image.await
+            {
+                return Some(image);
             }
         }
     }
 
-    /// Writes a checkpoint. Returns the first entry to keep, if there are messages to drop.
-    async fn write(&self, image: Image) -> io::Result<Option<LogIndex>> {
+    /// Makes a state the durable checkpoint, unless that has this state or a later one.
+    async fn write(&mut self, image: &Image) -> io::Result<()> {
         let at = (image.applied().0, image.term());
+        if at.0 <= self.written {
+            return Ok(());
+        }
+        let begun = self.context.now();
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
-        let (durability, retention) = (self.durability, self.retention);
-        let reader = self.reader.clone();
+        let (durability, image) = (self.durability, image.clone());
         let written = self.blocking(move || {
             let mut new = NewCheckpoint::create(disk, &directory, at, durability)?;
-            image.encode(|piece| new.write(piece))?;
-            let messages = retention.messages.map(|messages| image.newest(messages));
-            let bytes = retention.bytes.and_then(|bytes| reader.newest(bytes));
-            let keep_from = messages.max(bytes);
-            Ok((new, keep_from.filter(|first| *first > image.kept_from())))
+            image.encode(|piece| new.write(piece)).map(|()| new)
         });
-        let (new, keep_from) = written.await?;
+        let new = written.await?;
+        // Other replicas can commit the entry before it is durable here.
         while !self.log_holds(at).await? {
             tokio::time::sleep(LOG_CHECK_INTERVAL).await;
         }
         self.blocking(move || new.publish()).await?;
-        Ok(keep_from)
+        self.written = at.0;
+        let metrics = &self.context.metrics;
+        metrics.checkpoint_index.set(gauge_value(at.0));
+        let took = self.context.now().since(begun);
+        metrics.checkpoint_seconds.set(took.as_secs_f64());
+        Ok(())
+    }
+
+    /// Lets the log drop what the chat had dropped in this state, and proposes to drop more if there are too many messages.
+    /// ⚠ The durable checkpoint must have this state or a later one.
+    async fn drop_old(&self, image: Image) {
+        let first = image.kept_from();
+        // Sending fails only if the node has stopped.
+        let _ = self
+            .context
+            .lanes
+            .peers
+            .send(Input::Dropped { first })
+            .await;
+        let (retention, reader) = (self.retention, self.reader.clone());
+        let keep_from = self.blocking(move || {
+            let messages = retention.messages.map(|messages| image.newest(messages));
+            messages.max(retention.bytes.and_then(|bytes| reader.newest(bytes)))
+        });
+        if let Some(keep_from) = keep_from.await.filter(|keep_from| *keep_from > first) {
+            self.propose_to_drop(keep_from).await;
+        }
     }
 
     /// Proposes that all replicas drop the messages before entry `index`. Only the leader's proposal has an effect.
@@ -102,41 +160,36 @@ impl Checkpoints {
             action: Action::DropBefore { index },
         };
         let (reply, answer) = oneshot::channel();
-        let write = Input::Client(ClientInput::Write {
+        let write = Input::ProposeDrop {
             command: command.encode(),
             reply,
-            queued_at: self.context.now(),
-        });
+        };
         // If the proposal is lost, the next checkpoint leads to another one.
         if self.context.lanes.clients.try_send(write).is_ok() {
             let _ = timeout(PROPOSAL_TIMEOUT, answer).await;
         }
     }
 
-    /// Whether the entry with this index and term is durable in the log. Other replicas can commit it earlier.
-    async fn log_holds(&self, (index, term): (LogIndex, Term)) -> io::Result<bool> {
+    async fn log_holds(&self, entry: (LogIndex, Term)) -> io::Result<bool> {
         let reader = self.reader.clone();
-        self.blocking(move || match reader.read(index, index, 0) {
-            Ok(entries) => Ok(entries.first().is_some_and(|entry| entry.term == term)),
-            Err(LogError::NotThere(_)) => Ok(false),
-            Err(error) => Err(io::Error::other(error)),
-        })
-        .await
+        let holds = self.blocking(move || reader.holds(entry));
+        holds.await.map_err(io::Error::other)
     }
 
-    async fn discard(&self) {
+    /// Removes an unfinished checkpoint. If it found no room and the disk can be freed, the next one gets the ballast's.
+    async fn discard(&self, found_no_room: bool) {
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
-        // If this fails too, the next checkpoint replaces the file.
-        let _ = self
-            .blocking(move || NewCheckpoint::discard(disk.as_ref(), &directory))
-            .await;
+        let ballast = (found_no_room && self.retention.is_on()).then(|| self.ballast.clone());
+        self.blocking(move || {
+            // If this fails too, the next checkpoint replaces the file.
+            let _ = NewCheckpoint::discard(disk.as_ref(), &directory);
+            ballast.inspect(Ballast::release);
+        })
+        .await;
     }
 
     /// Runs blocking work on another thread.
-    async fn blocking<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> io::Result<T> + Send + 'static,
-    ) -> io::Result<T> {
+    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
         match blocking(self.context.env.spawner.as_ref(), work).await {
             Some(done) => done,
             // The node is stopping, which ends this actor too.
@@ -167,38 +220,55 @@ pub(super) fn restore(
 ) -> Result<Start, NodeError> {
     // What an earlier process has left behind only takes space.
     let _ = NewCheckpoint::discard_all(disk, directory);
-    let chat = match Checkpoint::read(disk, directory) {
-        Ok(None) => Err("it is missing".to_owned()),
-        Ok(Some(checkpoint)) => {
-            let (received, last) = (checkpoint.received, (checkpoint.index, checkpoint.term));
-            let chat = Chat::restore(checkpoint.state, limits).map_err(|error| error.to_string());
-            match chat {
-                Ok(chat) if restored.holds(last) => Ok(chat),
-                Ok(chat) if received => return begin_anew(log, restored, chat),
-                Ok(_) => Err(format!("the log does not hold its last entry, {}", last.0)),
-                Err(error) => Err(error),
-            }
-        }
-        Err(error) => Err(error.to_string()),
-    };
-    let chat = match chat {
-        Ok(chat) => chat,
-        Err(why) if restored.base.0 > 0 => {
-            return Err(NodeError::Checkpoint {
-                directory: directory.to_owned(),
-                base: restored.base.0,
-                why,
-            });
-        }
+    let loaded = fit(Checkpoint::read(disk, directory), restored).and_then(|checkpoint| {
+        let chat = Chat::restore(checkpoint.state, limits).map_err(|error| error.to_string())?;
+        Ok((chat, restored.holds((checkpoint.index, checkpoint.term))))
+    });
+    let chat = match loaded {
+        Ok((chat, true)) => chat,
+        Ok((chat, false)) => return begin_anew(log, restored, chat),
         Err(why) => {
-            if restored.last_index > 0 {
-                tracing::info!("the whole log is replayed instead of a checkpoint: {why}");
-            }
+            do_without(directory, restored, why)?;
             Chat::with_limits(limits)
         }
     };
     let restored = None;
     Ok(Start { chat, restored })
+}
+
+/// Returns the checkpoint if the log holds its last entry, or if it is the leader's. Otherwise says why it is of no use.
+pub(super) fn fit(
+    read: Result<Option<Checkpoint>, CheckpointError>,
+    restored: &Restored,
+) -> Result<Checkpoint, String> {
+    match read {
+        Ok(Some(found)) if found.received || restored.holds((found.index, found.term)) => Ok(found),
+        Ok(Some(found)) => Err(format!(
+            "the log does not hold its last entry, {}",
+            found.index
+        )),
+        Ok(None) => Err("it is missing".to_owned()),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Checks that the log has all entries, because the checkpoint cannot be used for the reason `why`.
+pub(super) fn do_without(
+    directory: &Path,
+    restored: &Restored,
+    why: String,
+) -> Result<(), NodeError> {
+    if restored.base.0 > 0 {
+        return Err(NodeError::Checkpoint {
+            directory: directory.to_owned(),
+            base: restored.base.0,
+            why,
+        });
+    }
+    if restored.last_index > 0 {
+        tracing::info!("the whole log is replayed instead of a checkpoint: {why}");
+    }
+    Ok(())
 }
 
 /// Starts from a checkpoint of the leader, which the log does not reach. The log goes on with the first entry that the

@@ -1,5 +1,6 @@
 //! The consensus actor owns the Raft core. It passes the core all input and carries out its effects.
 
+mod health;
 mod members;
 mod upkeep;
 
@@ -28,7 +29,7 @@ use crate::raft::{
 };
 use crate::time::Time;
 pub(crate) use members::ChangeReply;
-use members::OpenChange;
+use members::{AskedChange, OpenChange};
 use upkeep::merged;
 
 /// How often a follower reports its digest to the leader, and the log writer retries a full disk.
@@ -89,10 +90,14 @@ pub(crate) struct Consensus {
     handing_over: bool,
     /// See [`Limits::follower_patience`](super::Limits).
     follower_patience: Duration,
+    /// The chat has dropped the messages before this entry, and a checkpoint has its state.
+    dropped_before: LogIndex,
     /// The earliest time of the next transfer because of an unreadable log.
     next_hand_over: Time,
     /// What the links follow: the entry with the members, whether it is committed, and the leader.
     followed: (LogIndex, bool, Option<NodeId>),
+    /// The change of members that has not begun yet.
+    asked_change: Option<AskedChange>,
     /// Changes of members that are not complete.
     changes: Vec<OpenChange>,
 }
@@ -108,9 +113,11 @@ impl Consensus {
     ) -> Self {
         Consensus {
             follower_patience,
+            dropped_before: 0,
             next_housekeeping: context.now(),
             next_hand_over: Time::ZERO,
             followed: (0, false, None),
+            asked_change: None,
             changes: Vec::new(),
             context,
             core,
@@ -152,10 +159,11 @@ impl Consensus {
                     }
                     self.handing_over = true;
                 }
-                () = self.mailbox.receive(&mut inputs) => {}
+                // Before the mailbox, which may never be empty.
                 Some((replica, index)) = self.channels.diverged.recv() => {
                     self.channels.peers.send(replica, Frame::Diverged { index });
                 }
+                () = self.mailbox.receive(&mut inputs) => {}
                 () = tokio::time::sleep(wake.since(now)) => {}
             }
             self.handle(&mut inputs);
@@ -177,6 +185,8 @@ impl Consensus {
             self.handle_timeouts();
         }
         let now = self.context.now();
+        self.begin_asked_change(now);
+        self.tell_older_copies(now);
         let effects = self.core.take_effects(now);
         if let Some(observer) = &self.context.env.observer {
             let queues = Queues {
@@ -216,7 +226,16 @@ impl Consensus {
                 first,
                 entries,
             } => self.fetched(now, peer, first, entries),
-            Input::Dropped { first } => self.shorten_log(now, first),
+            Input::Dropped { first } => {
+                self.dropped_before = self.dropped_before.max(first);
+                self.shorten_log(now);
+            }
+            Input::ProposeDrop { command, reply } => self.propose(now, command, reply),
+            Input::SentCheckpoint { peer, bytes } => {
+                self.core.sent_checkpoint_bytes(now, peer, bytes);
+            }
+            Input::Refill(to) => self.core.await_refill(now, (to.term, to.index)),
+            Input::Removed { at } => self.core.removed_at(now, at),
             Input::Client(ClientInput::Write {
                 command,
                 reply,
@@ -230,16 +249,10 @@ impl Consensus {
                     // The client has given up.
                     return;
                 }
-                match self.propose(now, command) {
-                    Ok((term, index)) => self.writes.push_back(PendingWrite {
-                        index,
-                        term,
-                        reply,
-                        proposed_at: now,
-                    }),
-                    Err(refusal) => {
-                        let _ = reply.send(Err(refusal));
-                    }
+                if self.context.shared.disk_full.load(Ordering::Relaxed) {
+                    let _ = reply.send(Err(Refusal::DiskFull));
+                } else {
+                    self.propose(now, command, reply);
                 }
             }
             Input::Client(ClientInput::Read {
@@ -253,7 +266,7 @@ impl Consensus {
                 }
             }
             Input::Client(ClientInput::Change { change, reply }) => {
-                self.change(now, &change, reply);
+                self.change(now, change, reply);
             }
             Input::Client(ClientInput::Status(reply)) => {
                 let _ = reply.send(self.core.status());
@@ -261,12 +274,22 @@ impl Consensus {
         }
     }
 
-    /// Proposes a command to the core.
-    fn propose(&mut self, now: Time, command: Bytes) -> Result<(Term, LogIndex), Refusal> {
-        let metrics = &self.context.metrics;
-        if self.context.shared.disk_full.load(Ordering::Relaxed) {
-            return Err(Refusal::DiskFull);
+    /// Proposes a command. `reply` gets a refusal now, or the outcome later.
+    fn propose(&mut self, now: Time, command: Bytes, reply: WriteReply) {
+        match self.append(now, command) {
+            Ok((term, index)) => self.writes.push_back(PendingWrite {
+                index,
+                term,
+                reply,
+                proposed_at: now,
+            }),
+            Err(refusal) => drop(reply.send(Err(refusal))),
         }
+    }
+
+    /// Passes a command to the core.
+    fn append(&mut self, now: Time, command: Bytes) -> Result<(Term, LogIndex), Refusal> {
+        let metrics = &self.context.metrics;
         if self.backlog.is_some() {
             metrics.overload("apply");
             return Err(Refusal::Overloaded("the state machine is behind"));
@@ -435,6 +458,7 @@ impl Consensus {
         shared.committed(status.commit_index);
         let has_leader = status.leader.is_some();
         shared.has_leader.store(has_leader, Ordering::Relaxed);
+        self.publish_own_health();
         self.channels.view.send_if_modified(|old| {
             if *old == view {
                 return false;

@@ -16,6 +16,14 @@ type Directories = BTreeMap<NodeId, String>;
 /// The record of a replica that was seen with two directories. No directory has this id, so the replica is refused.
 const SEVERAL: &str = "several";
 
+/// How the record of a peer compares with the directory that it names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Record {
+    Missing,
+    Agrees,
+    Differs,
+}
+
 fn lock(local: &Local) -> MutexGuard<'_, KnownPeers> {
     let known_peers = local.known_peers.lock();
     known_peers.expect("no holder of this lock panics")
@@ -40,6 +48,21 @@ pub(super) fn check(local: &Local, peer: NodeId, directory_id: &str) -> Result<(
         observer.accepted(peer, directory_id);
     }
     Ok(())
+}
+
+/// The directory by which this replica knows a peer; none if it knows none, or several.
+pub(super) fn of_peer(local: &Local, peer: NodeId) -> Option<String> {
+    let known = lock(local).directories().get(&peer).cloned();
+    known.filter(|directory_id| directory_id != SEVERAL)
+}
+
+/// What this replica has recorded about a peer that names this directory.
+pub(super) fn compare(local: &Local, peer: NodeId, directory_id: &str) -> Record {
+    match lock(local).directories().get(&peer) {
+        None => Record::Missing,
+        Some(known) if known == directory_id => Record::Agrees,
+        Some(_) => Record::Differs,
+    }
 }
 
 /// Waits until this replica knows more than `told` directories, and returns all of them.

@@ -12,6 +12,7 @@ use crate::raft::{LogIndex, NodeId};
 
 /// Why a replica could not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum NodeError {
     /// The options are invalid.
     #[error(transparent)]
@@ -74,6 +75,38 @@ pub enum NodeError {
     /// The HTTP server has panicked.
     #[error("the HTTP server: {0}")]
     HttpTask(JoinError),
+    /// A peer has told this replica that its data directory is not the one with which it belongs to the cluster.
+    #[error("{reason}. ({notice} records this.)")]
+    Lost {
+        /// The file that keeps the replica from starting.
+        notice: PathBuf,
+        /// What happened, and what to do.
+        reason: String,
+    },
+    /// The options name none of the members of the data directory.
+    #[error(
+        "data directory {directory} belongs to cluster {cluster_id} with the members {members}, and --peers names none of \
+         them. If the directory is the right one and all replicas have moved, add --cluster-id {cluster_id}"
+    )]
+    OtherPeers {
+        /// The data directory.
+        directory: PathBuf,
+        /// Its cluster.
+        cluster_id: String,
+        /// The members in its log, as `--peers` would name them.
+        members: String,
+    },
+    /// A replica that is catching up cannot go on alone.
+    #[error(
+        "replica {id} cannot go on alone: it has its leader's checkpoint up to entry {checkpoint}, but its log does not \
+         reach that entry, so it lacks the texts of messages. Recover another replica. Nothing was changed"
+    )]
+    CatchingUp {
+        /// The replica.
+        id: NodeId,
+        /// The last entry in the checkpoint.
+        checkpoint: LogIndex,
+    },
 }
 
 /// What is wrong with the options of a replica.

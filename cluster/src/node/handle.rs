@@ -16,6 +16,7 @@ use super::status::STATUS_DEADLINE;
 use crate::chat::{Action, Command, Digest, DigestAt, Outcome, Query, SessionKey};
 use crate::http::{
     Backend, ChangeRefused, Consistency, LeaderInfo, MemberChange, NodeStatus, ReadResult, Refusal,
+    StatusDetails,
 };
 use crate::raft::{LogIndex, ReadMode, Role};
 
@@ -197,6 +198,10 @@ impl Backend for Node {
 
     fn next_id(&self) -> Option<u64> {
         Some(self.0.context.shared.next_id())
+    }
+
+    fn status_details(&self) -> StatusDetails {
+        self.report_details()
     }
 
     async fn status(&self) -> Result<NodeStatus, Refusal> {

@@ -8,14 +8,17 @@ use bytes::BytesMut;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use super::directories;
 use super::local::Local;
 use super::mailbox::Input;
-use super::wire::{Hello, ReadError, Welcome, read_frame};
+use super::wire::{COMMON_KINDS, Hello, ReadError, Welcome, WireError, read_frame};
+use super::{directories, standing};
 use crate::env::Stream;
-use crate::log::IdentityError;
+use crate::http::MAX_MEMBERS;
+use crate::log::{IdentityError, descends_from};
 use crate::raft::NodeId;
 
+/// How long the peer may take to accept a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the peer may take for its part of the handshake.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -29,11 +32,32 @@ pub(super) enum ConnectError {
     #[error("the handshake timed out")]
     HandshakeTimeout,
     #[error("handshake: {0}")]
-    Handshake(#[from] ReadError),
+    Closed(io::Error),
+    #[error("the answer is not that of a replica's port for peers ({0})")]
+    NotAPeer(WireError),
     #[error("refused by the peer: {0}")]
     Refused(String),
     #[error(transparent)]
     Directory(#[from] IdentityError),
+}
+
+impl ConnectError {
+    /// Whether something has answered, and no connection came of it.
+    pub(super) fn is_refusal(&self) -> bool {
+        matches!(
+            self,
+            ConnectError::NotAPeer(_) | ConnectError::Refused(_) | ConnectError::Directory(_)
+        )
+    }
+}
+
+impl From<ReadError> for ConnectError {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Io(error) => ConnectError::Closed(error),
+            ReadError::Wire(error) => ConnectError::NotAPeer(error),
+        }
+    }
 }
 
 /// Why this replica refuses a peer.
@@ -41,6 +65,10 @@ pub(super) enum ConnectError {
 enum Refusal {
     #[error("it is of cluster {theirs}, this is cluster {ours}")]
     Cluster { theirs: String, ours: String },
+    #[error(
+        "it is of cluster {theirs}, which `telegraft recover` has replaced by {ours}: stop the old replicas for good"
+    )]
+    LockedOut { theirs: String, ours: String },
     #[error("it looks for node {wanted}, this is {id}")]
     OtherNode { wanted: NodeId, id: NodeId },
     #[error("it says that it is node {0}, which this is")]
@@ -55,7 +83,7 @@ impl Refusal {
     /// The reason in the metrics.
     fn reason(&self) -> &'static str {
         match self {
-            Refusal::Cluster { .. } => "wrong-cluster",
+            Refusal::Cluster { .. } | Refusal::LockedOut { .. } => "wrong-cluster",
             Refusal::OtherNode { .. } | Refusal::OwnId(_) => "wrong-node",
             Refusal::NotAMember(_) => "not-a-member",
             Refusal::Directory(_) => "wrong-directory",
@@ -63,38 +91,89 @@ impl Refusal {
     }
 }
 
-/// Introduces this replica to `peer` on a connection that this replica has opened. With `address`, it says where the peer can
-/// connect to it: the peer may have missed the change that made this replica a member.
-pub(super) async fn introduce(
+/// A connection whose handshake is complete.
+#[derive(Debug)]
+pub(super) struct Connection {
+    pub(super) stream: Box<dyn Stream>,
+    /// The newest kind of frame that the peer understands.
+    pub(super) newest_kind: u8,
+}
+
+/// Connects to `peer`, of any version. With `says_address`, this replica says where the peer can connect to it: the peer may
+/// have missed the change that made this replica a member.
+pub(super) async fn connect(
     local: &Local,
     peer: NodeId,
-    address: Option<String>,
-    stream: &mut Box<dyn Stream>,
-) -> Result<(), ConnectError> {
-    let mut hello = Vec::new();
-    Hello {
+    address: &str,
+    says_address: bool,
+) -> Result<Connection, ConnectError> {
+    let members = local.context.shared.members();
+    let own_address = members
+        .all()
+        .get(&local.context.id)
+        .map(ToString::to_string);
+    let plain = Hello {
         cluster_id: local.identity.cluster_id.clone(),
         from: local.identity.node_id,
         to: peer,
         directory_id: local.identity.directory_id.clone(),
         url: local.url.clone(),
-        peer: address,
+        peer: own_address.filter(|_| says_address),
+        standing: None,
+    };
+    let full = Hello {
+        standing: Some(standing::towards(local, peer)),
+        ..plain.clone()
+    };
+    match introduce(local, address, &full).await {
+        Err(ConnectError::Closed(_)) => {}
+        other => return other,
     }
-    .encode(&mut hello);
+    let fallback = introduce(local, address, &plain).await?;
+    // The first connection may have ended only because the peer was starting. Then it understands the full hello now.
+    Ok(introduce(local, address, &full).await.unwrap_or(fallback))
+}
+
+/// Opens a connection, and makes the handshake with this hello.
+async fn introduce(
+    local: &Local,
+    address: &str,
+    hello: &Hello,
+) -> Result<Connection, ConnectError> {
+    let connecting = local.context.env.transport.connect(address.to_owned());
+    let mut stream = timeout(CONNECT_TIMEOUT, connecting)
+        .await
+        .map_err(|_| ConnectError::ConnectTimeout)?
+        .map_err(ConnectError::Connect)?;
+    let mut bytes = Vec::new();
+    hello.encode(&mut bytes);
     let exchange = async {
-        stream.write_all(&hello).await.map_err(ReadError::Io)?;
-        read_frame(stream, &mut BytesMut::new(), Welcome::decode).await
+        stream.write_all(&bytes).await.map_err(ReadError::Io)?;
+        read_frame(&mut stream, &mut BytesMut::new(), Welcome::decode).await
     };
     let welcome = timeout(TIMEOUT, exchange)
         .await
         .map_err(|_| ConnectError::HandshakeTimeout)??;
+    if let Some(theirs) = welcome.standing()
+        && !standing::heed(local, theirs)
+    {
+        // The node is ending.
+        return std::future::pending().await;
+    }
     match welcome {
-        Welcome::Accepted { directory_id, url } => {
-            directories::check(local, peer, &directory_id)?;
-            local.context.shared.set_url(peer, url);
-            Ok(())
+        Welcome::Accepted {
+            directory_id,
+            url,
+            standing,
+        } => {
+            directories::check(local, hello.to, &directory_id)?;
+            local.context.shared.set_url(hello.to, url);
+            Ok(Connection {
+                stream,
+                newest_kind: standing.map_or(COMMON_KINDS, |standing| standing.newest_kind),
+            })
         }
-        Welcome::Refused(reason) => Err(ConnectError::Refused(reason)),
+        Welcome::Refused { reason, .. } => Err(ConnectError::Refused(reason)),
     }
 }
 
@@ -118,26 +197,37 @@ pub(super) async fn welcome(
             return None;
         }
     };
-    let answer = match check(local, &hello) {
+    if let Some(theirs) = &hello.standing
+        && hello.to == local.context.id
+        && !standing::heed(local, theirs)
+    {
+        return None;
+    }
+    let checked = check(local, &hello);
+    let understands = hello.standing.is_some();
+    let standing = understands.then(|| standing::towards(local, hello.from));
+    let answer = match checked {
         Ok(()) => Welcome::Accepted {
             directory_id: local.identity.directory_id.clone(),
             url: local.url.clone(),
+            standing,
         },
         Err(refusal) => {
             metrics.reject_peer(refusal.reason());
-            if let Refusal::NotAMember(_) = refusal {
-                // A removed replica tries again until it is stopped.
+            let reason = refusal.to_string();
+            // A removed replica tries again until it is stopped.
+            if matches!(refusal, Refusal::NotAMember(_)) || !is_news(local, hello.from, &reason) {
                 tracing::debug!(peer = hello.from, "a peer was refused: {refusal}");
             } else {
                 tracing::warn!(peer = hello.from, "a peer was refused: {refusal}");
             }
-            Welcome::Refused(refusal.to_string())
+            Welcome::Refused { reason, standing }
         }
     };
     let mut bytes = Vec::new();
     answer.encode(&mut bytes);
     let sent = timeout(TIMEOUT, stream.write_all(&bytes)).await;
-    if matches!(answer, Welcome::Refused(_)) || !matches!(sent, Ok(Ok(()))) {
+    if matches!(answer, Welcome::Refused { .. }) || !matches!(sent, Ok(Ok(()))) {
         return None;
     }
     local.context.shared.set_url(hello.from, hello.url);
@@ -149,13 +239,27 @@ pub(super) async fn welcome(
     Some(hello.from)
 }
 
+/// Records why a peer was refused. Returns whether the reason differs from the last one.
+fn is_news(local: &Local, peer: NodeId, reason: &str) -> bool {
+    let mut refusals = local
+        .refusals
+        .lock()
+        .expect("no holder of this lock panics");
+    if refusals.len() > MAX_MEMBERS {
+        refusals.clear();
+    }
+    refusals.insert(peer, reason.to_owned()).as_deref() != Some(reason)
+}
+
 /// Checks that a peer belongs to this cluster and looks for this replica.
 fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
     let identity = &local.identity;
     if hello.cluster_id != identity.cluster_id {
-        return Err(Refusal::Cluster {
-            theirs: hello.cluster_id.clone(),
-            ours: identity.cluster_id.clone(),
+        let (theirs, ours) = (hello.cluster_id.clone(), identity.cluster_id.clone());
+        return Err(if descends_from(&ours, &theirs) {
+            Refusal::LockedOut { theirs, ours }
+        } else {
+            Refusal::Cluster { theirs, ours }
         });
     }
     if hello.to != identity.node_id {
@@ -168,7 +272,7 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
         return Err(Refusal::OwnId(hello.from));
     }
     let shared = &local.context.shared;
-    let is_member = shared.members().all().contains_key(&hello.from);
+    let is_member = shared.members().contains(hello.from);
     // A replica that was away for long may know none of the present members. One that has a leader knows them.
     let may_be_new = hello.peer.is_some() && !shared.has_leader.load(Ordering::Relaxed);
     if !is_member && !may_be_new {

@@ -3,51 +3,47 @@
 //! Each replica connects to each other one, and sends only on the connections that it opened. Frames
 //! for a peer wait in its [`Outbox`].
 
-use std::collections::BTreeMap;
+mod connect;
+
 use std::io;
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use rand::SeedableRng;
 use rand::rngs::StdRng;
-use rand::{RngExt, SeedableRng};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::sync::Semaphore;
-use tokio::task::{AbortHandle, JoinHandle};
+use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::applier::Ask;
-use super::directories;
-use super::handshake::{self, ConnectError};
 use super::local::Local;
 use super::mailbox::Input;
 use super::outbox::{Outbox, Outgoing, outbox};
 use super::wire::{Frame, ReadError, WireError, read_frame};
+use super::{directories, standing};
 use crate::codec::DecodeError;
-use crate::env::{Listener, Stream};
-use crate::http::MAX_MEMBERS;
+use crate::env::Stream;
 use crate::log::USE_LATER;
-use crate::raft::NodeId;
+use crate::raft::{Body, NodeId};
+pub(crate) use connect::{Reach, accept};
 
 /// About how much to write to a connection at once, in bytes.
 const WRITE_BYTES: usize = 512 << 10;
-/// How long a peer may take to accept a connection, or to take bytes from it.
+/// How long a peer may take to take bytes from a connection.
 const IO_TIMEOUT: Duration = Duration::from_secs(3);
-/// The pauses before connecting again: the first one and the longest one.
-const REDIAL: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
-/// The most connections of peers at once, including those in their handshake. Each member may open a new one before its
-/// old one has ended.
-const MAX_CONNECTIONS: usize = 2 * MAX_MEMBERS;
 
-/// Starts the link to `peer` and returns its outbox and its task.
+/// Starts the link to `peer` and returns its outbox and its task. The link ends when the outbox is dropped and empty.
 pub(crate) fn dial(local: &Arc<Local>, peer: NodeId, address: String) -> (Outbox, JoinHandle<()>) {
     let context = &local.context;
     let (outbox, frames) = outbox(Arc::clone(&context.metrics));
     let seed = context.env.seed ^ peer.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let given = local.given_addresses.get(&peer);
     let link = Link {
         local: Arc::clone(local),
         peer,
+        given_address: given.filter(|given| **given != address).cloned(),
         address,
         frames,
         is_unknown: false,
@@ -72,7 +68,10 @@ impl Drop for Link {
 struct Link {
     local: Arc<Local>,
     peer: NodeId,
+    /// The peer's address in the log.
     address: String,
+    /// Its address in the options, if that differs. The peer may have moved there while no majority could change the log.
+    given_address: Option<String>,
     frames: Outgoing,
     /// Whether the peer may not know this replica, because it has refused it.
     is_unknown: bool,
@@ -85,57 +84,8 @@ impl Link {
         life.until_stopped(self.stay_connected()).await;
     }
 
-    /// Connects to the peer and sends frames. Connects again after each error.
-    async fn stay_connected(&mut self) {
-        let mut pause = REDIAL.0;
-        let mut last_error = String::new();
-        loop {
-            let error = match self.connect().await {
-                Ok(stream) => {
-                    tracing::debug!(peer = self.peer, "connected");
-                    pause = REDIAL.0;
-                    last_error.clear();
-                    self.frames.connected();
-                    let error = self.send_frames(stream).await;
-                    self.frames.disconnected();
-                    // If the lane is full, the core notices the broken link later by itself.
-                    let broken = Input::Unreachable(self.peer);
-                    let _ = self.local.context.lanes.peers.try_send(broken);
-                    error.to_string()
-                }
-                Err(error) => error.to_string(),
-            };
-            if error != last_error {
-                tracing::warn!(peer = self.peer, address = self.address, "link: {error}");
-                last_error = error;
-            }
-            tokio::time::sleep(pause.mul_f64(self.rng.random_range(0.5..1.0))).await;
-            pause = (pause * 2).min(REDIAL.1);
-        }
-    }
-
-    async fn connect(&mut self) -> Result<Box<dyn Stream>, ConnectError> {
-        let transport = &self.local.context.env.transport;
-        let mut stream = timeout(IO_TIMEOUT, transport.connect(self.address.clone()))
-            .await
-            .map_err(|_| ConnectError::ConnectTimeout)?
-            .map_err(ConnectError::Connect)?;
-        let shared = &self.local.context.shared;
-        let own_id = self.local.context.id;
-        let own_address = if self.is_unknown {
-            shared.members().all().get(&own_id).map(ToString::to_string)
-        } else {
-            None
-        };
-        let introduced = handshake::introduce(&self.local, self.peer, own_address, &mut stream);
-        let introduced = introduced.await;
-        self.is_unknown = matches!(introduced, Err(ConnectError::Refused(_)));
-        introduced?;
-        Ok(stream)
-    }
-
-    /// Sends frames until the connection breaks. Frames that wait at the same time are sent together.
-    async fn send_frames(&mut self, mut stream: Box<dyn Stream>) -> io::Error {
+    /// Sends frames until the outbox is dropped or the connection breaks. Frames that wait at the same time are sent together.
+    async fn send_frames(&mut self, mut stream: Box<dyn Stream>) -> io::Result<()> {
         let mut buffer = Vec::new();
         let mut more_peers = pin!(directories::news(&self.local, 0));
         let mut nothing = [0; 1];
@@ -147,14 +97,16 @@ impl Link {
                     more_peers.set(directories::news(&self.local, known.len()));
                     Frame::Directories(known)
                 }
-                Some(frame) = self.frames.next() => frame,
+                frame = self.frames.next() => match frame {
+                    Some(frame) => frame,
+                    None => return Ok(()),
+                },
                 // The peer sends nothing on this connection, so reading only detects its end.
                 read = stream.read(&mut nothing) => {
-                    return match read {
-                        Err(error) => error,
-                        Ok(0) => io::Error::new(io::ErrorKind::UnexpectedEof, "closed by the peer"),
-                        Ok(_) => io::Error::new(io::ErrorKind::InvalidData, "unexpected bytes"),
-                    };
+                    return Err(match read? {
+                        0 => io::Error::new(io::ErrorKind::UnexpectedEof, "closed by the peer"),
+                        _ => io::Error::new(io::ErrorKind::InvalidData, "unexpected bytes"),
+                    });
                 }
             };
             let mut next = Some(first);
@@ -165,84 +117,28 @@ impl Link {
                 }
                 next = self.frames.try_next();
             }
-            match timeout(IO_TIMEOUT, stream.write_all(&buffer)).await {
-                Ok(Ok(())) => {}
-                Ok(Err(error)) => return error,
-                Err(_) => {
-                    return io::Error::new(io::ErrorKind::TimedOut, "the peer takes no bytes");
-                }
-            }
+            timeout(IO_TIMEOUT, stream.write_all(&buffer))
+                .await
+                .map_err(|_| {
+                    io::Error::new(io::ErrorKind::TimedOut, "the peer takes no bytes")
+                })??;
             buffer.clear();
             buffer.shrink_to(2 * WRITE_BYTES);
         }
     }
 }
 
-/// Accepts peers' connections until the node stops.
-pub(crate) async fn accept(local: Arc<Local>, listener: Box<dyn Listener>) {
-    let context = &local.context;
-    let life = context.life.clone();
-    let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
-    let latest: Latest = Arc::default();
-    let accepting = async {
-        loop {
-            let stream = match listener.accept().await {
-                Ok(stream) => stream,
-                Err(error) => {
-                    tracing::warn!("cannot accept a peer's connection: {error}");
-                    // The process probably has no file descriptors left. Wait until some are closed.
-                    tokio::time::sleep(REDIAL.1).await;
-                    continue;
-                }
-            };
-            let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
-                context.metrics.reject_peer("too-many-connections");
-                continue;
-            };
-            let local_clone = Arc::clone(&local);
-            let latest = Arc::clone(&latest);
-            let (ours, theirs) = tokio::sync::oneshot::channel();
-            let task = context.env.spawner.spawn(Box::pin(async move {
-                if let Ok(abort) = theirs.await {
-                    listen(local_clone, stream, &latest, abort).await;
-                }
-                drop(permit);
-            }));
-            // The task registers its handle, so that a newer connection of the same peer can end it.
-            let _ = ours.send(task.abort_handle());
-        }
-    };
-    life.until_stopped(accepting).await;
-    let mut latest = latest.lock().expect("no holder of this lock panics");
-    for (_, task) in std::mem::take(&mut *latest) {
-        task.abort();
-    }
-}
-
-/// The newest connection of each peer. It replaces the earlier one, which may be half open.
-type Latest = Arc<Mutex<BTreeMap<NodeId, AbortHandle>>>;
-
 /// Reads from one connection until it breaks or sends something wrong.
-async fn listen(
-    local: Arc<Local>,
+async fn receive_frames(
+    local: &Local,
+    peer: NodeId,
     mut stream: Box<dyn Stream>,
-    latest: &Latest,
-    myself: AbortHandle,
+    mut input: BytesMut,
 ) {
-    let mut input = BytesMut::new();
-    let Some(peer) = handshake::welcome(&local, &mut stream, &mut input).await else {
-        return;
-    };
-    {
-        let mut latest = latest.lock().expect("no holder of this lock panics");
-        if let Some(older) = latest.insert(peer, myself) {
-            older.abort();
-        }
-    }
     let mut goes_on = true;
     while goes_on {
         match read_frame(&mut stream, &mut input, Frame::decode).await {
-            Ok(frame) => goes_on = deliver(&local, peer, frame),
+            Ok(frame) => goes_on = deliver(local, peer, frame),
             Err(ReadError::Io(error)) => {
                 tracing::debug!(peer, "a peer's connection ended: {error}");
                 return;
@@ -268,6 +164,11 @@ fn deliver(local: &Local, from: NodeId, frame: Frame) -> bool {
     let context = &local.context;
     let dropped = match frame {
         Frame::Raft(message) => {
+            let campaigns = matches!(message.body, Body::RequestVote { pre_vote: true, .. });
+            if campaigns && context.shared.is_stranger(from) {
+                // The sender has missed its removal. It learns of it in its next handshake.
+                return false;
+            }
             let input = Input::Peer { from, message };
             context.lanes.peers.try_send(input).is_err()
         }
@@ -284,6 +185,10 @@ fn deliver(local: &Local, from: NodeId, frame: Frame) -> bool {
             false
         }
         Frame::Transfer(message) => local.transfers.try_send((from, message)).is_err(),
+        Frame::Refill(to) => {
+            standing::note_refill(local, from, to);
+            context.lanes.peers.try_send(Input::Refill(to)).is_err()
+        }
         Frame::Directories(theirs) => {
             return directories::learn(local, from, theirs);
         }

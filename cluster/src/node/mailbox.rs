@@ -10,7 +10,7 @@ use super::applier::ReadReply;
 use super::consensus::ChangeReply;
 use crate::chat::{Outcome, Query};
 use crate::http::{MemberChange, Refusal};
-use crate::log::LogError;
+use crate::log::{LogError, Refill};
 use crate::raft::{Completion, Entry, LogIndex, Message, NodeId, ReadMode, Status};
 use crate::time::Time;
 
@@ -51,6 +51,14 @@ pub(crate) enum Input {
     },
     /// The chat has dropped the messages before this entry, and a checkpoint has its state.
     Dropped { first: LogIndex },
+    /// A command that drops messages. It is proposed even if the disk is full, because it leads to room.
+    ProposeDrop { command: Bytes, reply: WriteReply },
+    /// A follower has got so many bytes of a checkpoint.
+    SentCheckpoint { peer: NodeId, bytes: u64 },
+    /// The leader says that this replica is an older copy.
+    Refill(Refill),
+    /// A peer says that the members which were committed at this index do not include this replica.
+    Removed { at: LogIndex },
     /// A client has sent a request.
     Client(ClientInput),
 }

@@ -19,15 +19,17 @@
 //! | `peers` | the links to the other members |
 //! | `outbox`, `handshake`, `wire` | what replicas send each other, and how it is encoded |
 //! | `directories` | how replicas notice a peer that has lost its data directory |
+//! | `standing` | what a replica does when a peer says that its directory is lost or old, or that it was removed |
 //! | `context`, `state` | what all actors share |
 //! | `metrics` | the node's metrics |
 //! | `start`, `run` | starts the actors; runs a replica with its servers |
-//! | `settings`, `options`, `advertise`, `error` | the settings of a node, the options of its process, and errors |
+//! | `settings`, `options`, `addresses`, `advertise`, `error` | the settings of a node, the options of its process, and errors |
 //!
 //! All mailboxes are bounded. The comment at each bound says what happens when the mailbox is full. The
 //! clock, disk, network, threads and randomness come from an [`Env`](crate::env::Env), so that the same
 //! actors run in a simulation.
 
+mod addresses;
 mod advertise;
 mod applier;
 mod bodies;
@@ -49,6 +51,7 @@ mod peers;
 mod recovery;
 mod run;
 mod settings;
+mod standing;
 mod start;
 mod state;
 mod status;

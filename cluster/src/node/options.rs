@@ -24,8 +24,8 @@ pub struct NodeOptions {
     pub listen: SocketAddr,
     /// The address for peers.
     pub peer_listen: SocketAddr,
-    /// The first members, including this replica, with their addresses for peers. They are used only when
-    /// the cluster is created.
+    /// The first members, including this replica, with their addresses for peers. Later the log has the
+    /// members, and an address from here is tried only if the log's fails.
     pub peers: BTreeMap<NodeId, String>,
     /// The data directory.
     pub data_dir: PathBuf,
@@ -34,7 +34,7 @@ pub struct NodeOptions {
     /// The HTTP address that other replicas and clients are told. The default is `listen`. If that means
     /// every address of the machine, the default has the host of the replica's address for peers.
     pub advertise_url: Option<String>,
-    /// The id of the cluster. The default is [`default_cluster_id`] of `peers`.
+    /// The id of the cluster. The default is that of the data directory, or [`default_cluster_id`] of `peers` for a new one.
     pub cluster_id: Option<String>,
     /// The kind of mailbox.
     pub mailbox: Mailbox,

@@ -1,10 +1,11 @@
 //! Frames that wait for the connection to a peer.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio::sync::mpsc;
 
+use super::links::Reach;
 use super::metrics::Metrics;
 use super::transfers::Transfer;
 use super::wire::Frame;
@@ -31,7 +32,15 @@ pub(crate) struct Outbox {
 struct State {
     /// The length of the waiting entries, in bytes.
     bytes: AtomicUsize,
-    connected: AtomicBool,
+    /// The newest kind of frame that the peer understands; 0 while the link is down.
+    newest_kind: AtomicU8,
+    reach: Mutex<Reach>,
+}
+
+impl State {
+    fn reach(&self) -> MutexGuard<'_, Reach> {
+        self.reach.lock().expect("no holder of this lock panics")
+    }
 }
 
 /// The receiving side.
@@ -62,10 +71,10 @@ pub(super) fn outbox(metrics: Arc<Metrics>) -> (Outbox, Outgoing) {
 }
 
 impl Outbox {
-    /// Queues a frame. Returns false if the frame was dropped, because the link is down or a bound was
-    /// reached.
+    /// Queues a frame. Returns false if the frame was dropped, because the link is down, the peer would not
+    /// understand it, or a bound was reached.
     pub(crate) fn send(&self, frame: Frame) -> bool {
-        if !self.state.connected.load(Ordering::Relaxed) {
+        if !frame.is_understood(self.state.newest_kind.load(Ordering::Relaxed)) {
             return false;
         }
         let weight = weight(&frame);
@@ -95,10 +104,15 @@ impl Outbox {
         }
         sent
     }
+
+    /// Whether the link reaches its peer.
+    pub(crate) fn reach(&self) -> Reach {
+        self.state.reach().clone()
+    }
 }
 
 impl Outgoing {
-    /// Waits for the next frame.
+    /// Waits for the next frame. Returns none once the outbox is dropped and all frames are taken.
     pub(super) async fn next(&mut self) -> Option<Frame> {
         let frame = tokio::select! {
             biased;
@@ -122,15 +136,22 @@ impl Outgoing {
         self.state.bytes.fetch_sub(weight(frame), Ordering::Relaxed);
     }
 
-    /// Records that the link is up. Only then does the outbox accept frames.
-    pub(super) fn connected(&self) {
-        self.state.connected.store(true, Ordering::Relaxed);
+    /// Whether the outbox was dropped.
+    pub(super) fn is_closed(&self) -> bool {
+        self.urgent.is_closed()
     }
 
-    /// Records that the link is down, and drops the waiting frames.
-    pub(super) fn disconnected(&mut self) {
-        self.state.connected.store(false, Ordering::Relaxed);
+    /// Records that the link is up, and which kinds of frames the peer understands. Only then does the outbox accept frames.
+    pub(super) fn connected(&self, address: &str, newest_kind: u8) {
+        self.state.newest_kind.store(newest_kind, Ordering::Relaxed);
+        *self.state.reach() = Reach::At(address.to_owned());
+    }
+
+    /// Records why the link is down, and drops the waiting frames. Returns whether the reason is new.
+    pub(super) fn disconnected(&mut self, reach: &Reach) -> bool {
+        self.state.newest_kind.store(0, Ordering::Relaxed);
         while self.try_next().is_some() {}
+        std::mem::replace(&mut *self.state.reach(), reach.clone()) != *reach
     }
 }
 

@@ -7,12 +7,13 @@ use std::sync::atomic::Ordering;
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-use super::links;
+use super::links::{self, Reach};
 use super::local::Local;
 use super::outbox::Outbox;
+use super::state::Roster;
 use super::wire::Frame;
 use crate::http::MAX_MEMBERS;
-use crate::raft::{Members, NodeId};
+use crate::raft::NodeId;
 
 /// The outboxes of the links, by peer.
 pub(crate) type Outboxes = Arc<BTreeMap<NodeId, Outbox>>;
@@ -36,14 +37,14 @@ pub(crate) struct Peers {
 
 impl Peers {
     /// Connects to all other members.
-    pub(crate) fn new(local: Arc<Local>, members: Members) -> Self {
+    pub(crate) fn new(local: Arc<Local>, roster: Roster) -> Self {
         let mut peers = Peers {
             local,
             links: BTreeMap::new(),
             met: BTreeMap::new(),
             outboxes: watch::Sender::default(),
         };
-        peers.follow(members, false, None);
+        peers.follow(roster, None);
         peers
     }
 
@@ -58,21 +59,36 @@ impl Peers {
         outboxes.get(&to).is_some_and(|outbox| outbox.send(frame))
     }
 
+    /// Whether the link to a peer reaches it.
+    pub(crate) fn reach(&self, peer: NodeId) -> Reach {
+        let outboxes = self.outboxes.borrow();
+        outboxes.get(&peer).map(Outbox::reach).unwrap_or_default()
+    }
+
+    /// Whether the options give this address for a replica.
+    pub(crate) fn is_given(&self, id: NodeId, address: &str) -> bool {
+        let given = self.local.given_addresses.get(&id);
+        given.is_some_and(|given| given == address)
+    }
+
     /// Connects to new members. Once their entry is committed, it disconnects from former ones. ⚠ Not earlier: a leader that
     /// removes itself needs the others' answers to commit that. The `leader` is never disconnected: a replica that was away
     /// for long learns only from it that it is a member.
-    pub(crate) fn follow(&mut self, members: Members, is_committed: bool, leader: Option<NodeId>) {
+    pub(crate) fn follow(&mut self, roster: Roster, leader: Option<NodeId>) {
         let own = self.local.context.id;
-        let all = members.all();
+        let all = roster.members.all();
         let mut outboxes = BTreeMap::clone(&self.outboxes.borrow());
         self.links.retain(|id, peer| {
             let stays = match all.get(id) {
                 Some(address) => *address == peer.address,
-                None => !is_committed || leader == Some(*id),
+                None => !roster.is_committed || leader == Some(*id),
             };
             if !stays {
-                peer.link.abort();
-                outboxes.remove(id);
+                // A link that is up sends what it has, and then ends by itself. So a removed replica learns of its removal.
+                let reach = outboxes.remove(id).map(|outbox| outbox.reach());
+                if !matches!(reach, Some(Reach::At(_))) {
+                    peer.link.abort();
+                }
                 remember(&mut self.met, *id, peer.address.clone());
             }
             stays
@@ -86,7 +102,7 @@ impl Peers {
             self.connect(&mut outboxes, leader, &address);
         }
         self.outboxes.send_replace(Arc::new(outboxes));
-        self.local.context.shared.set_members(members);
+        self.local.context.shared.set_roster(roster);
     }
 
     /// Connects to a replica that has introduced itself. It may be a member that this one has not heard of.

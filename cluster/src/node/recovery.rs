@@ -1,11 +1,11 @@
 //! Makes one replica the only member of its cluster, after the majority is lost for good.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::start::{Opened, open};
-use super::{NodeError, Settings};
+use super::start::{Opened, log_options, open, refuse_if_lost};
+use super::{DEFAULT_SEGMENT_BYTES, NodeError, Settings, checkpoints};
 use crate::env::Env;
-use crate::log::{DirectoryLock, Identity, IdentityError, Log};
+use crate::log::{Checkpoint, DirectoryLock, Identity, IdentityError, Log};
 use crate::raft::{
     Append, Configuration, Entry, HardState, LogIndex, Members, NodeId, Payload, Term,
 };
@@ -13,10 +13,9 @@ use crate::raft::{
 /// A stopped replica that could go on alone. Its data directory is locked as long as this exists.
 #[derive(Debug)]
 pub struct Survivor {
-    log: Log,
-    _lock: DirectoryLock,
-    /// The term that it has reached.
-    term: Term,
+    env: Env,
+    settings: Settings,
+    lock: Option<DirectoryLock>,
     /// The replica.
     pub id: NodeId,
     /// Its cluster.
@@ -29,63 +28,93 @@ pub struct Survivor {
 }
 
 impl Survivor {
-    /// Opens the data directory of a stopped replica.
+    /// Reads the data directory of a stopped replica, and writes nothing.
     ///
     /// # Errors
-    /// There is no replica, it runs, or its log is damaged.
+    /// There is no replica, it runs, or it cannot go on alone: its files are damaged, or its log has not reached its
+    /// leader's checkpoint.
     pub fn open(data_dir: &Path) -> Result<Survivor, NodeError> {
         let env = Env::system().map_err(NodeError::Randomness)?;
-        let identity = Identity::of_replica(env.disk.as_ref(), data_dir)?;
-        let Some(identity) = identity else {
+        Survivor::open_in(env, data_dir, DEFAULT_SEGMENT_BYTES)
+    }
+
+    /// Like [`Survivor::open`], for simulations.
+    #[doc(hidden)]
+    pub fn open_in(env: Env, data_dir: &Path, segment_bytes: u64) -> Result<Survivor, NodeError> {
+        let disk = env.disk.as_ref();
+        let Some(identity) = Identity::of_replica(disk, data_dir)? else {
             return Err(IdentityError::Empty(data_dir.to_owned()).into());
         };
+        let lock = DirectoryLock::of_existing(disk, data_dir)?;
+        refuse_if_lost(disk, data_dir)?;
         let (id, cluster_id) = (identity.node_id, identity.cluster_id);
-        let data_dir = PathBuf::from(data_dir);
-        let settings = Settings::new(id, &cluster_id, Configuration::default(), data_dir);
-        let Opened {
-            log,
-            restored,
-            lock,
-            ..
-        } = open(&env, &settings, env.seed)?;
-        let last_run = restored.term_runs.last();
+        let settings = Settings {
+            segment_bytes,
+            background_allocation: false,
+            ..Settings::new(id, &cluster_id, Configuration::default(), data_dir.into())
+        };
+        let options = log_options(&settings, env.seed);
+        let restored = Log::inspect(disk, &data_dir.join("log"), &options)?;
+        match checkpoints::fit(Checkpoint::read(disk, data_dir), &restored) {
+            // ⚠ New entries would take the indexes of messages that are in the state, and lend them their texts.
+            Ok(ahead) if !restored.holds((ahead.index, ahead.term)) => {
+                let checkpoint = ahead.index;
+                return Err(NodeError::CatchingUp { id, checkpoint });
+            }
+            Ok(_) => {}
+            Err(why) => checkpoints::do_without(data_dir, &restored, why)?,
+        }
         Ok(Survivor {
             id,
             cluster_id,
-            last: (
-                restored.last_index,
-                last_run.map_or(restored.base.1, |(_, term)| *term),
-            ),
+            last: restored.last(),
             members: restored.in_force(),
-            term: restored.hard_state.term,
-            log,
-            _lock: lock,
+            env,
+            settings,
+            lock,
         })
     }
 
-    /// Makes this replica the only member. At its next start it leads, and everything in its log counts as committed.
+    /// Makes this replica the only member. At its next start it leads, and everything in its log counts as committed. The
+    /// cluster gets a new id, which locks the other replicas out.
     ///
-    /// ⚠ The other replicas must never start again: a majority of them would still be a cluster, with the same id.
+    /// ⚠ The other replicas must never start again: a majority of them would still be a cluster of its own.
     ///
     /// # Errors
-    /// The replica is no member, or the log cannot be written.
-    pub fn go_on_alone(mut self) -> Result<(), NodeError> {
+    /// The replica is no member, or its files cannot be written.
+    pub fn go_on_alone(self) -> Result<(), NodeError> {
         let members = self.members.all();
         let address = members
             .get(&self.id)
             .ok_or(NodeError::NotAMember(self.id))?;
         let voters = [(self.id, (*address).to_owned())].into();
-        // No other replica can lead this term or an earlier one now.
-        let term = self.term + 1;
+        let (disk, directory) = (self.env.disk.as_ref(), &self.settings.data_dir);
+        drop(self.lock);
+        let Opened {
+            identity,
+            mut log,
+            restored,
+            ballast,
+            refill,
+            lock: _lock,
+            ..
+        } = open(&self.env, &self.settings, self.env.seed)?;
+        // The disk may be full.
+        ballast.release();
+        log.keep_ballast(ballast, true);
+        // No other replica can lead this term or an earlier one now. An entry of this term also ends the wait for a refill.
+        let term = 1 + refill.map_or(0, |to| to.term).max(restored.hard_state.term);
         let entry = Entry {
-            index: self.last.0 + 1,
+            index: restored.last_index + 1,
             term,
             payload: Payload::Configuration(Configuration {
                 voters,
                 ..Configuration::default()
             }),
         };
-        let completion = self.log.append(vec![Append {
+        // ⚠ The lock-out comes first. After a crash between the two, the command can be repeated.
+        identity.recovered(self.env.seed).store(disk, directory)?;
+        let completion = log.append(vec![Append {
             batch: 1,
             hard_state: Some(HardState {
                 term,
@@ -94,6 +123,7 @@ impl Survivor {
             entries: vec![entry],
         }])?;
         if completion.entries_through == 0 {
+            identity.store(disk, directory)?;
             return Err(NodeError::NoRoom);
         }
         Ok(())

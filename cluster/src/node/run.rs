@@ -15,13 +15,14 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::timeout;
 
+use super::start::{ClusterName, start_as};
 use super::{
     Advertise, Limits, MoreOptions, NodeError, NodeOptions, Retention, Running, Settings,
-    default_cluster_id, start,
+    default_cluster_id,
 };
 use crate::env::{BoxFuture, Env, TcpAccept};
 use crate::http::{self, HttpOptions};
-use crate::log::IdentityError;
+use crate::log::{Identity, IdentityError, descends_from};
 use crate::raft::Configuration;
 
 /// How long a stopping leader may take to transfer its leadership.
@@ -128,7 +129,16 @@ async fn run_until(
     let peers = bind(peer_listen).await;
     let peers = peers.map_err(failed("peers", peer_listen))?;
     let listening = clients.local_addr().unwrap_or(listen);
-    let settings = settings(options, more.retention, listening);
+    let is_named = options.cluster_id.is_some();
+    let mut settings = settings(options, more.retention, listening);
+    let mut name = ClusterName::Certain;
+    // The members may have changed since the first start, and with them the default id.
+    if !is_named
+        && let Some(found) = Identity::of_replica(env.disk.as_ref(), &settings.data_dir)?
+        && !descends_from(&found.cluster_id, &settings.cluster_id)
+    {
+        (settings.cluster_id, name) = (found.cluster_id, ClusterName::FromDirectory);
+    }
     let mut again_since: Option<Instant> = None;
     loop {
         // A socket belongs to the runtime on which it was created.
@@ -138,7 +148,11 @@ async fn run_until(
         let listener = listener.map_err(failed("clients", listen))?;
         let peers = peers.try_clone().and_then(TcpListener::from_std);
         let peers = TcpAccept::new(peers.map_err(failed("peers", peer_listen))?);
-        match run_once(&env, &http, &settings, listener, peers, &mut shutdown).await {
+        let ended = match start_as(env.clone(), settings.clone(), Box::new(peers), name).await {
+            Ok(running) => run_once(&env, &http, running, listener, &mut shutdown).await,
+            Err(error) => Err(error),
+        };
+        match ended {
             Ok(End::Stopped) => return Ok(()),
             Ok(End::StartsAgain) => again_since = Some(Instant::now()),
             // The log writer of the node that has just ended may still hold the directory.
@@ -161,15 +175,13 @@ async fn bind(address: SocketAddr) -> io::Result<std::net::TcpListener> {
 async fn run_once(
     env: &Env,
     http: &Handle,
-    settings: &Settings,
+    running: Running,
     listener: TcpListener,
-    peers: TcpAccept,
     shutdown: &mut BoxFuture<'static, ()>,
 ) -> Result<End, NodeError> {
-    let Running { node, mut actors } =
-        start(env.clone(), settings.clone(), Box::new(peers)).await?;
+    let Running { node, mut actors } = running;
     let listening = listener.local_addr().ok();
-    tracing::info!(id = settings.id, ?listening, "the replica is up");
+    tracing::info!(id = node.0.context.id, ?listening, "the replica is up");
 
     let (stop_http, http_stopped) = oneshot::channel::<()>();
     let mut server = http.spawn(http::serve_over(

@@ -39,7 +39,7 @@ pub struct Settings {
     pub id: NodeId,
     /// The id of the cluster.
     pub cluster_id: String,
-    /// The first members. They are used only when the cluster is created.
+    /// The first members. Later the log has the members, and an address from here is tried only if the log's fails.
     pub members: Configuration,
     /// The data directory.
     pub data_dir: PathBuf,
@@ -90,6 +90,13 @@ pub struct Retention {
     pub bytes: Option<u64>,
 }
 
+impl Retention {
+    /// Whether messages are dropped at all.
+    pub(crate) fn is_on(self) -> bool {
+        self != Retention::default()
+    }
+}
+
 /// How much a replica keeps in memory and remembers. All real replicas use the default. Simulations use
 /// smaller limits, so that a few thousand entries exceed them.
 #[derive(Clone, Copy, Debug)]
@@ -102,7 +109,7 @@ pub struct Limits {
     pub checkpoint_entries: u64,
     /// How many messages the cluster keeps.
     pub retention: Retention,
-    /// A leader keeps dropped entries for a follower that needs them until it has not answered for so long.
+    /// A leader keeps dropped entries for a follower that needs them until it has made no progress for so long.
     pub follower_patience: Duration,
     /// What sessions remember. ⚠ This is a part of the state machine, so all replicas need the same.
     pub sessions: SessionLimits,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -18,19 +19,21 @@ use super::handle::{Inner, Node};
 use super::local::Local;
 use super::mailbox::mailbox;
 use super::peers::Peers;
-use super::state::{Applied, View};
+use super::state::{Applied, Roster, View};
 use super::transfers::{self, Transfers};
 use super::writer::{self, LogWriter};
-use super::{NodeError, Settings, checker, links};
+use super::{NodeError, Settings, addresses, checker, links};
 use crate::chat::{Chat, Command};
-use crate::env::{Env, Listener};
-use crate::log::{DirectoryLock, Identity, KnownPeers, Log, LogOptions};
+use crate::env::{Disk, Env, Listener};
+use crate::log::{
+    Ballast, DirectoryLock, Identity, KnownPeers, Log, LogOptions, Lost, Notice, Refill,
+};
 use crate::raft::{Config, NodeId, Raft, Restored, Role, SparePace};
 
 /// How long a follower waits for its leader before it starts an election, at least. A failover may take
 /// two seconds, even if the first election is split. A busy machine delays messages by far less than
 /// this.
-const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
+pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// How often a leader sends heartbeats. Five of them may be late before a follower starts an election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// The most entries in one AppendEntries, in bytes.
@@ -74,6 +77,25 @@ pub async fn start(
     settings: Settings,
     listener: Box<dyn Listener>,
 ) -> Result<Running, NodeError> {
+    start_as(env, settings, listener, ClusterName::Certain).await
+}
+
+/// How sure the cluster id in the settings is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ClusterName {
+    /// The caller has named it, or it follows from the first members.
+    Certain,
+    /// It comes from the data directory. Only the members' addresses can show that this is the intended one.
+    FromDirectory,
+}
+
+/// Like [`start`].
+pub(super) async fn start_as(
+    env: Env,
+    settings: Settings,
+    listener: Box<dyn Listener>,
+    name: ClusterName,
+) -> Result<Running, NodeError> {
     let id = settings.id;
     let mut seeds = StdRng::seed_from_u64(env.seed);
     let opening = {
@@ -88,16 +110,33 @@ pub async fn start(
         log,
         restored,
         chat,
+        ballast,
+        refill,
         lock,
     } = blocking(env.spawner.as_ref(), opening)
         .await
         .ok_or(NodeError::StoppedEarly)??;
-    let members = restored.in_force();
-    let own_address = members.all().get(&id).copied();
-    if own_address.is_none() {
+    if name == ClusterName::FromDirectory {
+        addresses::check_related(&settings, &restored)?;
+    }
+    let roster = Roster {
+        members: Arc::new(restored.in_force()),
+        at: restored.members.last().map_or(0, |(at, _)| *at),
+        is_committed: false,
+    };
+    let members = roster.members.all();
+    if !members.contains_key(&id) {
         tracing::info!(id, "this replica is not a member of its cluster yet");
     }
-    let url = settings.url.url(own_address)?;
+    let given_addresses = addresses::given(&settings, &members);
+    let own_address = given_addresses.get(&id).map(String::as_str);
+    let url = settings
+        .url
+        .url(own_address.or(members.get(&id).copied()))?;
+    let (loaded, _) = chat.applied();
+    let needs = (loaded > 0).then(|| (loaded, chat.term_at(loaded)));
+    let needs = needs.filter(|last| !restored.holds(*last));
+    let cluster_id = identity.cluster_id.clone();
 
     let (lanes, mailbox) = mailbox(settings.mailbox);
     let context = Context::new(id, env, lanes);
@@ -120,13 +159,17 @@ pub async fn start(
     let local = Arc::new(Local {
         context: context.clone(),
         identity,
+        data_dir: settings.data_dir.clone(),
+        given_addresses,
         url,
         known_peers: Mutex::new(known_peers),
         more_peers: Notify::new(),
+        refill: Mutex::new(refill),
+        refusals: Mutex::default(),
         asks: asks_tx.clone(),
         transfers: transfers_tx,
     });
-    let peers = Peers::new(Arc::clone(&local), members);
+    let peers = Peers::new(Arc::clone(&local), roster);
     let mut actors = Vec::new();
 
     let reader = log.reader();
@@ -144,7 +187,10 @@ pub async fn start(
     let (images_tx, images) = mpsc::channel(checkpoints::QUEUE_CAPACITY);
     let checkpoints = Checkpoints {
         images,
+        asks: asks_tx.clone(),
         reader: reader.clone(),
+        ballast: ballast.clone(),
+        written: loaded,
         directory: settings.data_dir.clone(),
         durability: settings.durability,
         retention: settings.limits.retention,
@@ -158,6 +204,7 @@ pub async fn start(
         sessions: settings.limits.sessions,
         applied: applied.clone(),
         reader: reader.clone(),
+        ballast,
         context: context.clone(),
         sending: BTreeMap::new(),
         arriving: None,
@@ -165,6 +212,7 @@ pub async fn start(
     let applier = Applier::new(
         context.clone(),
         chat,
+        needs,
         reader.clone(),
         &settings.limits,
         applier::Channels {
@@ -175,13 +223,19 @@ pub async fn start(
             images: images_tx,
         },
     );
-    let mut core = Raft::new(
-        raft_config(id, settings.limits.raft_tail_bytes),
-        restored,
-        seeds.random(),
-        context.now(),
-    );
+    let now = context.now();
+    // ⚠ A node may start again in the same environment. It must not repeat the numbers of its questions to the leader.
+    let seed = seeds.random::<u64>() ^ now.as_nanos();
+    let config = raft_config(id, settings.limits.raft_tail_bytes);
+    let mut core = Raft::new(config, restored, seed, now);
     core.pace_spare_followers(SPARE_PACE);
+    if let Some(to) = refill {
+        tracing::warn!(
+            "this replica's data directory is an older copy: it does not vote until it has entry {}",
+            to.index
+        );
+        core.await_refill(now, (to.term, to.index));
+    }
     let consensus = Consensus::new(
         context.clone(),
         core,
@@ -205,7 +259,7 @@ pub async fn start(
     actors.push(spawner.spawn(Box::pin(checker::run(context.clone(), check))));
     let node = Node::new(Inner {
         context,
-        cluster_id: settings.cluster_id,
+        cluster_id,
         asks: asks_tx,
         view,
         applied,
@@ -233,6 +287,9 @@ pub(super) struct Opened {
     pub(super) log: Log,
     pub(super) restored: Restored,
     pub(super) chat: Chat,
+    pub(super) ballast: Ballast,
+    /// Set if the directory is an older copy that is not refilled yet.
+    pub(super) refill: Option<Refill>,
     pub(super) lock: DirectoryLock,
 }
 
@@ -247,20 +304,16 @@ pub(super) fn open(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, 
         settings.bootstrap,
         seed,
     )?;
+    refuse_if_lost(env.disk.as_ref(), directory)?;
     let known_peers = KnownPeers::load(Arc::clone(&env.disk), directory)?;
     let (mut log, recovered) = Log::open(
         Arc::clone(&env.disk),
         &directory.join("log"),
         settings.bootstrap.then_some(&settings.members),
-        LogOptions {
-            durability: settings.durability,
-            segment_bytes: settings.segment_bytes,
-            tail_bytes: settings.limits.raft_tail_bytes,
-            seed,
-            understands: Command::check_version,
-            background_allocation: settings.background_allocation,
-        },
+        log_options(settings, seed),
     )?;
+    let ballast = Ballast::new(Arc::clone(&env.disk), directory, settings.segment_bytes);
+    log.keep_ballast(ballast.clone(), settings.limits.retention.is_on());
     if let Some((path, offset)) = &recovered.torn {
         tracing::warn!(
             "a torn batch at the end of the log was cut: {} at offset {offset}",
@@ -288,12 +341,42 @@ pub(super) fn open(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, 
         }
         observer.loaded(applied, digest);
     }
+    let restored = restored.unwrap_or(recovered.restored);
+    let mut refill = Refill::load(env.disk.as_ref(), directory)?;
+    let (index, term) = restored.last();
+    if refill.take_if(|to| Refill { term, index } >= *to).is_some() {
+        Refill::remove(env.disk.as_ref(), directory)?;
+    }
     Ok(Opened {
         identity,
         known_peers,
         log,
-        restored: restored.unwrap_or(recovered.restored),
+        restored,
         chat,
+        ballast,
+        refill,
         lock,
     })
+}
+
+/// Fails if a peer has told this replica that its data directory is not the right one.
+pub(super) fn refuse_if_lost(disk: &dyn Disk, directory: &Path) -> Result<(), NodeError> {
+    match Lost::load(disk, directory)? {
+        None => Ok(()),
+        Some(Lost { reason }) => Err(NodeError::Lost {
+            notice: directory.join(Lost::FILE),
+            reason,
+        }),
+    }
+}
+
+pub(super) fn log_options(settings: &Settings, seed: u64) -> LogOptions {
+    LogOptions {
+        durability: settings.durability,
+        segment_bytes: settings.segment_bytes,
+        tail_bytes: settings.limits.raft_tail_bytes,
+        seed,
+        understands: Command::check_version,
+        background_allocation: settings.background_allocation,
+    }
 }

@@ -1,13 +1,20 @@
 //! Small facts that several actors and the HTTP server read. Each fact has one writer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
+use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 
 use crate::chat::Digest;
+use crate::http::PeerError;
 use crate::raft::{LogIndex, Members, NodeId, Role, Term};
+use crate::time::Time;
+
+const NO_PANIC: &str = "no holder of this lock panics";
+/// A disk hangs if one write takes longer than this.
+const HANGS_AFTER: Duration = Duration::from_secs(2);
 
 /// The current leader and this replica's role, as the consensus actor last published them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +31,16 @@ pub(crate) struct View {
 pub(crate) struct Applied {
     pub(crate) index: LogIndex,
     pub(crate) digest: Digest,
+}
+
+/// The members of the cluster, as the consensus actor last published them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Roster {
+    pub(crate) members: Arc<Members>,
+    /// The entry with these members, or the base of the log.
+    pub(crate) at: LogIndex,
+    /// Whether this replica knows that the entry is committed.
+    pub(crate) is_committed: bool,
 }
 
 /// A phase in the node's life. The node never returns to an earlier one.
@@ -93,6 +110,14 @@ impl Life {
 pub(crate) struct Shared {
     /// Whether the log's disk is full, so that writes are refused. The log writer sets it.
     pub(crate) disk_full: AtomicBool,
+    /// When the log writer began its current write; none between writes.
+    writing_since: RwLock<Option<Time>>,
+    /// Whether this replica is an older copy that waits for its refill. The consensus actor sets it.
+    pub(crate) awaits_refill: AtomicBool,
+    /// Whether a peer has told this replica of its removal. The consensus actor sets it.
+    pub(crate) is_removed: AtomicBool,
+    /// What is wrong with the other members. The consensus actor sets it.
+    peer_errors: RwLock<Vec<PeerError>>,
     /// Whether the log has the texts of all messages. The applier sets it.
     pub(crate) has_texts: AtomicBool,
     /// The first index at which this replica's digest differs from the leader's; 0 if there is none.
@@ -105,9 +130,9 @@ pub(crate) struct Shared {
     /// The replicas' HTTP addresses, which they tell each other when they connect.
     urls: RwLock<BTreeMap<NodeId, String>>,
     /// The members of the cluster. The consensus actor sets them.
-    members: RwLock<Arc<Members>>,
-    /// The highest id of this replica and of all whose data directories it knows, including removed ones.
-    highest_id: AtomicU64,
+    roster: RwLock<Roster>,
+    /// The ids of this replica and of all whose data directories it knows, including removed ones.
+    used_ids: RwLock<BTreeSet<NodeId>>,
 }
 
 impl Shared {
@@ -147,40 +172,70 @@ impl Shared {
         }
     }
 
-    /// The members of the cluster, as this replica knows them.
-    pub(crate) fn members(&self) -> Arc<Members> {
-        let members = self.members.read().expect("no holder of this lock panics");
-        Arc::clone(&members)
+    /// Records that the log writer begins a write at this time, or that it has ended one.
+    pub(crate) fn set_writing_since(&self, since: Option<Time>) {
+        *self.writing_since.write().expect(NO_PANIC) = since;
     }
 
-    pub(crate) fn set_members(&self, members: Members) {
-        let mut current = self.members.write().expect("no holder of this lock panics");
-        *current = Arc::new(members);
+    /// How long the current write has taken, if it hangs.
+    pub(crate) fn disk_hangs_for(&self, now: Time) -> Option<Duration> {
+        let since = (*self.writing_since.read().expect(NO_PANIC))?;
+        Some(now.since(since)).filter(|taken| *taken > HANGS_AFTER)
+    }
+
+    pub(crate) fn peer_errors(&self) -> Vec<PeerError> {
+        self.peer_errors.read().expect(NO_PANIC).clone()
+    }
+
+    pub(crate) fn set_peer_errors(&self, errors: Vec<PeerError>) {
+        *self.peer_errors.write().expect(NO_PANIC) = errors;
+    }
+
+    pub(crate) fn roster(&self) -> Roster {
+        self.roster.read().expect(NO_PANIC).clone()
+    }
+
+    pub(crate) fn set_roster(&self, roster: Roster) {
+        *self.roster.write().expect(NO_PANIC) = roster;
+    }
+
+    /// The members of the cluster, as this replica knows them.
+    pub(crate) fn members(&self) -> Arc<Members> {
+        self.roster().members
+    }
+
+    /// Whether a replica is surely no member. Only a replica with a leader knows the present members.
+    pub(crate) fn is_stranger(&self, id: NodeId) -> bool {
+        self.has_leader.load(Ordering::Relaxed) && !self.members().contains(id)
     }
 
     /// Records that replicas have used these ids.
     pub(crate) fn note_ids<'a>(&self, ids: impl IntoIterator<Item = &'a NodeId>) {
-        for id in ids {
-            self.highest_id.fetch_max(*id, Ordering::Relaxed);
-        }
+        self.used_ids.write().expect(NO_PANIC).extend(ids);
+    }
+
+    /// The ids of this replica and of all whose data directories it knows, in order.
+    pub(crate) fn used_ids(&self) -> Vec<NodeId> {
+        let ids = self.used_ids.read().expect(NO_PANIC);
+        ids.iter().copied().collect()
     }
 
     /// An id above those of all present and past replicas that this one knows.
     pub(crate) fn next_id(&self) -> NodeId {
-        let past = self.highest_id.load(Ordering::Relaxed);
+        let past = self.used_ids().last().copied().unwrap_or(0);
         let highest = self.members().all().into_keys().fold(past, NodeId::max);
         highest.saturating_add(1)
     }
 
     /// A replica's HTTP address, if it is known.
     pub(crate) fn url(&self, id: NodeId) -> Option<String> {
-        let urls = self.urls.read().expect("no holder of this lock panics");
+        let urls = self.urls.read().expect(NO_PANIC);
         urls.get(&id).cloned()
     }
 
     /// Records a replica's HTTP address.
     pub(crate) fn set_url(&self, id: NodeId, url: String) {
-        let mut urls = self.urls.write().expect("no holder of this lock panics");
+        let mut urls = self.urls.write().expect(NO_PANIC);
         urls.insert(id, url);
     }
 }

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use super::handle::Node;
 use super::mailbox::ClientInput;
 use super::state::{Applied, Phase};
-use crate::http::{LeaderInfo, MemberStatus, NodeStatus, PeerStatus, Refusal};
+use crate::http::{LeaderInfo, MemberStatus, NodeStatus, PeerStatus, Refusal, StatusDetails};
 use crate::raft::{LogIndex, NodeId, Role};
 
 /// Why a replica cannot serve requests yet, or not any more.
@@ -44,6 +44,21 @@ pub(super) enum NotReady {
     /// It has got a checkpoint from its leader, and not yet the log up to there.
     #[error("the texts of the messages are still coming from the leader")]
     NoTexts,
+    /// It has lost entries that it acknowledged.
+    #[error("its data directory is an older copy: it does not vote until a leader has refilled it")]
+    OlderCopy,
+    /// It was removed, or has not been added yet.
+    #[error("it is no member of its cluster: it was removed, or has not been added yet")]
+    NoMember,
+}
+
+/// What is wrong with a replica's disk.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum DiskTrouble {
+    #[error("its disk is full")]
+    Full,
+    #[error("its disk hangs: a write has taken {} s so far", .0.as_secs())]
+    Hangs(Duration),
 }
 
 /// How long a request for the status or digest may take. It waits behind the messages in the mailbox.
@@ -99,6 +114,41 @@ impl Node {
         })
     }
 
+    pub(super) fn report_details(&self) -> StatusDetails {
+        let shared = &self.0.context.shared;
+        let is_full = shared.disk_full.load(Ordering::Relaxed);
+        let hangs = shared.disk_hangs_for(self.0.context.now());
+        let disk = hangs.map(DiskTrouble::Hangs);
+        let disk = disk.or(is_full.then_some(DiskTrouble::Full));
+        let standing = self.check_standing().err();
+        let errors = standing.iter().map(ToString::to_string);
+        let errors: Vec<String> = errors.chain(disk.iter().map(ToString::to_string)).collect();
+        StatusDetails {
+            used_ids: shared.used_ids(),
+            error: (!errors.is_empty()).then(|| errors.join("; ")),
+            peer_errors: shared.peer_errors(),
+        }
+    }
+
+    /// Checks for reasons not to serve that an operator must know of.
+    fn check_standing(&self) -> Result<(), NotReady> {
+        let context = &self.0.context;
+        let shared = &context.shared;
+        if let Some(index) = shared.diverged() {
+            return Err(NotReady::Diverged(index));
+        }
+        if shared.awaits_refill.load(Ordering::Relaxed) {
+            return Err(NotReady::OlderCopy);
+        }
+        // A new member may not have the entry that adds it yet, but it has a leader.
+        let is_outside =
+            || shared.is_removed.load(Ordering::Relaxed) || !shared.members().contains(context.id);
+        if !shared.has_leader.load(Ordering::Relaxed) && is_outside() {
+            return Err(NotReady::NoMember);
+        }
+        Ok(())
+    }
+
     pub(super) fn leader_info(&self, id: NodeId) -> LeaderInfo {
         LeaderInfo {
             id,
@@ -108,9 +158,7 @@ impl Node {
 
     pub(super) fn check_ready(&self) -> Result<(), NotReady> {
         let context = &self.0.context;
-        if let Some(index) = context.shared.diverged() {
-            return Err(NotReady::Diverged(index));
-        }
+        self.check_standing()?;
         if context.life.phase() != Phase::Running {
             return Err(NotReady::Stopping);
         }

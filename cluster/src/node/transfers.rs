@@ -12,14 +12,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::sync::{mpsc, watch};
+use tokio::time::timeout;
 
 use super::applier::blocking;
 use super::context::Context;
+use super::mailbox::Input;
 use super::peers::Outboxes;
 use super::state::Applied;
 use super::wire::Frame;
 use crate::chat::{Chat, SessionLimits};
-use crate::log::{CheckpointFile, Durability, LogReader, NewCheckpoint};
+use crate::log::{Ballast, CheckpointFile, Durability, LogReader, NewCheckpoint, is_out_of_space};
 use crate::raft::{LogIndex, NodeId, Term};
 use crate::time::Time;
 
@@ -33,6 +35,8 @@ const PIECE_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(5);
 /// If no piece has arrived for so long, the next offer makes the replica ask again.
 const LOST_AFTER: Duration = Duration::from_secs(1);
+/// If no peer has said anything about a checkpoint for so long, all unfinished transfers end. Their files take disk space.
+const GIVEN_UP_AFTER: Duration = Duration::from_secs(60);
 
 /// A piece of a checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +81,7 @@ pub(crate) struct Transfers {
     pub(crate) sessions: SessionLimits,
     pub(crate) applied: watch::Receiver<Applied>,
     pub(crate) reader: LogReader,
+    pub(crate) ballast: Ballast,
     pub(crate) context: Context,
     /// The checkpoints that followers are receiving.
     pub(crate) sending: BTreeMap<NodeId, CheckpointFile>,
@@ -100,7 +105,7 @@ impl Transfers {
     }
 
     async fn handle_all(&mut self) {
-        while let Some((peer, message)) = self.inbox.recv().await {
+        while let Some((peer, message)) = self.next_message().await {
             let handled = match message {
                 Transfer::Offer { first } => {
                     self.offered(peer, first);
@@ -112,11 +117,35 @@ impl Transfers {
             if let Err(error) = handled {
                 tracing::warn!(peer, "the transfer of a checkpoint failed: {error}");
                 self.sending.remove(&peer);
-                self.arriving = None;
+                self.discard_arriving(is_out_of_space(&error)).await;
             }
         }
         // The links have ended, so the node is stopping.
         std::future::pending().await
+    }
+
+    async fn next_message(&mut self) -> Option<(NodeId, Transfer)> {
+        if self.arriving.is_some() || !self.sending.is_empty() {
+            if let Ok(message) = timeout(GIVEN_UP_AFTER, self.inbox.recv()).await {
+                return message;
+            }
+            self.sending.clear();
+            self.discard_arriving(false).await;
+        }
+        self.inbox.recv().await
+    }
+
+    /// Removes the unfinished checkpoint. If it found no room, the next one gets the ballast's: it will free the whole log.
+    async fn discard_arriving(&mut self, found_no_room: bool) {
+        self.arriving = None;
+        let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
+        let ballast = found_no_room.then(|| self.ballast.clone());
+        let discarded = self.blocking(move || {
+            ballast.inspect(Ballast::release);
+            NewCheckpoint::discard_received(disk.as_ref(), &directory)
+        });
+        // If this fails, the next transfer replaces the file.
+        let _ = discarded.await;
     }
 
     fn send(&self, peer: NodeId, message: Transfer) {
@@ -176,9 +205,13 @@ impl Transfers {
             bytes,
         };
         // Close the file after its last piece. Otherwise it would take disk space long after a newer one has replaced it.
-        if offset + (piece.bytes.len() as u64) < piece.length {
+        let bytes = offset + piece.bytes.len() as u64;
+        if bytes < piece.length {
             self.sending.insert(peer, file);
         }
+        // If the lane is full, the next piece repeats this.
+        let sent = Input::SentCheckpoint { peer, bytes };
+        let _ = self.context.lanes.peers.try_send(sent);
         self.send(peer, Transfer::Piece(piece));
         Ok(())
     }

@@ -88,7 +88,9 @@ impl LogWriter {
         if let Some(observer) = &self.context.env.observer {
             observer.writing(&appends);
         }
+        self.context.shared.set_writing_since(Some(started));
         let completion = self.log.append(appends)?;
+        self.context.shared.set_writing_since(None);
         if let Some(observer) = &self.context.env.observer {
             observer.durable(&completion);
         }

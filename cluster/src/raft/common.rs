@@ -15,6 +15,7 @@ use super::log::RaftLog;
 use super::members::Members;
 use super::message::{Body, Message};
 use super::outbox::Outbox;
+use super::progress::OlderCopy;
 use super::spare::SparePace;
 use super::types::{Entry, HardState, LogIndex, NodeId, Payload, Term};
 use crate::time::Time;
@@ -37,6 +38,15 @@ pub(super) struct Common {
     pub(super) election_at: Time,
     /// ⚠ This replica grants no vote before this time: the leader's lease relies on it.
     pub(super) promised_until: Time,
+    /// ⚠ This replica neither votes nor campaigns before its log reaches this term and index: it was restored from an
+    /// older copy. None once it has.
+    refill_to: Option<(Term, LogIndex)>,
+    /// The members that were committed at this index do not include this replica, as a peer says.
+    pub(super) removed_at: Option<LogIndex>,
+    /// The last committed entry that each peer had acknowledged when this replica last led.
+    pub(super) acknowledged: BTreeMap<NodeId, LogIndex>,
+    /// Followers that have lost acknowledged entries, and that the driver has not taken yet.
+    pub(super) older_copies: BTreeMap<NodeId, OlderCopy>,
     /// Answered reads that the driver has not taken yet.
     pub(super) answered_reads: Vec<(ReadContext, Result<LogIndex, ReadRefusal>)>,
     /// For each peer, the first entry that the driver is reading from the log for it.
@@ -74,6 +84,10 @@ impl Common {
             commit: restored.base.0,
             election_at: now,
             promised_until,
+            refill_to: None,
+            removed_at: None,
+            acknowledged: BTreeMap::new(),
+            older_copies: BTreeMap::new(),
             answered_reads: Vec::new(),
             open_fetches: BTreeMap::new(),
             new_fetches: Vec::new(),
@@ -88,9 +102,11 @@ impl Common {
             config,
             rng,
         };
-        // A single voter can elect itself at once.
         if !common.alone() {
             common.reset_election_timer(now);
+        } else if common.had_other_voters() {
+            // ⚠ A removed voter may still lead, with a lease that relies on this replica's promise.
+            common.election_at = promised_until;
         }
         common
     }
@@ -107,6 +123,10 @@ impl Common {
             commit: self.commit,
             election_at: self.election_at,
             promised_until: self.promised_until,
+            refill_to: self.refill_to,
+            removed_at: self.removed_at,
+            acknowledged: self.acknowledged.clone(),
+            older_copies: self.older_copies.clone(),
             answered_reads: self.answered_reads.clone(),
             open_fetches: self.open_fetches.clone(),
             new_fetches: self.new_fetches.clone(),
@@ -138,15 +158,51 @@ impl Common {
     /// Whether this replica may campaign: it is a voter, or was one before a change that may not be committed yet. ⚠ Perhaps
     /// only such replicas have the change, so that the others cannot win an election against them (thesis §4.2.2).
     pub(super) fn can_lead(&self) -> bool {
+        let before = self.members_before();
+        let was_voter = before.is_some_and(|members| members.is_voter(self.config.id));
+        let is_eligible = self.is_voter() || (was_voter && self.changed_at() > self.commit);
+        is_eligible && !self.awaits_refill() && !self.is_removed()
+    }
+
+    /// The members before the last change, if the log has that change.
+    fn members_before(&self) -> Option<&Members> {
         let before = self.changes.iter().rev().nth(1);
-        let was_voter = before.is_some_and(|(_, members)| members.is_voter(self.config.id));
-        self.is_voter() || (was_voter && self.changed_at() > self.commit)
+        before.map(|(_, members)| members)
+    }
+
+    /// Whether another replica voted before the last change.
+    fn had_other_voters(&self) -> bool {
+        let before = self.members_before();
+        before.is_some_and(|members| !members.has_only_voter(self.config.id))
+    }
+
+    /// Whether a peer knows of a removal that is later than this replica's members.
+    pub(super) fn is_removed(&self) -> bool {
+        self.removed_at >= Some(self.changed_at())
+    }
+
+    pub(super) fn awaits_refill(&self) -> bool {
+        self.refill_to.is_some()
+    }
+
+    /// Stops voting until the durable log reaches this term and index.
+    pub(super) fn await_refill(&mut self, to: (Term, LogIndex)) {
+        self.refill_to = self.refill_to.max(Some(to));
+        self.end_refill();
+    }
+
+    /// Votes again once the log is refilled. An entry of a later term is enough: its leader had all committed entries.
+    fn end_refill(&mut self) {
+        let log = &self.log;
+        self.refill_to.take_if(|to| {
+            let durable = log.durable();
+            log.term(durable).is_some_and(|term| (term, durable) >= *to)
+        });
     }
 
     /// Whether this replica is the only voter.
     pub(super) fn alone(&self) -> bool {
-        let id = self.config.id;
-        self.is_voter() && self.members.agree(|voter| voter == id)
+        self.members.has_only_voter(self.config.id)
     }
 
     /// The other voters.
@@ -291,6 +347,7 @@ impl Common {
         debug_assert!(completion.hard_state_through < self.next_batch);
         self.outbox.completed(completion.hard_state_through);
         self.log.completed(completion);
+        self.end_refill();
     }
 
     /// Takes the effects that have gathered.
@@ -348,6 +405,11 @@ impl Common {
             commit,
             election_at: _,
             promised_until: _,
+            // These matter only if a disk forgets, or if the driver sets them. A model checker does neither.
+            refill_to: _,
+            removed_at: _,
+            acknowledged: _,
+            older_copies: _,
             answered_reads,
             open_fetches,
             new_fetches,

@@ -189,6 +189,10 @@ impl Raft {
         if promised && !request.transfer {
             return;
         }
+        if self.common.awaits_refill() {
+            // ⚠ This replica has forgotten entries that it acknowledged, and perhaps a vote in this term.
+            return;
+        }
         if request.pre_vote && self.common.outbox.waits() {
             // The last term and vote are not durable yet, so the real vote could not be sent either.
             // ⚠ A candidate that wins the pre-vote and then gets no votes starts one term after

@@ -128,6 +128,12 @@ impl Restored {
         index <= self.last_index && run == Some(term)
     }
 
+    /// Index and term of the last entry.
+    pub(crate) fn last(&self) -> (LogIndex, Term) {
+        let run = self.term_runs.last();
+        (self.last_index, run.map_or(self.base.1, |(_, term)| *term))
+    }
+
     /// The members at the end of the log.
     pub fn in_force(&self) -> Members {
         match self.members.last() {

@@ -1,6 +1,7 @@
 //! A leader: replicates its log, commits entries, and checks that it still leads.
 
 mod changes;
+mod upkeep;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use bytes::Bytes;
 
 use super::common::Common;
 use super::explore::Fingerprint;
-use super::io::{PeerProgress, ProposeRefusal, ReadMode};
+use super::io::{ProposeRefusal, ReadMode};
 use super::message::{AppendResult, Body};
 use super::progress::Progress;
 use super::reads::{Asker, LeaderReads, Rounds};
@@ -44,6 +45,8 @@ pub(super) struct Leader {
     /// committed but not durable here counts too: the leader keeps it in memory while its own disk
     /// hangs.
     open_bytes: usize,
+    /// The commit index, and when it last rose or no entry waited for it.
+    pub(super) committed: (LogIndex, Time),
     rounds: Rounds,
     reads: LeaderReads,
     heartbeat_at: Time,
@@ -65,7 +68,11 @@ impl Leader {
             .all()
             .into_keys()
             .filter(|id| *id != common.id())
-            .map(|id| (id, Progress::new(next_index, first_kept, now)))
+            .map(|id| {
+                let mut peer = Progress::new(next_index, first_kept, now);
+                peer.acknowledged = common.acknowledged.get(&id).copied().unwrap_or(0);
+                (id, peer)
+            })
             .collect();
         let first_index = common.append(Payload::Noop);
         Leader {
@@ -73,6 +80,7 @@ impl Leader {
             first_index,
             closed: first_index,
             open_bytes: 0,
+            committed: (common.commit, now),
             rounds: Rounds::default(),
             reads: LeaderReads::default(),
             heartbeat_at: now + common.config.heartbeat_interval,
@@ -164,7 +172,13 @@ impl Leader {
         match result {
             AppendResult::Matched { durable } => {
                 debug_assert!(durable <= common.log.last(), "only sent entries match");
-                peer.matched(durable);
+                peer.matched(&common.log, now, self.rounds.newest(), durable);
+            }
+            AppendResult::Conflict { hint_index, .. }
+                if peer.has_lost_entries(round, hint_index) =>
+            {
+                let copy = peer.begin_refill(&common.log, hint_index);
+                common.older_copies.insert(from, copy);
             }
             AppendResult::Conflict {
                 prev_index,
@@ -275,21 +289,6 @@ impl Leader {
         }
     }
 
-    /// The last entry that all followers have which answered within `patience`.
-    pub(super) fn all_have(&self, now: Time, patience: Duration) -> LogIndex {
-        let peers = self.peers.values();
-        let alive = peers.filter(|peer| now < peer.heard_at + patience);
-        let matched = alive.map(|peer| peer.match_index).min();
-        matched.unwrap_or(LogIndex::MAX)
-    }
-
-    /// Records that this replica's log begins with `first` now.
-    pub(super) fn log_begins_with(&mut self, first: LogIndex) {
-        for peer in self.peers.values_mut() {
-            peer.log_begins_with(first);
-        }
-    }
-
     /// Whether the leader has heard from no majority for one election timeout (CheckQuorum, thesis
     /// §6.2).
     pub(super) fn is_deserted(&self, common: &Common, now: Time) -> bool {
@@ -328,6 +327,9 @@ impl Leader {
             }
         }
         let round = self.rounds.newest();
+        if common.commit > self.committed.0 || common.commit == common.log.last() {
+            self.committed = (common.commit, now);
+        }
         let spare = self.spare_followers(common, now);
         for (id, peer) in &mut self.peers {
             if beat {
@@ -358,21 +360,12 @@ impl Leader {
         }
     }
 
-    /// Returns the progress of each peer.
-    pub(super) fn progress(&self) -> Vec<PeerProgress> {
-        let peers = self.peers.iter();
-        peers
-            .map(|(id, peer)| PeerProgress {
-                id: *id,
-                match_index: peer.match_index,
-                probing: peer.is_probing(),
-                needs_checkpoint: peer.needs_checkpoint,
-            })
-            .collect()
-    }
-
     /// Refuses the pending reads, because this replica no longer leads.
     pub(super) fn dismiss(self, common: &mut Common) {
+        // Later leaders may supersede entries that are not committed.
+        let peers = self.peers.iter();
+        let acknowledged = peers.map(|(id, peer)| (*id, peer.acknowledged.min(common.commit)));
+        common.acknowledged = acknowledged.collect();
         self.reads.dismiss(common);
     }
 
@@ -382,6 +375,8 @@ impl Leader {
             first_index,
             closed,
             open_bytes,
+            // Matters only with time.
+            committed: _,
             rounds,
             reads,
             heartbeat_at: _,

@@ -37,8 +37,13 @@ impl Members {
         self.configuration.voters.contains_key(&id) || self.outgoing.contains_key(&id)
     }
 
+    /// Whether this replica votes, and no other one does.
+    pub(crate) fn has_only_voter(&self, id: NodeId) -> bool {
+        self.is_voter(id) && self.agree(|voter| voter == id)
+    }
+
     /// Whether a replica is a member.
-    pub(super) fn contains(&self, id: NodeId) -> bool {
+    pub(crate) fn contains(&self, id: NodeId) -> bool {
         self.is_voter(id) || self.configuration.learners.contains_key(&id)
     }
 

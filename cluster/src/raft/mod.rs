@@ -91,8 +91,10 @@ pub use io::{
 };
 pub use members::Members;
 pub use message::{AppendResult, Body, Envelope, Message};
+pub(crate) use progress::OlderCopy;
 pub use spare::SparePace;
 pub use types::{Configuration, Entry, HardState, LogIndex, NodeId, Payload, Term};
+pub(crate) use upkeep::FollowerHealth;
 
 use std::mem;
 

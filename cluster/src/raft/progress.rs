@@ -25,6 +25,16 @@ enum Pace {
     },
 }
 
+/// A follower that lacks entries which it has acknowledged. Its data directory was restored from an older copy, or its disk
+/// has lost synced writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct OlderCopy {
+    /// The last entry that it had acknowledged.
+    pub(crate) acknowledged: LogIndex,
+    /// Term and index of the leader's last entry when it noticed this. The follower may vote again once it has this entry.
+    pub(crate) refill_to: (Term, LogIndex),
+}
+
 /// What the leader knows about one follower.
 #[derive(Clone, Debug)]
 pub(super) struct Progress {
@@ -47,6 +57,16 @@ pub(super) struct Progress {
     pub(super) round_sent_at: Option<Time>,
     /// When the follower last answered, for CheckQuorum.
     pub(super) heard_at: Time,
+    /// When the follower last stored more of the log or of a checkpoint, or showed that it has the whole log.
+    pub(super) progressed_at: Time,
+    /// The most bytes of a checkpoint that the follower has got since it last stored an entry.
+    checkpoint_bytes: u64,
+    /// The last entry that the follower has acknowledged. Unlike `match_index`, it may date from an earlier leadership.
+    pub(super) acknowledged: LogIndex,
+    /// The newest round when that acknowledgement arrived. Answers to later rounds are surely newer than it.
+    acknowledged_in: u64,
+    /// Set while the leader refills the follower.
+    pub(super) older_copy: Option<OlderCopy>,
     /// Whether reading the log for this follower failed. The leader tries again at the next
     /// heartbeat.
     pub(super) fetch_failed: bool,
@@ -65,6 +85,11 @@ impl Progress {
             round: 0,
             round_sent_at: None,
             heard_at: now,
+            progressed_at: now,
+            checkpoint_bytes: 0,
+            acknowledged: 0,
+            acknowledged_in: 0,
+            older_copy: None,
             fetch_failed: false,
         }
     }
@@ -101,8 +126,22 @@ impl Progress {
         }
     }
 
-    /// Records that the follower's log equals the leader's and is durable up to `durable`.
-    pub(super) fn matched(&mut self, durable: LogIndex) {
+    /// Records that the follower's log equals the leader's and is durable up to `durable`. `newest_round` is the leader's.
+    pub(super) fn matched(
+        &mut self,
+        log: &RaftLog,
+        now: Time,
+        newest_round: u64,
+        durable: LogIndex,
+    ) {
+        if durable > self.match_index || durable == log.last() {
+            self.progressed_at = now;
+            self.checkpoint_bytes = 0;
+        }
+        if durable > self.acknowledged {
+            (self.acknowledged, self.acknowledged_in) = (durable, newest_round);
+        }
+        self.older_copy.take_if(|copy| durable >= copy.refill_to.1);
         self.match_index = self.match_index.max(durable);
         self.needs_checkpoint = false;
         match &mut self.pace {
@@ -119,6 +158,33 @@ impl Progress {
                 self.next_index = self.next_index.max(self.lowest_next());
             }
         }
+    }
+
+    /// Records that the follower has got so many bytes of a checkpoint. A transfer that fails at the same place each time is
+    /// no progress.
+    pub(super) fn got_checkpoint_bytes(&mut self, now: Time, bytes: u64) {
+        if bytes > self.checkpoint_bytes {
+            (self.checkpoint_bytes, self.progressed_at) = (bytes, now);
+        }
+    }
+
+    /// Whether a refusal shows that the follower has lost acknowledged entries. ⚠ The answer to an earlier round shows
+    /// nothing: it may have left the follower before the acknowledgement.
+    pub(super) fn has_lost_entries(&self, round: u64, hint_index: LogIndex) -> bool {
+        round > self.acknowledged_in && hint_index < self.acknowledged
+    }
+
+    /// Forgets all that the follower has acknowledged, and searches again where the logs agree.
+    pub(super) fn begin_refill(&mut self, log: &RaftLog, hint_index: LogIndex) -> OlderCopy {
+        let copy = OlderCopy {
+            acknowledged: self.acknowledged,
+            refill_to: (log.last_term(), log.last()),
+        };
+        self.older_copy = Some(copy);
+        (self.match_index, self.acknowledged) = (0, 0);
+        self.next_index = self.first_index.max(hint_index + 1);
+        self.pace = Pace::Probe { waiting: false };
+        copy
     }
 
     /// Handles a refusal: the follower has no entry at `prev_index`, or one of another term. The
@@ -184,6 +250,12 @@ impl Progress {
             round,
             round_sent_at: _,
             heard_at: _,
+            progressed_at: _,
+            checkpoint_bytes: _,
+            // These matter only if a disk forgets.
+            acknowledged: _,
+            acknowledged_in: _,
+            older_copy: _,
             fetch_failed,
         } = self;
         out.numbers([*match_index, *next_index, *first_index]);

@@ -96,6 +96,10 @@ impl Leader {
     /// Returns the followers that are not needed for a majority, because enough others answer and have more of the log. If
     /// one of the others fails or slows down, a spare follower soon has more of the log and takes its place.
     pub(super) fn spare_followers(&self, common: &Common, now: Time) -> Vec<NodeId> {
+        if now >= self.committed.1 + common.config.election_timeout {
+            // Nothing gets committed, so one of the disks that seemed enough is full or hangs.
+            return Vec::new();
+        }
         let mut peers: Vec<(&NodeId, &Progress)> = self.peers.iter().collect();
         let next_leader = self.transfer.as_ref().map(|transfer| transfer.to);
         peers.sort_by_key(|(id, peer)| {

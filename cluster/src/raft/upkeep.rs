@@ -1,11 +1,26 @@
 //! What operators and the driver ask of the core besides writes and reads.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{
-    ChangeRefusal, Configuration, LogIndex, Members, NodeId, Raft, Role, RoleState, Status, Term,
+    ChangeRefusal, Configuration, LogIndex, Members, NodeId, OlderCopy, Raft, Role, RoleState,
+    Status, Term,
 };
 use crate::time::Time;
+
+/// How well a follower keeps up, as its leader sees it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FollowerHealth {
+    /// The newest round that it has answered.
+    pub(crate) round: u64,
+    /// The time since its last answer.
+    pub(crate) silent_for: Duration,
+    /// The time since it last stored something, or showed that it has the whole log.
+    pub(crate) stuck_for: Duration,
+    /// Set while the leader refills it.
+    pub(crate) older_copy: Option<OlderCopy>,
+}
 
 impl Raft {
     /// Changes the members. The leader appends the change, and ends it by itself once it is committed. Only one change can be
@@ -43,7 +58,7 @@ impl Raft {
         }
     }
 
-    /// The last entry that the core may forget. All followers that answered within `patience` have it. Those that did not
+    /// The last entry that the core may forget. All followers that made progress within `patience` have it. The others
     /// may need a checkpoint later.
     pub fn forgettable(&self, now: Time, patience: Duration) -> LogIndex {
         let settled = self.common.settled();
@@ -62,6 +77,81 @@ impl Raft {
         self.common.forget_through(index);
         if let RoleState::Leader(leader) = &mut self.role {
             leader.log_begins_with(index + 1);
+        }
+    }
+
+    /// Records that a follower has got so many bytes of a checkpoint.
+    pub(crate) fn sent_checkpoint_bytes(&mut self, now: Time, peer: NodeId, bytes: u64) {
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(peer) = leader.peers.get_mut(&peer)
+        {
+            peer.got_checkpoint_bytes(now, bytes);
+        }
+    }
+
+    /// The followers of this replica; none unless it leads.
+    pub(crate) fn followers(&self, now: Time) -> BTreeMap<NodeId, FollowerHealth> {
+        let RoleState::Leader(leader) = &self.role else {
+            return BTreeMap::new();
+        };
+        let peers = leader.peers.iter().map(|(id, peer)| {
+            let health = FollowerHealth {
+                round: peer.round,
+                silent_for: now.since(peer.heard_at),
+                stuck_for: now.since(peer.progressed_at),
+                older_copy: peer.older_copy,
+            };
+            (*id, health)
+        });
+        peers.collect()
+    }
+
+    /// Lets a leader begin a round of heartbeats with its next effects. Returns the number of that round.
+    pub(crate) fn ask_for_round(&mut self) -> Option<u64> {
+        match &mut self.role {
+            RoleState::Leader(leader) => Some(leader.ask_for_round()),
+            _ => None,
+        }
+    }
+
+    /// Takes the followers that have shown since the last call that they lost acknowledged entries. The driver must tell
+    /// each to [wait for its refill](Self::await_refill).
+    pub(crate) fn take_older_copies(&mut self) -> BTreeMap<NodeId, OlderCopy> {
+        std::mem::take(&mut self.common.older_copies)
+    }
+
+    /// Neither votes nor campaigns until the durable log reaches this term and index. ⚠ The driver must repeat this call
+    /// after a restart.
+    pub(crate) fn await_refill(&mut self, now: Time, to: (Term, LogIndex)) {
+        self.common.await_refill(to);
+        self.give_up_campaign(now);
+    }
+
+    /// Whether this replica waits for its refill.
+    pub(crate) fn awaits_refill(&self) -> bool {
+        self.common.awaits_refill()
+    }
+
+    /// Records that the members which were committed at `index` do not include this replica. It stops campaigning, unless
+    /// its log has later members.
+    pub(crate) fn removed_at(&mut self, now: Time, index: LogIndex) {
+        self.common.removed_at = self.common.removed_at.max(Some(index));
+        self.give_up_campaign(now);
+    }
+
+    /// Whether a peer has told this replica of a removal that its log does not show.
+    pub(crate) fn is_removed(&self) -> bool {
+        self.common.is_removed()
+    }
+
+    /// Ends the campaign of a replica that may no longer lead.
+    fn give_up_campaign(&mut self, now: Time) {
+        let campaigns = matches!(
+            self.role,
+            RoleState::PreCandidate(_) | RoleState::Candidate(_)
+        );
+        if campaigns && !self.common.can_lead() {
+            self.become_follower(now, self.common.term(), None);
         }
     }
 

@@ -325,11 +325,29 @@ async fn the_examples_work_and_their_answers_have_the_documented_fields() {
         let reply = server.get(path).await;
         refusals.entry(route).or_default().insert(error_of(&reply));
     }
-    *fake.change.lock().unwrap() = Err(ChangeRefused::Behind { id: 4, entries: 5 });
-    let request = member(4, r#"{"peer":"a:1","voter":true}"#);
-    let reply = server.send(request).await;
-    let refused = refusals.entry(put_member).or_default();
-    refused.insert(error_of(&reply));
+    let promote = member(4, r#"{"peer":"a:1","voter":true}"#);
+    let reason = "a:1".to_owned();
+    for (route, request, refused) in [
+        (
+            put_member,
+            &promote,
+            ChangeRefused::Behind { id: 4, entries: 5 },
+        ),
+        (
+            put_member,
+            &promote,
+            ChangeRefused::WrongPeer { id: 4, reason },
+        ),
+        (
+            "POST /v1/leader",
+            &post("/v1/leader", "", r#"{"id":2}"#),
+            ChangeRefused::CannotLead(2),
+        ),
+    ] {
+        *fake.change.lock().unwrap() = Err(refused);
+        let reply = server.send(request.clone()).await;
+        refusals.entry(route).or_default().insert(error_of(&reply));
+    }
     let dropped = [
         (
             "GET /v1/rooms/{room_id}/messages",

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use super::Log;
 use crate::log::LogError;
 use crate::log::contents::Contents;
-use crate::log::create::{header, make_segment};
+use crate::log::create::header;
 use crate::log::files::remove_if_there;
 use crate::log::index::{Beginning, Index, Stage};
 use crate::log::sealed;
@@ -28,14 +28,10 @@ impl Log {
         let sequence = self.segment.id.sequence + 1;
         let seed = self.options.seed;
         let header = header(sequence, sequence, self.next_batch, &contents, seed);
-        let made = make_segment(
-            &self.disk,
-            &self.dir,
-            &header,
-            0,
-            &self.options,
-            &mut self.allocator,
-        )?;
+        let made = match self.make_usual(&header, 0)? {
+            None => self.make_short(&header, 0)?,
+            usual => usual,
+        };
         self.segment = made.ok_or_else(|| {
             LogError::io("cannot allocate a segment in", &self.dir)(ErrorKind::StorageFull.into())
         })?;
@@ -46,7 +42,7 @@ impl Log {
         self.unread_through = 0;
         self.oldest = sequence;
         self.remove_old_segments();
-        Ok(self.restored(Vec::new(), true))
+        Ok(self.contents.restored(Vec::new(), true))
     }
 
     /// Lets the log begin with another segment. The files before it are removed when the next segment begins, because its
@@ -72,5 +68,6 @@ impl Log {
             }
         }
         self.oldest_file = self.oldest;
+        self.shared.close_before(self.oldest);
     }
 }

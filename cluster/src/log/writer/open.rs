@@ -10,16 +10,13 @@ use crate::log::allocate::Allocator;
 use crate::log::check::Check;
 use crate::log::create::create;
 use crate::log::reader::Shared;
-use crate::log::recovery;
+use crate::log::recovery::{self, Access};
 use crate::log::sealed::SealedFiles;
-use crate::log::segment::BatchBuffer;
+use crate::log::segment::{BatchBuffer, MAX_SEGMENT_BYTES};
 use crate::log::writer::Written;
 use crate::log::zeros::Zeros;
 use crate::log::{Durability, LogError, LogOptions, Recovered};
-use crate::raft::{Configuration, Entry, Restored};
-
-/// The largest segment, in bytes: offsets in the index have 32 bits.
-const MAX_SEGMENT_BYTES: u64 = 1 << 30;
+use crate::raft::{Configuration, Restored};
 
 impl Log {
     /// Opens and recovers the log in `dir`. If the directory is empty, it makes a new log with the
@@ -49,7 +46,7 @@ impl Log {
             options.background_allocation,
         );
         allocator.discard()?;
-        let found = recovery::recover(disk.as_ref(), dir, &options)?;
+        let found = recovery::recover(disk.as_ref(), dir, &options, Access::Repair)?;
         let restarted = found.is_some();
         let found = match (found, bootstrap) {
             (Some(found), _) => found,
@@ -78,6 +75,9 @@ impl Log {
             dir: dir.to_owned(),
             options,
             allocator,
+            ballast: None,
+            can_be_freed: false,
+            is_short: false,
             zeros,
             segment: found.segment,
             oldest: found.oldest,
@@ -105,22 +105,23 @@ impl Log {
             next += entries.len() as u64;
             tail.extend(entries);
         }
-        let restored = log.restored(tail, restarted);
+        let restored = log.contents.restored(tail, restarted);
         let torn = found.torn;
         Ok((log, Recovered { restored, torn }))
     }
 
-    pub(super) fn restored(&self, tail: Vec<Entry>, restarted: bool) -> Restored {
-        Restored {
-            hard_state: self.contents.hard_state,
-            configuration: self.contents.in_force().configuration.clone(),
-            members: self.contents.members.clone(),
-            base: self.contents.base,
-            term_runs: self.contents.runs.clone(),
-            last_index: self.contents.last.1,
-            tail,
-            restarted,
-        }
+    /// Finds out what the log in `dir` holds, and writes nothing. The result has no entries in memory.
+    ///
+    /// # Errors
+    /// As for [`Log::open`].
+    pub(crate) fn inspect(
+        disk: &dyn Disk,
+        dir: &Path,
+        options: &LogOptions,
+    ) -> Result<Restored, LogError> {
+        let found = recovery::recover(disk, dir, options, Access::Read)?;
+        let found = found.ok_or_else(|| LogError::Missing(dir.to_owned()))?;
+        Ok(found.contents.restored(Vec::new(), true))
     }
 
     /// A check of the sealed segments that recovery has not read.

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use super::Applier;
+use super::{Applier, blocking};
 use crate::raft::LogIndex;
 
 /// The distance between two checkpoints is at least this fraction of the number of messages, so that writing them takes
@@ -19,7 +19,11 @@ impl Applier {
         let distance = self.checkpoint_distance.max(messages / CHECKPOINT_PART);
         let due = self.since_checkpoint >= distance.max(lag)
             || self.bytes_since_checkpoint >= self.checkpoint_bytes;
-        if due && let Ok(place) = self.channels.images.try_reserve() {
+        // ⚠ A newer checkpoint lets the log drop entries, perhaps the one that `look_at_log` waits for.
+        if due
+            && self.has_texts()
+            && let Ok(place) = self.channels.images.try_reserve()
+        {
             place.send(self.chat.image());
             self.since_checkpoint = 0;
             self.bytes_since_checkpoint = 0;
@@ -28,15 +32,25 @@ impl Applier {
 
     /// Whether the log has the texts of all messages.
     pub(super) fn has_texts(&self) -> bool {
-        self.needs == 0
+        self.needs.is_none()
     }
 
-    /// After a checkpoint from the leader, the log has to catch up with it.
-    pub(super) fn look_at_log(&mut self) {
-        if self.reader.last() >= self.needs {
-            self.needs = 0;
-            self.context.shared.has_texts.store(true, Ordering::Relaxed);
-            self.answer_waiting();
+    /// After a checkpoint from the leader, the log has to catch up with it. ⚠ Its length alone proves nothing: it may end
+    /// with entries of an earlier leader that are yet to be superseded.
+    pub(super) async fn look_at_log(&mut self) {
+        let Some(needed) = self.needs.filter(|(index, _)| self.reader.last() >= *index) else {
+            return;
+        };
+        let reader = self.reader.clone();
+        let spawner = self.context.env.spawner.as_ref();
+        match blocking(spawner, move || reader.holds(needed)).await {
+            Some(Ok(true)) => {
+                self.needs = None;
+                self.context.shared.has_texts.store(true, Ordering::Relaxed);
+                self.answer_waiting();
+            }
+            Some(Err(error)) => self.context.fatal.raise(error.to_string()),
+            Some(Ok(false)) | None => {}
         }
     }
 

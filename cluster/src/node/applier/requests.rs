@@ -16,6 +16,11 @@ impl Applier {
                 let index = index.unwrap_or(self.chat.applied().0);
                 let _ = reply.send((index, self.chat.digest_at(index)));
             }
+            Ask::Image(reply) => {
+                if self.readable() > 0 {
+                    let _ = reply.send(self.chat.image());
+                }
+            }
             Ask::Report {
                 from,
                 index,
@@ -68,14 +73,15 @@ impl Applier {
             let _ = read.reply.send(Err(Refusal::Diverged { index }));
             return;
         }
+        let term_at = |index| self.chat.term_at(index);
         let answer = match self.chat.query(&read.query) {
             Err(error) => Ok(Err(error)),
             Ok(Found::User(user_id)) => Ok(Ok(Answer::User(user_id).into())),
             Ok(Found::Room(room_id)) => Ok(Ok(Answer::Room(room_id).into())),
             Ok(Found::Members(members)) => Ok(Ok(Answer::Members(members).into())),
-            Ok(Found::Messages(messages)) => self.bodies.page(messages, None).map(Ok),
+            Ok(Found::Messages(messages)) => self.bodies.page(messages, None, term_at).map(Ok),
             Ok(Found::Inbox { messages, cursor }) => {
-                self.bodies.page(messages, Some(cursor)).map(Ok)
+                self.bodies.page(messages, Some(cursor), term_at).map(Ok)
             }
         };
         let _ = read.reply.send(answer.map(|answer| (answer, applied)));

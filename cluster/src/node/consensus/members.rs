@@ -1,9 +1,15 @@
 //! Changes of members that an operator asks for.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use tokio::sync::oneshot;
 
 use super::Consensus;
+use super::health::UNWELL_AFTER;
 use crate::http::{ChangeRefused, MAX_MEMBERS, MemberChange};
+use crate::node::links::Reach;
+use crate::node::state::Roster;
 use crate::raft::{ChangeRefusal, Configuration, NodeId, Role, Status, Term};
 use crate::time::Time;
 
@@ -12,6 +18,18 @@ const CAUGHT_UP: u64 = 1_000;
 
 /// Sends the answer to a change of members.
 pub(crate) type ChangeReply = oneshot::Sender<Result<(), ChangeRefused>>;
+
+/// A change that waits until the replicas which it needs have answered a round. ⚠ An answer from before the request is not
+/// enough: the operator may just have stopped that replica.
+#[derive(Debug)]
+pub(super) struct AskedChange {
+    change: MemberChange,
+    term: Term,
+    round: u64,
+    /// When the change is refused.
+    until: Time,
+    reply: ChangeReply,
+}
 
 /// A change that is in progress.
 #[derive(Debug)]
@@ -30,23 +48,55 @@ enum Begun {
 }
 
 impl Consensus {
-    /// Begins a change.
-    pub(super) fn change(&mut self, now: Time, change: &MemberChange, reply: ChangeReply) {
-        let status = self.core.status();
-        let begun = match *change {
-            // ⚠ A follower may not know the present members.
-            _ if status.role != Role::Leader => Err(ChangeRefused::NotLeader),
-            MemberChange::Lead { id } => self.let_lead(now, id),
-            _ => self.change_members(now, change, &status),
+    /// Takes a request for a change.
+    pub(super) fn change(&mut self, now: Time, change: MemberChange, reply: ChangeReply) {
+        // An earlier request of this wake-up may need no answers.
+        self.begin_asked_change(now);
+        if self.asked_change.is_some() {
+            return drop(reply.send(Err(ChangeRefused::InProgress)));
+        }
+        // ⚠ A follower may not know the present members.
+        let Some(round) = self.core.ask_for_round() else {
+            return drop(reply.send(Err(ChangeRefused::NotLeader)));
         };
-        let term = status.term;
+        self.asked_change = Some(AskedChange {
+            change,
+            term: self.core.status().term,
+            round,
+            until: now + UNWELL_AFTER,
+            reply,
+        });
+    }
+
+    /// Begins or refuses the change that waits, unless it may wait longer for answers.
+    pub(super) fn begin_asked_change(&mut self, now: Time) {
+        let asked = self.asked_change.take();
+        let Some(asked) = asked.filter(|asked| !asked.reply.is_closed()) else {
+            return;
+        };
+        let status = self.core.status();
+        let reliable = self.reliable(now, asked.round);
+        let begun = match asked.change {
+            _ if status.role != Role::Leader => Err(ChangeRefused::NotLeader),
+            _ if status.term != asked.term => Err(ChangeRefused::NotYet),
+            MemberChange::Lead { id } => self.let_lead(now, id, &reliable),
+            _ => self.change_members(now, &asked.change, &status, reliable),
+        };
         match begun {
-            Ok(Begun::Change) => self.changes.push(match *change {
-                MemberChange::Lead { id } => OpenChange::Leader { id, reply },
-                _ => OpenChange::Members { term, reply },
-            }),
-            Ok(Begun::Nothing) => drop(reply.send(Ok(()))),
-            Err(refused) => drop(reply.send(Err(refused))),
+            Err(ChangeRefused::NoMajority { .. } | ChangeRefused::CannotLead(_))
+                if now < asked.until =>
+            {
+                self.asked_change = Some(asked);
+            }
+            Ok(Begun::Change) => {
+                let (term, reply) = (asked.term, asked.reply);
+                self.changes.push(match asked.change {
+                    MemberChange::Lead { id } => OpenChange::Leader { id, reply },
+                    _ => OpenChange::Members { term, reply },
+                });
+            }
+            Ok(Begun::Nothing) => drop(asked.reply.send(Ok(()))),
+            Err(refused) => drop(asked.reply.send(Err(refused))),
         }
     }
 
@@ -55,6 +105,7 @@ impl Consensus {
         now: Time,
         change: &MemberChange,
         status: &Status,
+        reliable: BTreeSet<NodeId>,
     ) -> Result<Begun, ChangeRefused> {
         // ⚠ Compare a request only with committed members. Otherwise the retry of an open change would find nothing to do,
         // and succeed although the change may still be undone.
@@ -67,8 +118,37 @@ impl Consensus {
         let Some(next) = self.next_members(change)? else {
             return Ok(Begun::Nothing);
         };
+        self.check_majority(&next, reliable)?;
         self.core.change_members(now, next)?;
         Ok(Begun::Change)
+    }
+
+    /// Checks that a majority of the next voters is `reliable`. ⚠ Members count as soon as they are in the log, so nobody
+    /// could undo a change that lacks this majority.
+    fn check_majority(
+        &self,
+        next: &Configuration,
+        mut reliable: BTreeSet<NodeId>,
+    ) -> Result<(), ChangeRefused> {
+        let (_, members) = self.core.members();
+        if next.voters == members.configuration.voters || next.voters.is_empty() {
+            return Ok(());
+        }
+        // A replica that moves counts only if it is known to be at its new address.
+        let (own, peers, before) = (self.context.id, &self.channels.peers, members.all());
+        reliable.retain(|id| match next.voters.get(id) {
+            None => false,
+            Some(address) if before.get(id) == Some(&address.as_str()) => true,
+            Some(address) if *id == own => next.voters.len() == 1 || peers.is_given(own, address),
+            Some(address) => peers.reach(*id) == Reach::At(address.clone()),
+        });
+        if reliable.len() >= next.quorum() {
+            return Ok(());
+        }
+        Err(ChangeRefused::NoMajority {
+            silent: next.voter_ids().difference(&reliable).copied().collect(),
+            voters: next.voters.len(),
+        })
     }
 
     /// Whether the last change of members is complete and committed.
@@ -78,12 +158,19 @@ impl Consensus {
     }
 
     /// Transfers the leadership.
-    fn let_lead(&mut self, now: Time, id: NodeId) -> Result<Begun, ChangeRefused> {
+    fn let_lead(
+        &mut self,
+        now: Time,
+        id: NodeId,
+        reliable: &BTreeSet<NodeId>,
+    ) -> Result<Begun, ChangeRefused> {
         let (_, members) = self.core.members();
         if self.context.id == id {
             Ok(Begun::Nothing)
         } else if !members.configuration.voters.contains_key(&id) {
             Err(ChangeRefused::NoSuchVoter(id))
+        } else if !reliable.contains(&id) {
+            Err(ChangeRefused::CannotLead(id))
         } else if self.core.transfer_leadership(now, id) {
             Ok(Begun::Change)
         } else {
@@ -103,17 +190,19 @@ impl Consensus {
                 replaces,
             } => {
                 let is_voter = next.voters.contains_key(id);
-                let taken = members.all().into_iter();
-                for (other, address) in taken.filter(|(other, _)| other != id) {
-                    if address == peer {
-                        return Err(ChangeRefused::AddressTaken(other));
-                    }
+                if let Some(replaced) = replaces {
+                    remove(&mut next, *replaced)?;
+                }
+                // A learner may take the address of a member that is gone from there, in order to replace it.
+                let is_gone = |other| self.channels.peers.reach(other).error().is_some();
+                let taken = next.members().find(|(other, address)| {
+                    other != id && address == peer && (*voter || !is_gone(*other))
+                });
+                if let Some((other, _)) = taken {
+                    return Err(ChangeRefused::AddressTaken(other));
                 }
                 if *voter && !is_voter {
                     self.check_caught_up(*id)?;
-                }
-                if let Some(replaced) = replaces {
-                    remove(&mut next, *replaced)?;
                 }
                 next.voters.remove(id);
                 next.learners.remove(id);
@@ -141,10 +230,14 @@ impl Consensus {
         let peer = status.peers.iter().find(|peer| peer.id == id);
         let peer = peer.ok_or(ChangeRefused::NoLearner(id))?;
         let lacks = status.last_index - peer.match_index;
-        if peer.match_index == 0 || lacks > CAUGHT_UP {
-            return Err(ChangeRefused::Behind { id, entries: lacks });
+        if peer.match_index > 0 && lacks <= CAUGHT_UP {
+            return Ok(());
         }
-        Ok(())
+        Err(match self.channels.peers.reach(id) {
+            Reach::NoAnswer(reason) => ChangeRefused::Unreachable { id, reason },
+            Reach::Refused(reason) => ChangeRefused::WrongPeer { id, reason },
+            Reach::Unknown | Reach::At(_) => ChangeRefused::Behind { id, entries: lacks },
+        })
     }
 
     /// Answers the changes that are complete, and follows new members.
@@ -154,10 +247,12 @@ impl Consensus {
         let follows = (at, is_committed, status.leader);
         if self.followed != follows {
             self.followed = follows;
-            let members = members.clone();
-            self.channels
-                .peers
-                .follow(members, is_committed, status.leader);
+            let roster = Roster {
+                members: Arc::new(members.clone()),
+                at,
+                is_committed,
+            };
+            self.channels.peers.follow(roster, status.leader);
         }
         if self.changes.is_empty() {
             return;

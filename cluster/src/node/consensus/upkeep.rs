@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Consensus;
+use super::health::UNWELL_AFTER;
 use crate::log::LogError;
 use crate::node::applier::{Work, blocking};
 use crate::node::mailbox::Input;
@@ -105,12 +106,16 @@ impl Consensus {
         self.core.entries_fetched(now, peer, first, entries);
     }
 
-    /// Lets the log begin later, if the chat has dropped the messages before entry `first`. Entries that a follower still
-    /// needs stay.
-    pub(super) fn shorten_log(&mut self, now: Time, first: LogIndex) {
-        let through = first
-            .saturating_sub(1)
-            .min(self.core.forgettable(now, self.follower_patience));
+    /// Lets the log begin after the entries whose messages are dropped. Entries that a follower still needs stay.
+    pub(super) fn shorten_log(&mut self, now: Time) {
+        let patience = if self.context.shared.disk_full.load(Ordering::Relaxed) {
+            // No client can write until these entries are gone.
+            self.follower_patience.min(UNWELL_AFTER)
+        } else {
+            self.follower_patience
+        };
+        let dropped = self.dropped_before.saturating_sub(1);
+        let through = dropped.min(self.core.forgettable(now, patience));
         let Some(beginning) = self.reader.beginning(through + 1) else {
             return;
         };
@@ -136,11 +141,13 @@ impl Consensus {
         }
     }
 
-    /// Does the regular work: retries full queues and a full disk, reports to the leader, and continues a
-    /// transfer of leadership.
+    /// Does the regular work: retries full queues and a full disk, shortens the log, reports to the leader, and
+    /// continues a transfer of leadership.
     pub(super) fn do_housekeeping(&mut self, now: Time) {
         self.feed_writer();
         self.feed_applier(Work::default());
+        self.shorten_log(now);
+        self.look_after_peers(now);
         let view = *self.channels.view.borrow();
         if view.role == Role::Leader {
             self.offer_checkpoint();
@@ -169,12 +176,17 @@ impl Consensus {
         }
     }
 
-    /// Transfers the leadership to a peer that has all committed entries. It chooses another peer in each
+    /// Transfers the leadership to a voter that has all committed entries. It chooses another one in each
     /// term, because a peer that cannot read its log either gives the leadership back.
     fn hand_over(&mut self, now: Time) {
         let status = self.core.status();
         let mut candidates = status.peers;
-        candidates.retain(|peer| !peer.probing && peer.match_index >= status.commit_index);
+        let voters = &self.core.members().1.configuration.voters;
+        let followers = self.core.followers(now);
+        candidates.retain(|peer| {
+            let can_lead = voters.contains_key(&peer.id) && followers[&peer.id].is_well();
+            can_lead && !peer.probing && peer.match_index >= status.commit_index
+        });
         let turn = status.term as usize % candidates.len().max(1);
         if let Some(peer) = candidates.get(turn)
             && self.core.transfer_leadership(now, peer.id)

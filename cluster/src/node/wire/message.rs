@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use bytes::BytesMut;
 
 use super::{
-    KIND_APPEND_CONFLICT, KIND_APPEND_ENTRIES, KIND_APPEND_MATCHED, KIND_APPLIED,
+    COMMON_KINDS, KIND_APPEND_CONFLICT, KIND_APPEND_ENTRIES, KIND_APPEND_MATCHED, KIND_APPLIED,
     KIND_CHECKPOINT_ASK, KIND_CHECKPOINT_OFFER, KIND_CHECKPOINT_PIECE, KIND_DIRECTORIES,
-    KIND_DIVERGED, KIND_READ_INDEX, KIND_READ_INDEX_REPLY, KIND_REQUEST_VOTE, KIND_TIMEOUT_NOW,
-    KIND_VOTE, MAX_FRAME_BYTES, WireError, put_frame, take_frame, transfer,
+    KIND_DIVERGED, KIND_READ_INDEX, KIND_READ_INDEX_REPLY, KIND_REFILL, KIND_REQUEST_VOTE,
+    KIND_TIMEOUT_NOW, KIND_VOTE, MAX_FRAME_BYTES, WireError, put_frame, take_frame, transfer,
 };
 use crate::chat::Digest;
 use crate::codec::{self, DecodeError, Reader};
+use crate::log::Refill;
 use crate::node::transfers::Transfer;
 use crate::raft::{AppendResult, Body, Entry, LogIndex, Message, NodeId};
 
@@ -26,12 +27,26 @@ pub(crate) enum Frame {
     Diverged { index: LogIndex },
     /// A part of the conversation in which a follower gets the leader's checkpoint.
     Transfer(Transfer),
-    /// The ids of the data directories that the sender knows, by replica. Only replicas without a vote get it, first on each
-    /// connection.
+    /// The ids of the data directories that the sender knows, by replica. This comes first on each connection.
     Directories(BTreeMap<NodeId, String>),
+    /// The follower has lost entries that it acknowledged. It must not vote before its log reaches this entry.
+    Refill(Refill),
 }
 
 impl Frame {
+    /// Whether a peer understands this frame, if it understands the kinds up to `newest_kind`.
+    pub(crate) fn is_understood(&self, newest_kind: u8) -> bool {
+        let needed = match self {
+            Frame::Raft(_)
+            | Frame::Applied { .. }
+            | Frame::Diverged { .. }
+            | Frame::Transfer(_)
+            | Frame::Directories(_) => COMMON_KINDS,
+            Frame::Refill(_) => KIND_REFILL,
+        };
+        needed <= newest_kind
+    }
+
     /// Appends the encoded frame to `out`.
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
         match self {
@@ -42,6 +57,10 @@ impl Frame {
             }),
             Frame::Diverged { index } => put_frame(out, KIND_DIVERGED, |out| {
                 codec::put_u64(out, *index);
+            }),
+            Frame::Refill(to) => put_frame(out, KIND_REFILL, |out| {
+                codec::put_u64(out, to.term);
+                codec::put_u64(out, to.index);
             }),
             Frame::Transfer(transfer) => transfer::encode(transfer, out),
             Frame::Directories(directories) => put_frame(out, KIND_DIRECTORIES, |out| {
@@ -71,6 +90,10 @@ impl Frame {
             KIND_CHECKPOINT_OFFER | KIND_CHECKPOINT_ASK | KIND_CHECKPOINT_PIECE => {
                 Frame::Transfer(transfer::decode(kind, &mut reader)?)
             }
+            KIND_REFILL => Frame::Refill(Refill {
+                term: reader.u64("term")?,
+                index: reader.u64("index")?,
+            }),
             KIND_DIRECTORIES => {
                 let mut directories = BTreeMap::new();
                 while reader.remaining() > 0 {

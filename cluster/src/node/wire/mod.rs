@@ -7,6 +7,14 @@
 //! ```text
 //! length u32 | CRC32C u32 | kind u8 | body      (length and CRC32C are those of kind and body)
 //! ```
+//!
+//! # Versions
+//!
+//! A cluster is upgraded one replica at a time, so two versions must understand each other.
+//!
+//! - ⚠ A kind of frame never changes. Every replica understands the kinds up to [`COMMON_KINDS`].
+//! - ⚠ A newer kind goes only to a peer that has said in its [`Standing`] that it understands it.
+//! - A replica that knows no `Standing` closes a connection whose hello has one. The sender then uses the plain hello.
 
 mod handshake;
 mod message;
@@ -15,7 +23,7 @@ mod read;
 mod tests;
 mod transfer;
 
-pub(crate) use handshake::{Hello, Welcome};
+pub(crate) use handshake::{Hello, Seat, Standing, Welcome};
 pub(crate) use message::Frame;
 pub(crate) use read::{ReadError, read_frame};
 
@@ -72,6 +80,16 @@ const KIND_CHECKPOINT_OFFER: u8 = 14;
 const KIND_CHECKPOINT_ASK: u8 = 15;
 const KIND_CHECKPOINT_PIECE: u8 = 16;
 const KIND_DIRECTORIES: u8 = 17;
+/// A [`Standing`], followed by the kind and body of a hello.
+const KIND_STANDING_HELLO: u8 = 18;
+/// A [`Standing`], followed by the kind and body of a welcome or a refusal.
+const KIND_STANDING_ANSWER: u8 = 19;
+const KIND_REFILL: u8 = 20;
+
+/// The newest kind of frame that all versions understand.
+pub(crate) const COMMON_KINDS: u8 = KIND_DIRECTORIES;
+/// The newest kind of frame that this version understands.
+pub(crate) const NEWEST_KIND: u8 = KIND_REFILL;
 
 /// Appends a frame to `out`. `body` writes its body.
 fn put_frame(out: &mut Vec<u8>, kind: u8, body: impl FnOnce(&mut Vec<u8>)) {

@@ -6,6 +6,7 @@ use bytes::{Bytes, BytesMut};
 
 use super::*;
 use crate::chat::Digest;
+use crate::log::Refill;
 use crate::node::transfers::{Piece, Transfer};
 use crate::raft::{AppendResult, Body, Entry, Message, Payload};
 
@@ -68,6 +69,7 @@ fn frames() -> Vec<Frame> {
             digest: Digest(u128::MAX - 5),
         },
         Frame::Diverged { index: 6 },
+        Frame::Refill(Refill { term: 7, index: 6 }),
         Frame::Directories(BTreeMap::from([(1, "a".to_owned()), (3, String::new())])),
         Frame::Transfer(Transfer::Offer { first: 7 }),
         Frame::Transfer(Transfer::Ask {
@@ -118,18 +120,100 @@ fn frames_with_a_flipped_bit_are_refused() {
     }
 }
 
+fn standing() -> Standing {
+    Standing {
+        newest_kind: NEWEST_KIND,
+        cluster_id: "c".into(),
+        sender: 1,
+        sender_directory: "d".into(),
+        sender_seat: Seat::Voter,
+        settled_at: 9,
+        receiver_seat: Seat::Learner,
+        receiver_directory: Some("e".into()),
+    }
+}
+
+fn hello(peer: Option<&str>, standing: Option<Standing>) -> Hello {
+    Hello {
+        cluster_id: "c".into(),
+        from: 1,
+        to: 2,
+        directory_id: "d".into(),
+        url: "u".into(),
+        peer: peer.map(str::to_owned),
+        standing,
+    }
+}
+
+/// Replicas of all versions exchange these bytes. Never change the number: add a kind instead.
+#[test]
+fn the_common_kinds_keep_their_bytes() {
+    let mut bytes = Vec::new();
+    let common = frames()
+        .into_iter()
+        .filter(|it| it.is_understood(COMMON_KINDS));
+    common.for_each(|frame| frame.encode(&mut bytes));
+    hello(None, None).encode(&mut bytes);
+    hello(Some("p:1"), None).encode(&mut bytes);
+    for welcome in welcomes(None) {
+        welcome.encode(&mut bytes);
+    }
+    assert_eq!(
+        xxhash_rust::xxh3::xxh3_64(&bytes),
+        3_788_185_822_901_478_149
+    );
+}
+
+#[test]
+fn a_frame_is_understood_from_its_own_kind_on() {
+    for frame in frames() {
+        let mut bytes = Vec::new();
+        frame.encode(&mut bytes);
+        let kind = bytes[FRAME_HEADER_BYTES].max(COMMON_KINDS);
+        assert!(frame.is_understood(kind) && !frame.is_understood(kind - 1));
+        assert!(kind <= NEWEST_KIND, "{frame:?}");
+    }
+}
+
+#[test]
+fn a_standing_may_have_fields_of_a_later_version() {
+    let mut bytes = Vec::new();
+    hello(None, Some(standing())).encode(&mut bytes);
+    let mut body = crate::codec::Reader::new(Bytes::from(bytes).split_off(FRAME_HEADER_BYTES + 1));
+    let longer = [&body.bytes("standing").unwrap()[..], b"later"].concat();
+    let mut plain = Vec::new();
+    hello(None, None).encode(&mut plain);
+    let mut later = Vec::new();
+    put_frame(&mut later, KIND_STANDING_HELLO, |out| {
+        crate::codec::put_bytes(out, &longer);
+        out.extend_from_slice(&plain[FRAME_HEADER_BYTES..]);
+    });
+    let decoded = Hello::decode(&mut BytesMut::from(&later[..]));
+    assert_eq!(decoded, Ok(Some(hello(None, Some(standing())))));
+}
+
+fn welcomes(standing: Option<Standing>) -> [Welcome; 2] {
+    [
+        Welcome::Accepted {
+            directory_id: "d".into(),
+            url: "u".into(),
+            standing: standing.clone(),
+        },
+        Welcome::Refused {
+            reason: "another cluster".into(),
+            standing,
+        },
+    ]
+}
+
 #[test]
 fn handshakes_are_decoded_and_checked() {
     let mut bytes = Vec::new();
-    for peer in [Some("127.0.0.1:2".to_owned()), None] {
-        let hello = Hello {
-            cluster_id: "c".into(),
-            from: 1,
-            to: 2,
-            directory_id: "d".into(),
-            url: "http://127.0.0.1:1".into(),
-            peer,
-        };
+    for hello in [
+        hello(Some("p:1"), Some(standing())),
+        hello(Some("p:1"), None),
+        hello(None, None),
+    ] {
         bytes.clear();
         hello.encode(&mut bytes);
         assert_eq!(
@@ -152,13 +236,7 @@ fn handshakes_are_decoded_and_checked() {
         Hello::decode(&mut http),
         Err(WireError::TooLong(_))
     ));
-    for welcome in [
-        Welcome::Accepted {
-            directory_id: "d".into(),
-            url: "u".into(),
-        },
-        Welcome::Refused("another cluster".into()),
-    ] {
+    for welcome in [None, Some(standing())].into_iter().flat_map(welcomes) {
         let mut bytes = Vec::new();
         welcome.encode(&mut bytes);
         assert_eq!(

@@ -70,7 +70,14 @@ impl Leader {
             let removed: Vec<NodeId> = peers.filter(|id| !common.members.contains(*id)).collect();
             for id in removed {
                 let peer = self.peers.remove(&id).expect("it is one of them");
-                append_entries(common, id, &peer, self.rounds.newest(), Vec::new());
+                // No majority needed this follower, so it may lack the change itself.
+                let lacking = if peer.next_index >= common.log.tail_first() {
+                    let max_bytes = common.config.max_append_bytes;
+                    common.log.slice(peer.next_index, max_bytes)
+                } else {
+                    Vec::new()
+                };
+                append_entries(common, id, &peer, self.rounds.newest(), lacking);
             }
         }
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::env::{Disk, DiskFile};
+use crate::env::{Disk, DiskFile, Space};
 
 /// A disk whose syncs take at least `sync_time`.
 #[derive(Debug)]
@@ -37,6 +37,10 @@ fn slowly(sync_time: Duration, sync: impl FnOnce() -> io::Result<()>) -> io::Res
 }
 
 impl Disk for SlowDisk {
+    fn space(&self, path: &Path) -> Option<Space> {
+        self.disk.space(path)
+    }
+
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         self.disk.create_dir_all(path)
     }

@@ -21,7 +21,7 @@ use rand::{RngExt, SeedableRng};
 pub use crash_states::{CrashState, CrashStates};
 
 use self::contents::{Contents, SECTOR_BYTES, Survivors, pieces};
-use crate::env::{Disk, DiskFile};
+use crate::env::{Disk, DiskFile, Space};
 
 type FileId = u64;
 
@@ -318,6 +318,12 @@ impl SimDisk {
 }
 
 impl Disk for SimDisk {
+    fn space(&self, _path: &Path) -> Option<Space> {
+        let state = self.state();
+        let capacity = state.capacity?;
+        Some(Space::new(capacity, capacity.saturating_sub(state.used())))
+    }
+
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.count_operation()?;

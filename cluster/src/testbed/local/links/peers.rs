@@ -168,6 +168,7 @@ pub(super) fn hello() -> Hello {
         directory_id: "one".to_owned(),
         url: "http://one".to_owned(),
         peer: None,
+        standing: None,
     }
 }
 
@@ -175,6 +176,7 @@ pub(super) fn welcome() -> Welcome {
     Welcome::Accepted {
         directory_id: "two".to_owned(),
         url: "http://two".to_owned(),
+        standing: None,
     }
 }
 

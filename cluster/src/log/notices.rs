@@ -1,0 +1,60 @@
+//! Small files that keep what peers have told a replica about its own data directory.
+
+use std::path::Path;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::files;
+use super::identity::IdentityError;
+use crate::env::Disk;
+use crate::raft::{LogIndex, Term};
+
+/// The content of such a file. Most data directories have none.
+pub(crate) trait Notice: Serialize + DeserializeOwned {
+    /// The name of the file.
+    const FILE: &str;
+
+    /// Reads the file; none if it does not exist.
+    fn load(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, IdentityError> {
+        let path = dir.join(Self::FILE);
+        let bytes = files::read_whole(disk, &path).map_err(IdentityError::io("read", &path))?;
+        let notice = bytes.map(|bytes| files::decode_fields(&bytes));
+        notice.transpose().map_err(IdentityError::unreadable(&path))
+    }
+
+    /// Writes the file durably.
+    fn store(&self, disk: &dyn Disk, dir: &Path) -> Result<(), IdentityError> {
+        files::replace(disk, dir, Self::FILE, &files::encode_fields(self))
+            .map_err(IdentityError::io("write", &dir.join(Self::FILE)))
+    }
+
+    /// Removes the file, if it exists.
+    fn remove(disk: &dyn Disk, dir: &Path) -> Result<(), IdentityError> {
+        let path = dir.join(Self::FILE);
+        files::remove_if_there(disk, &path).map_err(IdentityError::io("remove", &path))
+    }
+}
+
+/// The directory is an older copy. The replica must not vote before its log reaches this entry. The order is that in which
+/// Raft compares logs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Refill {
+    pub(crate) term: Term,
+    pub(crate) index: LogIndex,
+}
+
+impl Notice for Refill {
+    const FILE: &str = "refill.json";
+}
+
+/// The directory is not the one with which the replica belongs to its cluster, so the replica must not start.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Lost {
+    /// What happened and what to do, for the operator.
+    pub(crate) reason: String,
+}
+
+impl Notice for Lost {
+    const FILE: &str = "lost.json";
+}
