@@ -1,4 +1,7 @@
 //! Clusters of complete nodes in one thread, with a virtual clock, network and disk.
+
+mod operation;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
