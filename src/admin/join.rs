@@ -183,22 +183,20 @@ async fn promote(
         .with_style(style.expect("the template is valid"))
         .with_finish(ProgressFinish::AndClear);
     progress.enable_steady_tick(Duration::from_millis(100));
-    let (mut last, mut since) = (String::new(), None);
+    let (mut last, mut since, mut is_told) = (String::new(), Instant::now(), false);
     let waiting = |reason: &RequestError| {
         let reason = format!("Waiting for replica {id}: {reason}");
-        if reason != last {
-            progress.set_message(reason.clone());
-            (last, since) = (reason, Some(Instant::now()));
-        } else if since
-            .take_if(|since| since.elapsed() >= TOLD_AFTER)
-            .is_some()
-        {
-            if progress.is_hidden() {
-                say!("{reason}{hint}");
-            } else {
-                progress.set_message(format!("{reason}{hint}"));
-            }
+        // The numbers in a reason change all the time.
+        let words = reason.replace(|char: char| char.is_ascii_digit(), "");
+        if words != last {
+            (last, since, is_told) = (words, Instant::now(), false);
         }
+        let lasts = since.elapsed() >= TOLD_AFTER;
+        let message = reason + if lasts { hint } else { "" };
+        if lasts && progress.is_hidden() && !std::mem::replace(&mut is_told, true) {
+            say!("{message}");
+        }
+        progress.set_message(message);
     };
     promotion.make(remote, timeout, true, waiting).await
 }

@@ -149,15 +149,23 @@ pub enum ChangeRefused {
     #[error("this system cannot change its members")]
     Unsupported,
     /// Nothing answers at the learner's address.
-    #[error("the leader cannot reach node {id} at {reason}")]
+    #[error("the leader cannot reach replica {id} at {reason}")]
     Unreachable {
         /// The learner.
         id: NodeId,
         /// Its address, and what happens there.
         reason: String,
     },
+    /// The learner is connected, and does not catch up.
+    #[error("replica {id} does not catch up, because {reason}")]
+    Stuck {
+        /// The learner.
+        id: NodeId,
+        /// What the leader sees.
+        reason: String,
+    },
     /// Something other than the learner answers at its address, or its id was used before.
-    #[error("the leader cannot use node {id} at {reason}")]
+    #[error("the leader cannot use replica {id} at {reason}")]
     WrongPeer {
         /// The learner.
         id: NodeId,
@@ -177,15 +185,15 @@ pub enum ChangeRefused {
         voters: usize,
     },
     /// The next leader does not answer, cannot store entries, or is being refilled.
-    #[error("node {0} cannot lead: it does not answer, or cannot store entries")]
+    #[error("replica {0} cannot lead: it does not answer, or cannot store entries")]
     CannotLead(NodeId),
 }
 
 fn nodes_do(ids: &[NodeId]) -> String {
     let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
     match ids.as_slice() {
-        [id] => format!("node {id} does"),
-        _ => format!("nodes {} do", ids.join(", ")),
+        [id] => format!("replica {id} does"),
+        _ => format!("replicas {} do", ids.join(", ")),
     }
 }
 

@@ -135,9 +135,9 @@ impl From<ChangeRefused> for Failure {
             ChangeRefused::NotLeader => problem::NOT_LEADER,
             ChangeRefused::NotYet | ChangeRefused::InProgress => problem::MEMBERS_BUSY,
             ChangeRefused::NoSuchMember(_) | ChangeRefused::NoSuchVoter(_) => problem::NO_SUCH_NODE,
-            ChangeRefused::Behind { .. } | ChangeRefused::Unreachable { .. } => {
-                problem::NOT_CAUGHT_UP
-            }
+            ChangeRefused::Behind { .. }
+            | ChangeRefused::Stuck { .. }
+            | ChangeRefused::Unreachable { .. } => problem::NOT_CAUGHT_UP,
             ChangeRefused::LastVoter
             | ChangeRefused::NoLearner(_)
             | ChangeRefused::AddressTaken(_)

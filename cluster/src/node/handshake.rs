@@ -75,6 +75,8 @@ enum Refusal {
     OwnId(NodeId),
     #[error("{0} is no member")]
     NotAMember(NodeId),
+    #[error("replica {0} has lost its data directory, and must be replaced")]
+    Lost(NodeId),
     #[error(transparent)]
     Directory(#[from] IdentityError),
 }
@@ -86,7 +88,7 @@ impl Refusal {
             Refusal::Cluster { .. } | Refusal::LockedOut { .. } => "wrong-cluster",
             Refusal::OtherNode { .. } | Refusal::OwnId(_) => "wrong-node",
             Refusal::NotAMember(_) => "not-a-member",
-            Refusal::Directory(_) => "wrong-directory",
+            Refusal::Directory(_) | Refusal::Lost(_) => "wrong-directory",
         }
     }
 }
@@ -197,13 +199,12 @@ pub(super) async fn welcome(
             return None;
         }
     };
-    if let Some(theirs) = &hello.standing
-        && hello.to == local.context.id
-        && !standing::heed(local, theirs)
-    {
-        return None;
-    }
-    let checked = check(local, &hello);
+    let checked = match &hello.standing {
+        Some(theirs) if hello.to == local.context.id && !standing::heed(local, theirs) => {
+            Err(Refusal::Lost(hello.to))
+        }
+        _ => check(local, &hello),
+    };
     let understands = hello.standing.is_some();
     let standing = understands.then(|| standing::towards(local, hello.from));
     let answer = match checked {

@@ -75,11 +75,12 @@ pub(super) fn heed(local: &Local, theirs: &Standing) -> bool {
          with a new --id, an empty directory and --join, and run `{command}`. If most replicas are lost, run `telegraft \
          recover` on one that still has its directory"
     );
-    context.fatal.raise(reason.clone());
+    let lost = Lost { reason };
     // ⚠ Otherwise the replica would serve again after each restart, until a peer reaches it.
-    if let Err(error) = (Lost { reason }).store(context.env.disk.as_ref(), &local.data_dir) {
+    if let Err(error) = lost.store(context.env.disk.as_ref(), &local.data_dir) {
         tracing::error!("{error}");
     }
+    context.fatal.raise(lost.reason);
     false
 }
 

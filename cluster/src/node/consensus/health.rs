@@ -21,7 +21,8 @@ impl FollowerHealth {
         self.stuck_for < UNWELL_AFTER && self.older_copy.is_none()
     }
 
-    fn error(&self) -> Option<String> {
+    /// What is wrong with the follower.
+    pub(super) fn error(&self) -> Option<String> {
         if let Some(copy) = self.older_copy {
             Some(format!(
                 "its data directory is an older copy: it has lost entries up to {}, and is being refilled",
@@ -29,7 +30,9 @@ impl FollowerHealth {
             ))
         } else if self.silent_for >= UNWELL_AFTER {
             let seconds = self.silent_for.as_secs();
-            Some(format!("it has not answered its leader for {seconds} s"))
+            Some(format!(
+                "it has not answered for {seconds} s: it is paused, or cannot reach the leader's address for peers"
+            ))
         } else if self.stuck_for >= UNWELL_AFTER {
             let seconds = self.stuck_for.as_secs();
             Some(format!(

@@ -115,7 +115,7 @@ impl Consensus {
         if !self.members_are_settled(status) {
             return Err(ChangeRefused::InProgress);
         }
-        let Some(next) = self.next_members(change)? else {
+        let Some(next) = self.next_members(now, change)? else {
             return Ok(Begun::Nothing);
         };
         self.check_majority(&next, reliable)?;
@@ -179,7 +179,11 @@ impl Consensus {
     }
 
     /// The members after a change; none if they stay the same.
-    fn next_members(&self, change: &MemberChange) -> Result<Option<Configuration>, ChangeRefused> {
+    fn next_members(
+        &self,
+        now: Time,
+        change: &MemberChange,
+    ) -> Result<Option<Configuration>, ChangeRefused> {
         let (_, members) = self.core.members();
         let mut next = members.configuration.clone();
         match change {
@@ -202,7 +206,7 @@ impl Consensus {
                     return Err(ChangeRefused::AddressTaken(other));
                 }
                 if *voter && !is_voter {
-                    self.check_caught_up(*id)?;
+                    self.check_caught_up(now, *id)?;
                 }
                 next.voters.remove(id);
                 next.learners.remove(id);
@@ -225,7 +229,7 @@ impl Consensus {
     }
 
     /// Checks that a learner has almost the whole log. Otherwise a majority could depend on it, and have to wait.
-    fn check_caught_up(&self, id: NodeId) -> Result<(), ChangeRefused> {
+    fn check_caught_up(&self, now: Time, id: NodeId) -> Result<(), ChangeRefused> {
         let status = self.core.status();
         let peer = status.peers.iter().find(|peer| peer.id == id);
         let peer = peer.ok_or(ChangeRefused::NoLearner(id))?;
@@ -236,7 +240,10 @@ impl Consensus {
         Err(match self.channels.peers.reach(id) {
             Reach::NoAnswer(reason) => ChangeRefused::Unreachable { id, reason },
             Reach::Refused(reason) => ChangeRefused::WrongPeer { id, reason },
-            Reach::Unknown | Reach::At(_) => ChangeRefused::Behind { id, entries: lacks },
+            Reach::Unknown | Reach::At(_) => match self.core.followers(now)[&id].error() {
+                Some(reason) => ChangeRefused::Stuck { id, reason },
+                None => ChangeRefused::Behind { id, entries: lacks },
+            },
         })
     }
 
