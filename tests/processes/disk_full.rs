@@ -27,8 +27,13 @@ pub(crate) struct SmallDisk(PathBuf);
 impl SmallDisk {
     /// Mounts a small file system at `path`, or returns `None` if that is not allowed.
     pub(crate) fn mount(path: &Path) -> Option<SmallDisk> {
+        SmallDisk::mount_mib(path, SMALL_MIB)
+    }
+
+    /// The same, with a size in MiB.
+    pub(crate) fn mount_mib(path: &Path, mib: u64) -> Option<SmallDisk> {
         std::fs::create_dir_all(path).expect("a directory to mount on");
-        let size = size(SMALL_MIB);
+        let size = size(mib);
         match mount("tmpfs", path, "tmpfs", MountFlags::empty(), &*size) {
             Ok(()) => Some(SmallDisk(path.to_owned())),
             Err(error) => {

@@ -1,6 +1,7 @@
 //! Starts clusters for the tests, and waits for conditions.
 
 use std::fs;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
@@ -10,6 +11,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{Mailbox, Retention};
 use telegraft_cluster::testbed::conditions::Conditions;
 use tempfile::TempDir;
+use tokio::net::TcpSocket;
 
 /// The program under test.
 pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_telegraft");
@@ -169,6 +171,26 @@ pub(crate) fn base_port() -> u16 {
     const MANY: u16 = 500;
     static CLUSTERS: AtomicU16 = AtomicU16::new(0);
     FIRST + CLUSTERS.fetch_add(1, Ordering::Relaxed) % MANY * EACH
+}
+
+/// A reserved port on loopback. It refuses connections until a replica listens on it.
+///
+/// The socket is bound with `SO_REUSEADDR` and does not listen. So a replica can bind the port too, and the system gives it
+/// to nobody else, not even while that replica is down.
+pub(crate) struct Port(TcpSocket);
+
+impl Port {
+    pub(crate) fn reserve() -> Port {
+        let socket = TcpSocket::new_v4().expect("a socket");
+        socket.set_reuseaddr(true).expect("it has this option");
+        let any = (Ipv4Addr::LOCALHOST, 0).into();
+        socket.bind(any).expect("a free port");
+        Port(socket)
+    }
+
+    pub(crate) fn address(&self) -> String {
+        self.0.local_addr().expect("it is bound").to_string()
+    }
 }
 
 /// The options that all clusters here share.

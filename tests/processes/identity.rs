@@ -5,15 +5,16 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::Instant;
 
-use crate::chat::{Chat, Load, get, metric};
-use crate::harness::{BINARY, Cluster, PATIENCE, POLL, until};
+use crate::chat::{Chat, Load};
+use crate::harness::{BINARY, Cluster, PATIENCE, POLL, Port, until};
 
 /// Runs a node that must be refused, and returns its output. Its ports are never used.
 ///
 /// # Panics
 /// If the node is not refused and keeps running.
 fn node(id: u64, dir: &Path, more: &[&str]) -> Output {
-    let peers = format!("{id}=127.0.0.1:9,77=127.0.0.1:9");
+    let unused = Port::reserve();
+    let peers = format!("{id}={0},77={0}", unused.address());
     let mut child = Command::new(BINARY)
         .args(["node", "--id", &id.to_string()])
         .args(["--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0"])
@@ -105,21 +106,15 @@ async fn a_node_that_lost_its_directory_is_refused_by_its_peers() {
     fs::remove_dir_all(&replica.data_dir).expect("it is lost");
     cluster.local.restart(lost).await.expect("it starts empty");
 
-    cluster.wait_for_log(lost, "refused by the peer").await;
-    let others: Vec<String> = cluster.urls();
-    let others: Vec<String> = others
-        .into_iter()
-        .filter(|url| *url != replica.url)
-        .collect();
-    for url in &others {
-        let name = "telegraft_peer_rejects_total{reason=\"wrong-directory\"}";
-        let what = format!("{url} counts the refused directory");
-        until(&what, async || {
-            (metric(&chat.http, url, name).await > 0.0).then_some(())
-        })
-        .await;
-    }
-    // The other replicas continue. The refused one reports that it is not ready and has no data.
+    cluster.wait_for_log(lost, "lost its data directory").await;
+    until("it ends by itself", async || {
+        let ended = cluster.local.ended();
+        ended.iter().any(|(id, _)| *id == lost).then_some(())
+    })
+    .await;
+    let mut others = cluster.urls();
+    others.retain(|url| *url != replica.url);
+    // The other replicas continue.
     load.wait_for_more(50).await;
     let sent = load.stop().await;
     let remaining = Chat {
@@ -127,6 +122,4 @@ async fn a_node_that_lost_its_directory_is_refused_by_its_peers() {
         ..chat.clone()
     };
     remaining.holds_exactly(&sent).await;
-    let ready = get(&chat.http, &format!("{}/readyz", replica.url)).await;
-    assert_eq!(ready.expect("it runs").status, 503);
 }

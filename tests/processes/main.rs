@@ -27,6 +27,7 @@ mod load;
 mod long_pages;
 mod members;
 mod namespaces;
+mod operation;
 mod orphans;
 mod others;
 mod overload;

@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Load, get};
-use crate::harness::{BINARY, Cluster, is_running, until};
+use crate::harness::{BINARY, Cluster, Port, is_running, until};
 use crate::launched::Launched;
 use crate::runs::{Ended, run};
 
@@ -170,7 +170,9 @@ async fn impossible_changes_are_refused() {
     let cluster = Cluster::start(1).await;
     let target = cluster.replica(1).url;
     let peer = cluster.replica(1).peer;
-    let free = "127.0.0.1:9";
+    let ports = [Port::reserve(), Port::reserve()];
+    let [free, other] = &ports.each_ref().map(Port::address);
+    let free = free.as_str();
     for (arguments, why) in [
         (&["remove", "1"][..], "this is the last voter"),
         (&["remove", "2"], "node 2 is no member"),
@@ -178,7 +180,7 @@ async fn impossible_changes_are_refused() {
         (&["transfer", "2"], "node 2 is no voter"),
         (
             &["add-learner", "2", "--peer", &peer],
-            "node 1 has this address",
+            "replica 1 has this address",
         ),
         (
             &["add", "1", "--peer", free],
@@ -200,7 +202,7 @@ async fn impossible_changes_are_refused() {
     let arguments = ["add", "2", "--peer", free, "--timeout", "1s"];
     let refused = admin(&target, &arguments).await.exits_with(1);
     assert!(refused.stderr.contains("stays a learner"), "{refused:?}");
-    let twice = admin(&target, &["add-learner", "2", "--peer", "127.0.0.1:10"]).await;
+    let twice = admin(&target, &["add-learner", "2", "--peer", other]).await;
     let twice = twice.exits_with(1);
     assert!(twice.stderr.contains("is a learner at"), "{twice:?}");
     admin(&target, &["remove", "2"]).await.exits_with(0);

@@ -27,17 +27,30 @@ int fdatasync(int fd) {
 }
 "#;
 
-/// Lets fdatasync hang as long as the trigger file exists. A second file shows that it hangs.
+/// Lets fdatasync hang as long as the trigger file exists. A second file shows that it hangs. If the trigger file holds a
+/// text, only files whose path contains this text hang.
 pub(crate) const HANGING_FDATASYNC: &str = r#"
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+static int must_hang(const char *trigger, int fd) {
+    char text[256] = "", link[64], path[4096] = "";
+    int file = open(trigger, O_RDONLY | O_CLOEXEC);
+    if (file < 0)
+        return 0;
+    ssize_t length = read(file, text, sizeof text - 1);
+    close(file);
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return length <= 0 || (readlink(link, path, sizeof path - 1) > 0 && strstr(path, text));
+}
+
 int fdatasync(int fd) {
     const char *trigger = getenv("TELEGRAFT_TEST_TRIGGER");
-    while (trigger && access(trigger, F_OK) == 0) {
+    while (trigger && must_hang(trigger, fd)) {
         char hangs[4096];
         snprintf(hangs, sizeof hangs, "%s.hangs", trigger);
         int made = open(hangs, O_CREAT | O_CLOEXEC, 0600);

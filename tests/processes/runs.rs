@@ -28,6 +28,17 @@ impl Ended {
         assert_eq!(self.code, Some(code), "{}\n{}", self.stdout, self.stderr);
         self
     }
+
+    /// # Panics
+    /// If the command's output lacks one of `words`.
+    #[track_caller]
+    pub(crate) fn says(self, words: &[&str]) -> Ended {
+        for word in words {
+            let found = self.stdout.contains(word) || self.stderr.contains(word);
+            assert!(found, "no {word:?} in:\n{}\n{}", self.stdout, self.stderr);
+        }
+        self
+    }
 }
 
 /// A running command. Dropping it kills the process.

@@ -1,0 +1,82 @@
+//! Tests replicas that move to new addresses, and a `--peers` that differs from the first one.
+
+use super::replica::{Replica, peers};
+use super::site::Site;
+use crate::harness::Port;
+
+/// Tells the cluster the present address of a replica.
+async fn record_address(target: &Replica, moved: &Replica) {
+    let command = format!("move {} --peer {}", moved.id, moved.peer());
+    target.admin(&command).await.exits_with(0);
+    assert_eq!(target.row_of(moved.id).await["peer"], moved.peer());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_replica_moves() {
+    let site = Site::new().await;
+    let ([first, mut second, mut moved], mut room) = site.cluster(&[]).await;
+    moved.stop().await;
+    let _old_port = std::mem::replace(&mut moved.peer_port, Port::reserve());
+    moved.set_options(&["--peers", &peers(&[&first, &second, &moved])]);
+    moved.start().await;
+    moved.logs("admin move").await;
+    record_address(&first, &moved).await;
+
+    second.kill();
+    room.send(&first, "the majority needs the moved one").await;
+    room.is_whole_at(&[&first, &moved]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_replicas_move_at_once() {
+    let site = Site::new().await;
+    let (mut replicas, mut room) = site.cluster::<3>(&[]).await;
+    room.send(&replicas[0], "before the move").await;
+    let status = replicas[0].status().await;
+    let cluster_id = status["cluster_id"].as_str().expect("a name");
+    let _old_ports = replicas.each_mut().map(|replica| {
+        replica.kill();
+        std::mem::replace(&mut replica.peer_port, Port::reserve())
+    });
+    let peers = peers(&replicas.each_ref());
+
+    // Nothing in this command shows that it means the cluster of the directory.
+    replicas[0].set_options(&["--peers", &peers]);
+    replicas[0].spawn();
+    let refused = replicas[0].ended().await;
+    refused.exits_with(1).says(&["--cluster-id", cluster_id]);
+
+    for replica in &mut replicas {
+        replica.set_options(&["--peers", &peers, "--cluster-id", cluster_id]);
+        replica.start().await;
+        replica.logs("--peers").await;
+        replica.logs("admin move").await;
+    }
+    room.is_whole_at(&replicas.each_ref()).await;
+    for moved in &replicas {
+        record_address(&replicas[0], moved).await;
+    }
+    room.send(&replicas[0], "after the move").await;
+    room.is_whole_at(&replicas.each_ref()).await;
+
+    // The log alone has the new addresses now.
+    replicas.iter_mut().for_each(Replica::kill);
+    for replica in &mut replicas {
+        replica.set_options(&["--cluster-id", cluster_id]);
+        replica.start().await;
+    }
+    room.is_whole_at(&replicas.each_ref()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_starts_with_the_present_members_in_peers() {
+    let site = Site::new().await;
+    let ([mut first], mut room) = site.cluster(&[]).await;
+    let second = site.grow("add", 2, &first).await;
+    first.kill();
+    first.set_options(&["--peers", &peers(&[&first, &second])]);
+    first.start().await;
+    room.send(&first, "the same cluster").await;
+    room.is_whole_at(&[&first, &second]).await;
+    assert!(!first.log().contains("admin move"));
+}

@@ -1,0 +1,14 @@
+//! Tests what an operator does to replicas that were started by hand, and the mistakes that can happen on the way.
+
+mod adding;
+mod addresses;
+mod catching_up;
+mod disk_space;
+mod emptied;
+mod recover;
+mod removing;
+mod replica;
+mod restored;
+mod room;
+mod site;
+mod status;

@@ -1,0 +1,121 @@
+//! Tests `telegraft recover`.
+
+use std::fs;
+use std::path::Path;
+
+use super::replica::{SHORT_SEGMENTS, leader};
+use super::site::Site;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_whose_log_is_behind_its_received_checkpoint_is_refused() {
+    const KEPT: usize = 20;
+    let Some(site) = Site::with_hanging_disks().await else {
+        return;
+    };
+    let options = [SHORT_SEGMENTS, &format!("--retain-messages={KEPT}")];
+    let ([first], mut room) = site.cluster(&options).await;
+    room.send_long(&first, 2 * KEPT).await;
+    let has_dropped = |status: &serde_json::Value| status["first_index"] != 1;
+    first.status_when("it drops entries", has_dropped).await;
+    let mut second = site.joining(2, &first, &[SHORT_SEGMENTS]).await;
+    second.kill();
+    let add = format!("add-learner 2 --peer {}", second.peer());
+    first.admin(&add).await.exits_with(0);
+    // These messages cause a checkpoint in which the second replica is a member.
+    room.send_long(&first, KEPT / 2).await;
+    // The kept messages need ten segments.
+    site.hang(&second, "0000000004.log");
+    second.start().await;
+    second.logs("a checkpoint of replica").await;
+    site.wait_for_hang(&second).await;
+    second.kill();
+
+    let before = second.files();
+    for options in [&[][..], &["--yes"]] {
+        let refused = second.recover(options).await;
+        refused.exits_with(1).says(&["checkpoint"]);
+        second.has_files(&before);
+    }
+
+    site.mend(&second);
+    second.start().await;
+    room.has_newest_at(&second, KEPT).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_yes_no_file_changes() {
+    const LAST: &str = "the last message";
+    let site = Site::new().await;
+    let ([mut only], mut room) = site.cluster(&[SHORT_SEGMENTS]).await;
+    room.send(&only, LAST).await;
+    only.kill();
+    let sound = only.files();
+
+    let mut torn = sound.clone();
+    let segment = torn.get_mut(Path::new("log/0000000001.log"));
+    let segment = segment.expect("the first segment");
+    // A batch ends with the text of its message.
+    let mut windows = segment.windows(LAST.len());
+    let start = windows.rposition(|window| window == LAST.as_bytes());
+    segment[start.expect("the text") + LAST.len()..][..300].fill(0xa5);
+
+    let mut littered = sound.clone();
+    for name in ["checkpoint", "received", "next", "peers.json"] {
+        for directory in ["", "log/"] {
+            littered.insert(format!("{directory}{name}.tmp").into(), b"half".to_vec());
+        }
+    }
+
+    let mut unlocked = sound.clone();
+    unlocked.remove(Path::new("LOCK")).expect("a lock file");
+
+    for files in [sound, torn, littered, unlocked] {
+        only.restore(&files);
+        let asked = only.recover(&[]).await;
+        asked.exits_with(0).says(&["Nothing was changed"]);
+        only.has_files(&files);
+    }
+
+    only.lose_directory();
+    fs::create_dir(&only.data_dir).expect("it is made");
+    only.recover(&[]).await.exits_with(1);
+    only.has_files(&[].into());
+}
+
+/// The old replicas are a majority of the old members. They reach a later term than the survivor, and have a wrong record of
+/// its directory too.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_old_replicas_can_neither_overwrite_nor_stop_the_survivor() {
+    let site = Site::new().await;
+    let ([mut survivor, mut b, mut c], mut room) = site.cluster(&[]).await;
+    room.send(&survivor, "before").await;
+    room.is_whole_at(&[&survivor, &b, &c]).await;
+    for replica in [&mut survivor, &mut b, &mut c] {
+        replica.kill();
+    }
+    survivor.recover(&["--yes"]).await.exits_with(0);
+    survivor.start().await;
+    room.send(&survivor, "after").await;
+    let term = survivor.status().await["term"].as_u64();
+    survivor.kill();
+
+    c.misremember(&survivor);
+    b.start().await;
+    c.start().await;
+    for next in [&b, &c, &b, &c] {
+        let transfer = format!("transfer {}", next.id);
+        next.admin(&transfer).await.exits_with(0);
+    }
+    let old = leader(&[&b, &c]).await;
+    assert!(old.status().await["term"].as_u64() > term);
+    let old_client = room.client(&[old]);
+    let key = old_client.session().await.next_key();
+    old_client.send(&key, "the old side").await;
+
+    survivor.start().await;
+    survivor.refuses_peers("wrong-cluster").await;
+    room.send(&survivor, "still alone").await;
+    room.is_whole_at(&[&survivor]).await;
+    let new = site.grow("add", 4, &survivor).await;
+    room.is_whole_at(&[&survivor, &new]).await;
+}
