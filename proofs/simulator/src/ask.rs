@@ -29,7 +29,7 @@ pub(crate) async fn ask(
     call: Call,
     deadline: Duration,
 ) -> Reply {
-    let up = world.up(id);
+    let up = world.serving(id);
     let before = world.disturbances(id);
     let number = world.judge().invoked(Operation {
         number: 0,

@@ -1,4 +1,4 @@
-//! Checks that the cluster recovers in time once all faults have ended.
+//! Checks that the cluster comes to rest once all faults have ended and the clients stop.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -41,8 +41,6 @@ pub(crate) async fn come_to_rest(world: &World, clients: JoinSet<()>) {
 }
 
 async fn rest(world: &World, mut clients: JoinSet<()>) -> Result<(), Broken> {
-    world.judge().log(|| "all faults are over".to_owned());
-    world.judge().calm();
     leader_within(world, LEADER_WITHIN).await?;
     let finishing = async { while clients.join_next().await.is_some() {} };
     timeout(CLIENTS_WITHIN, finishing).await.map_err(|_| {
@@ -61,7 +59,7 @@ async fn leader_within(world: &World, within: Duration) -> Result<NodeId, Broken
     let begun = Instant::now();
     loop {
         for (id, up) in world.all_up() {
-            if up.node.leads() && up.node.ready().is_ok() {
+            if world.serving(id).is_some() && up.node.leads() && up.node.ready().is_ok() {
                 return Ok(id);
             }
         }

@@ -68,6 +68,8 @@ pub(crate) struct Client {
     done: u64,
     /// Whether any node has answered the current operation, or may have carried it out.
     answered: bool,
+    /// Whether the client has begun anew after `recover`.
+    knows_of_recovery: bool,
 }
 
 impl Client {
@@ -94,12 +96,16 @@ impl Client {
             former_leader: 1,
             done: 0,
             answered: false,
+            knows_of_recovery: false,
         }
     }
 
     /// Works until the run is over.
     pub(crate) async fn run(mut self) {
         while !self.over.load(Ordering::Relaxed) {
+            if self.is_outdated() {
+                self.begin_anew();
+            }
             self.answered = false;
             self.step().await;
             self.done += 1;
@@ -112,6 +118,23 @@ impl Client {
             let pause = self.rng.random_range(Duration::ZERO..self.plan.max_pause);
             sleep(pause).await;
         }
+    }
+
+    /// Whether the cluster was recovered since the client's ids were given out. Others may get the same ids now.
+    fn is_outdated(&self) -> bool {
+        !self.knows_of_recovery && self.world.survivor().is_some()
+    }
+
+    /// Forgets all that the cluster has told this client.
+    fn begin_anew(&mut self) {
+        let fresh = Client::new(self.plan.clone(), self.world.clone(), self.over.clone());
+        *self = Client {
+            rng: StdRng::seed_from_u64(self.rng.random()),
+            next_message: self.next_message,
+            done: self.done,
+            knows_of_recovery: true,
+            ..fresh
+        };
     }
 
     async fn step(&mut self) {
@@ -174,7 +197,8 @@ impl Client {
     }
 
     fn anyone(&mut self) -> NodeId {
-        self.rng.random_range(1..=self.world.plan().nodes)
+        let drawn = self.rng.random_range(1..=self.world.plan().nodes);
+        self.world.survivor().unwrap_or(drawn)
     }
 
     /// Returns the node to send a write to: the leader, as far as known.
@@ -188,7 +212,7 @@ impl Client {
     /// Updates the likely leader after a reply.
     fn learn(&mut self, from: NodeId, reply: &Reply) {
         use telegraft_cluster::http::Backend as _;
-        let known_leader = self.world.up(from).and_then(|up| up.node.leader());
+        let known_leader = self.world.serving(from).and_then(|up| up.node.leader());
         self.hint = match (reply, known_leader) {
             (Reply::Refused(Refusal::NotLeader), Some(leader)) => leader.id,
             (Reply::Done(_), _) => from,
@@ -279,7 +303,7 @@ impl Client {
     async fn settle(&mut self, write: Write, key: SessionKey) -> Option<Outcome> {
         let begun = Instant::now();
         let soon_enough = self.rng.random_bool(0.1);
-        loop {
+        while !self.is_outdated() {
             let to = self.likely_leader();
             let deadline = self.deadline();
             let call = keyed_call(&write, key);
@@ -306,6 +330,7 @@ impl Client {
             }
             self.wait_a_little().await;
         }
+        None
     }
 
     fn settled(&mut self, key: SessionKey, outcome: Outcome) -> Outcome {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use telegraft_cluster::env::Disk as _;
 use telegraft_cluster::log::{Durability, Log, LogOptions};
 use telegraft_cluster::testbed::sim::SimDisk;
 
@@ -27,6 +28,11 @@ pub(crate) fn has_whole_log(disk: &SimDisk) -> bool {
         .is_ok_and(|(_, recovered)| recovered.restored.base.0 == 0)
 }
 
+/// Whether a node has recorded that its directory is an older copy, and that it must not vote yet.
+pub(crate) fn waits_for_refill(disk: &SimDisk) -> bool {
+    disk.open(&Path::new(DATA_DIR).join("refill.json")).is_ok()
+}
+
 /// The options for a copy of a log. They do not affect where the log begins.
 const OPTIONS: LogOptions = LogOptions {
     durability: Durability::Fsync,
@@ -39,7 +45,6 @@ const OPTIONS: LogOptions = LogOptions {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_cluster::env::Disk as _;
     use telegraft_cluster::raft::Configuration;
 
     use super::*;

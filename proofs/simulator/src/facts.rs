@@ -1,6 +1,6 @@
 //! What is known about every node from observing it: its log in memory and on its disk.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use telegraft_cluster::raft::{
@@ -45,6 +45,8 @@ pub struct ObservedNode {
     pub term: Term,
     /// The commit index after the last wake-up.
     pub commit: LogIndex,
+    /// The first entry of the log after the last wake-up.
+    pub first_index: LogIndex,
     /// The last entry that the node has applied since its start.
     pub applied: LogIndex,
     /// The last entry in the checkpoint that the node got from its leader; 0 without one.
@@ -64,6 +66,14 @@ pub struct ObservedNode {
     pub directory_id: Option<String>,
     /// Whether the node has lost this directory. From then on, its state is not checked.
     pub directory_lost: bool,
+    /// The peers that the node has accepted with their first directories.
+    pub met: BTreeSet<NodeId>,
+    /// Until when a fault limited the node's disk: zero if none has, and the greatest time while one does.
+    pub limited_until: Duration,
+    /// Whether `recover` has appended its entry to the log since the last start.
+    pub recovered: bool,
+    /// Whether the cluster was recovered from another node. From then on, this one is not observed.
+    pub left_behind: bool,
 }
 
 /// The state of a disk before its last durable write. A flipped bit may make that one write look
@@ -107,6 +117,14 @@ fn put(log: &mut Vec<Term>, first: LogIndex, terms: &[Term]) {
 }
 
 impl ObservedNode {
+    /// Returns the state of a node that belongs to the cluster from before `recover`.
+    pub(crate) fn left_behind() -> Self {
+        ObservedNode {
+            left_behind: true,
+            ..ObservedNode::default()
+        }
+    }
+
     /// Returns the term of an entry in memory.
     pub fn log_term(&self, index: LogIndex) -> Option<Term> {
         term_at(&self.log, index)
@@ -127,7 +145,11 @@ impl ObservedNode {
             return Ok(());
         }
         let found = self.terms_of(restored);
-        let kept = self.keeps(&found, restored.hard_state);
+        let kept = match found.split_last() {
+            // The last entry, the term and the vote are those of `recover`.
+            Some((_, before)) if self.recovered => self.keeps(before, self.hard_state),
+            _ => self.keeps(&found, restored.hard_state),
+        };
         self.life = life;
         self.up = true;
         self.members.clone_from(&restored.members);
@@ -262,6 +284,7 @@ impl ObservedNode {
         self.role = Some(status.role);
         self.term = status.term;
         self.commit = status.commit_index;
+        self.first_index = status.first_index;
         wake
     }
 
@@ -391,7 +414,7 @@ pub struct Facts {
     pub committed_in: Vec<Term>,
     /// The highest log index that any completed call has shown.
     pub floor: LogIndex,
-    /// How long a leader keeps dropped entries for a silent follower.
+    /// How long a leader keeps dropped entries for a follower without progress.
     pub follower_patience: Duration,
     /// The number of faults in force.
     pub faults_in_force: u32,
@@ -410,6 +433,16 @@ impl Facts {
         let node = &self.nodes[&node];
         let now = node.members().reached(&value);
         now.max(node.members_before.reached(&value))
+    }
+
+    /// Returns whether a node is the only voter that it knows.
+    pub fn is_only_voter(&self, node: NodeId) -> bool {
+        self.nodes[&node].members().agree(|id| id == node)
+    }
+
+    /// Returns the term of a committed entry.
+    pub fn committed_term(&self, index: LogIndex) -> Option<Term> {
+        term_at(&self.committed, index)
     }
 
     /// Returns whether an entry is on the disk of a node.

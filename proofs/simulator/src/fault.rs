@@ -50,6 +50,31 @@ pub enum Shape {
     Partial,
 }
 
+/// Something that an operator does to the cluster, and that the cluster must survive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mistake {
+    /// A change of voters that would leave no majority of running ones.
+    ChangeWithoutMajority,
+    /// The leader of two voters is removed, and the other one is restarted in the middle of that.
+    RestartLastVoter,
+    /// The first replica loses its data directory, and is started with bootstrap.
+    EmptyFirstReplica,
+    /// A follower's data directory is restored from an older copy.
+    RestoreOlderCopy,
+    /// The cluster is recovered from one replica, and the others come back.
+    Recover {
+        /// Whether the operator first tries a replica that is catching up after a checkpoint.
+        catching_up: bool,
+    },
+}
+
+impl Mistake {
+    /// Whether the cluster may have no majority after this mistake if it also loses a node for good.
+    pub(crate) fn needs_all_nodes(self) -> bool {
+        self != Mistake::EmptyFirstReplica
+    }
+}
+
 /// A fault and its severity.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Fault {
@@ -104,6 +129,8 @@ pub enum Fault {
     Drift(Target, i64),
     /// The node is stopped cleanly: it hands over leadership first.
     Stop(Target),
+    /// The operator makes a mistake. Only a scenario has one.
+    Mistake(Mistake),
 }
 
 impl Fault {
@@ -139,10 +166,17 @@ impl Fault {
             Fault::StepClock(..) => "clock-step",
             Fault::Drift(..) => "clock-drift",
             Fault::Stop(_) => "clean-stop",
+            Fault::Mistake(mistake) => match mistake {
+                Mistake::ChangeWithoutMajority => "change-without-majority",
+                Mistake::RestartLastVoter => "restart-last-voter",
+                Mistake::EmptyFirstReplica => "empty-first-replica",
+                Mistake::RestoreOlderCopy => "restore-older-copy",
+                Mistake::Recover { .. } => "recover",
+            },
         }
     }
 
-    /// Draws a fault of any kind.
+    /// Draws a fault of any kind but a mistake.
     pub fn draw(rng: &mut StdRng) -> Fault {
         let target = |rng: &mut StdRng| match rng.random_range(0..4) {
             0 => Target::Any,

@@ -40,7 +40,7 @@ pub(crate) async fn hop(
         sleep(CONNECT).await;
         return Err(Refusal::NoLeader);
     }
-    let Some(up) = world.up(to).filter(|_| !cut(Cut::Reset)) else {
+    let Some(up) = world.serving(to).filter(|_| !cut(Cut::Reset)) else {
         return Err(Refusal::NoLeader);
     };
     sleep(TRAVEL).await;

@@ -1,5 +1,7 @@
 //! The judge observes all nodes and clients, records what it sees, and checks the invariants.
 
+mod epoch;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -15,6 +17,7 @@ use telegraft_cluster::time::Time;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
+use self::epoch::AppliedEntry;
 use crate::data_dir::is_log;
 use crate::facts::{Facts, ObservedNode};
 use crate::invariants::{self, Event, Invariant};
@@ -65,6 +68,8 @@ struct State {
     hash: Xxh3Default,
     story: Story,
     operations: Vec<Operation>,
+    /// The applied entries, from which a new epoch begins.
+    applied: Vec<AppliedEntry>,
     completed: u64,
     took_effect: BTreeMap<&'static str, u64>,
     wakes: u64,
@@ -144,6 +149,7 @@ impl Judge {
             hash: Xxh3Default::new(),
             story,
             operations: Vec::new(),
+            applied: Vec::new(),
             completed: 0,
             took_effect: BTreeMap::new(),
             wakes: 0,
@@ -224,6 +230,28 @@ impl Judge {
     /// Notes that a node has lost its directory and will come back with an empty one.
     pub fn lost_directory(&self, node: NodeId) {
         self.state().observed(node).directory_lost = true;
+    }
+
+    /// Notes that a stopped node has the directory again that it had in the state `copy`.
+    pub(crate) fn older_copy(&self, node: NodeId, copy: ObservedNode) {
+        let mut state = self.state();
+        let observed = state.observed(node);
+        let life = observed.life;
+        *observed = copy;
+        (observed.life, observed.up, observed.role) = (life, false, None);
+        state.judge(node, &Event::OlderCopy);
+    }
+
+    /// Notes that `recover` has made a stopped node the only member. A new epoch begins with its next start.
+    pub(crate) fn recovered(&self, node: NodeId) {
+        self.state().observed(node).recovered = true;
+    }
+
+    /// Notes whether a fault limits a node's disk now.
+    pub(crate) fn limited(&self, node: NodeId, is_limited: bool) {
+        let mut state = self.state();
+        let now = state.start.elapsed();
+        state.observed(node).limited_until = if is_limited { Duration::MAX } else { now };
     }
 
     /// Whether a flipped bit made a node lose data that it had acknowledged.
@@ -398,6 +426,9 @@ impl Observer for NodeObserver {
             state.fail(broken.rule.broken(what));
             return;
         }
+        if std::mem::take(&mut observed.recovered) {
+            state.begin_epoch(self.node);
+        }
         state.judge(
             self.node,
             &Event::Started {
@@ -468,6 +499,9 @@ impl Observer for NodeObserver {
 
     fn accepted(&self, peer: NodeId, directory_id: &str) {
         if let Some(mut state) = self.state() {
+            if state.observed(peer).directory_id.as_deref() == Some(directory_id) {
+                state.observed(self.node).met.insert(peer);
+            }
             state.judge(self.node, &Event::Accepted { peer, directory_id });
         }
     }
@@ -571,6 +605,13 @@ impl Observer for NodeObserver {
         state.observed(self.node).applied = entry.index;
         let truth = &mut state.facts.truth;
         let expected = (entry.index == truth.applied() + 1).then(|| truth.apply(entry));
+        if expected.is_some() {
+            state.applied.push(AppliedEntry {
+                entry: entry.clone(),
+                outcome: outcome.cloned(),
+                digest,
+            });
+        }
         let event = Event::Applied {
             entry,
             hash: hash_of(entry),

@@ -19,15 +19,18 @@
 //! - Faults: `fault` has their kinds, and `steer` carries them out.
 //! - The cluster: `world` has the machines and their nodes.
 //! - The members: `operator` changes them in some runs.
+//! - The scenarios: `scenario` gives some plans one or two voters, one of the operator's `mistakes`, or
+//!   a `straggler`.
 //! - The load: `client` chooses the operations, `ask` calls a node, and `hop` passes a write on to the
 //!   leader.
 //! - The checks: `judge` observes the run; `facts` and `truth` have what is known from outside; `rule`
-//!   and `invariants` have the rules; `calm` checks the recovery; `sometimes` lists situations that
-//!   must occur in some runs, or the runs prove little.
+//!   and `invariants` have the rules; `busy` checks the recovery while clients write, and `calm` after
+//!   that; `sometimes` lists situations that must occur in some runs, or the runs prove little.
 
 #![cfg(feature = "virtual-time")]
 
 mod ask;
+mod busy;
 mod calm;
 mod client;
 mod data_dir;
@@ -37,6 +40,7 @@ pub mod fleet;
 mod hop;
 pub mod invariants;
 pub mod judge;
+mod mistakes;
 pub mod operation;
 mod operator;
 mod panics;
@@ -44,9 +48,12 @@ pub mod plan;
 pub mod report;
 pub mod rule;
 pub mod run;
+mod scenario;
 pub mod shrink;
 pub mod sometimes;
 mod steer;
 mod story;
+mod straggler;
 mod truth;
+mod wait;
 mod world;

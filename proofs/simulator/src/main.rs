@@ -41,10 +41,10 @@ struct Arguments {
     /// The seeds to run
     #[arg(long, value_parser = range, default_value = "0..1000")]
     seeds: Range<u64>,
-    /// Replicas of the cluster
+    /// Replicas of the cluster. Some seeds use fewer
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: u64,
-    /// Run only the seeds in which the members change, about three in ten
+    /// Run only the seeds in which the members change, about four in ten
     #[arg(long, conflicts_with_all = ["seed", "until_caught"])]
     changing_members: bool,
     /// Threads [default: one for each core]
@@ -132,7 +132,7 @@ fn main() -> ExitCode {
     };
     if selected == 0 {
         eprintln!(
-            "the members change in none of these seeds: give more seeds, and at least 4 nodes"
+            "the members change in none of these seeds: give more seeds, and at least 3 nodes"
         );
         return ExitCode::from(2);
     }

@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt, SeedableRng};
 use telegraft_cluster::env::Spawner as _;
-use telegraft_cluster::http::{Backend as _, MemberChange};
+use telegraft_cluster::http::{Backend as _, ChangeRefused, MemberChange};
 use telegraft_cluster::raft::{Members, NodeId};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
@@ -16,8 +16,6 @@ use tokio::time::{sleep, timeout};
 use crate::sometimes::Situation;
 use crate::world::{World, address};
 
-/// The least number of voters. So a majority is left if one of them is lost.
-const LEAST_VOTERS: usize = 3;
 /// How long a node may take to make a change.
 const DEADLINE: Duration = Duration::from_secs(2);
 /// The pause between two changes, in milliseconds.
@@ -57,6 +55,13 @@ fn draw(world: &World, members: &Members, rng: &mut StdRng) -> Option<MemberChan
         voter,
         replaces,
     };
+    let least_voters = world.plan().least_voters;
+    if (voters.len() as u64) < least_voters {
+        return Some(match intact.choose(rng) {
+            Some(learner) => put(*learner, true, None),
+            None => put(*others.choose(rng)?, false, None),
+        });
+    }
     Some(match rng.random_range(0..10) {
         0..3 => put(*others.choose(rng)?, false, None),
         3..5 => put(*intact.choose(rng)?, true, None),
@@ -64,7 +69,7 @@ fn draw(world: &World, members: &Members, rng: &mut StdRng) -> Option<MemberChan
         7 => MemberChange::Lead {
             id: *voters.choose(rng)?,
         },
-        _ if voters.len() > LEAST_VOTERS => MemberChange::Remove {
+        _ if voters.len() as u64 > least_voters => MemberChange::Remove {
             id: *voters.choose(rng)?,
         },
         _ => MemberChange::Remove {
@@ -74,7 +79,7 @@ fn draw(world: &World, members: &Members, rng: &mut StdRng) -> Option<MemberChan
 }
 
 /// Asks a node to make a change.
-async fn make(world: &World, id: NodeId, change: MemberChange) {
+pub(crate) async fn make(world: &World, id: NodeId, change: MemberChange) {
     let Some(up) = world.up(id) else {
         return;
     };
@@ -91,6 +96,9 @@ async fn make(world: &World, id: NodeId, change: MemberChange) {
     world
         .judge()
         .log(|| format!("node {id} answers {answer:?}"));
+    if let Ok(Ok(Err(ChangeRefused::NoMajority { .. }))) = answer {
+        world.judge().saw(Situation::ChangeRefusedWithoutMajority);
+    }
     if let Ok(Ok(Ok(()))) = answer {
         world.judge().saw(match change {
             MemberChange::Remove { id: removed } if removed == id => Situation::LeaderRemoved,

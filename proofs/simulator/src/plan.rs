@@ -9,13 +9,14 @@ use telegraft_cluster::node::{Limits, Mailbox, Retention};
 use telegraft_cluster::testbed::sim::Cut;
 
 use crate::fault::{Disks, Fault, Shape, Target};
+use crate::scenario;
 
 /// The least length of a run, in virtual time. It also goes on until the clients have done
 /// [`OPERATIONS`].
 const LENGTH: Duration = Duration::from_secs(30);
 /// The least number of operations of all clients together.
 const OPERATIONS: u64 = 2_000;
-/// The number of members with which a cluster begins whose members change.
+/// The first and the least number of voters of a cluster whose members change, unless a scenario has fewer.
 const FIRST_MEMBERS: u64 = 3;
 /// The time of the first fault: late enough that there is something to break.
 const FIRST_FAULT: Duration = Duration::from_millis(700);
@@ -66,7 +67,7 @@ pub struct Plan {
     pub checkpoint_entries: u64,
     /// The number of messages that the cluster keeps; none for all.
     pub retain_messages: Option<u64>,
-    /// How long a leader keeps dropped entries for a silent follower.
+    /// How long a leader keeps dropped entries for a follower without progress.
     pub follower_patience: Duration,
     /// The number of outcomes that a session remembers.
     pub window: u64,
@@ -80,6 +81,12 @@ pub struct Plan {
     pub write_latency: (Duration, Duration),
     /// The seed of the operator who changes the members. None if they stay the same.
     pub operator: Option<u64>,
+    /// The number of voters with which the operator's cluster begins.
+    pub first_voters: u64,
+    /// The operator adds voters up to this number, and removes none below it.
+    pub least_voters: u64,
+    /// Whether a follower needs a checkpoint after the last fault, while clients write all the time.
+    pub straggler: bool,
     /// The clients.
     pub clients: Vec<ClientPlan>,
     /// The faults, in the order of their times.
@@ -91,7 +98,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Draws the plan of a seed, for a cluster of `nodes` nodes.
+    /// Draws the plan of a seed, for a cluster of at most `nodes` nodes.
     pub fn draw(seed: u64, nodes: u64) -> Plan {
         let mut rng = StdRng::seed_from_u64(seed);
         let millis = Duration::from_millis;
@@ -118,7 +125,7 @@ impl Plan {
             .collect();
         faults.extend(draw_sequence(&mut rng));
         faults.sort_by_key(|due| due.at);
-        Plan {
+        let mut plan = Plan {
             seed,
             nodes,
             mailbox: if rng.random_bool(0.8) {
@@ -142,13 +149,28 @@ impl Plan {
             retain_messages: rng.random_bool(0.6).then(|| rng.random_range(20..300)),
             follower_patience: millis(rng.random_range(50..3_000)),
             operator: (nodes > FIRST_MEMBERS && rng.random_bool(0.3)).then(|| rng.random()),
-        }
+            first_voters: FIRST_MEMBERS,
+            least_voters: FIRST_MEMBERS,
+            straggler: false,
+        };
+        scenario::add(&mut plan);
+        plan
     }
 
     /// Returns the number of members with which the cluster begins.
     pub fn first_members(&self) -> u64 {
         match self.operator {
-            Some(_) => self.nodes.min(FIRST_MEMBERS),
+            Some(_) => self.nodes.min(self.first_voters),
+            None => self.nodes,
+        }
+    }
+
+    /// Returns the number of voters that the cluster keeps once it has them. A minority of these may be lost for good.
+    pub(crate) fn lasting_voters(&self) -> u64 {
+        let needs_all = |due: &Due| matches!(due.fault, Fault::Mistake(it) if it.needs_all_nodes());
+        match self.operator {
+            _ if self.faults.iter().any(needs_all) => 1,
+            Some(_) => self.nodes.min(self.least_voters),
             None => self.nodes,
         }
     }

@@ -60,6 +60,8 @@ pub enum Rule {
     AsksBeforeItStands,
     /// A leader begins no change of members before the last one is committed.
     ChangesInTurn,
+    /// A leader begins no change of voters after which no majority would answer.
+    ChangesKeepAMajority,
     /// A leader without a majority steps down.
     CheckQuorum,
     /// A leader serves lease reads only while no other node leads a later term.
@@ -70,6 +72,8 @@ pub enum Rule {
     RoundsOfTheirTerm,
     /// Peers ignore a node that has lost its votes.
     ForgetfulAreRefused,
+    /// A recovered node ignores the replicas of the old cluster.
+    OldSideIsRefused,
     /// A leader drops no entry that a follower still needs.
     EntriesAreKept,
     /// Every call is answered in time.
@@ -87,6 +91,12 @@ pub enum Rule {
     EnoughOperations,
     /// The cluster recovers once all faults have ended.
     Heals,
+    /// Once all faults have ended, writes succeed and all members answer reads while clients still write.
+    ServesUnderLoad,
+    /// A node that has lost its directory stops once a voter reaches it.
+    EmptiedStops,
+    /// `recover` refuses only a node that is catching up after a checkpoint.
+    RecoverWorks,
     /// A restarted node still has all data that was durable.
     DurableStays,
     /// After a checkpoint from its leader, a node knows the members of that time.
@@ -97,7 +107,7 @@ pub enum Rule {
     NoCorruptionOutOfCrashes,
     /// A node stops once a sync of its log has failed.
     FailedSyncStops,
-    /// A node stops with an error only if its disk has failed.
+    /// A node stops with an error only if its disk has failed or was emptied.
     StopsWithoutCause,
     /// A node that went down can start again.
     StartsAgain,

@@ -7,18 +7,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use telegraft_cluster::env::Disk as _;
+use telegraft_cluster::http::Backend as _;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::busy;
 use crate::calm;
 use crate::client::Client;
 use crate::data_dir::log_dir;
 use crate::judge::{Judge, Violation};
+use crate::mistakes::emptied;
 use crate::operation::{Call, MessageId, Reply, Write};
 use crate::operator;
 use crate::panics;
 use crate::plan::Plan;
-use crate::rule::Rule;
+use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;
 use crate::steer;
 use crate::story::Story;
@@ -130,10 +133,14 @@ async fn live(plan: &Plan, with_story: bool) -> Report {
             break enough;
         }
     };
-    over.store(true, Ordering::Relaxed);
     operators.shutdown().await;
+    if judge.violation().is_none()
+        && let Err(broken) = heal(&world).await
+    {
+        judge.fail(broken);
+    }
+    over.store(true, Ordering::Relaxed);
     if judge.violation().is_none() {
-        world.heal();
         calm::come_to_rest(&world, clients).await;
         look_back(&world);
     }
@@ -162,6 +169,13 @@ async fn live(plan: &Plan, with_story: bool) -> Report {
     }
 }
 
+/// Ends all faults, and waits until the cluster serves its clients again.
+async fn heal(world: &World) -> Result<(), Broken> {
+    world.heal();
+    emptied::all_stop(world).await?;
+    busy::serve_under_load(world).await
+}
+
 /// Whether all clients have done their last operation. This happens only in plans that were made
 /// smaller.
 fn all_finished(clients: &mut JoinSet<()>) -> bool {
@@ -178,6 +192,10 @@ fn look_back(world: &World) {
     }
     if counts.reordered > 0 {
         judge.saw(Situation::FrameReordered);
+    }
+    let mut running = world.all_up().into_iter();
+    if running.any(|(id, up)| world.is_left_behind(id) && up.node.leads()) {
+        judge.saw(Situation::OldSideLed);
     }
     for id in 1..=world.plan().nodes {
         let segments = world.disk(id).list(&log_dir());

@@ -103,6 +103,30 @@ pub enum Situation {
     VoterAdded,
     /// A leader removed itself.
     LeaderRemoved,
+    /// The only voter committed entries.
+    OneVoter,
+    /// The leader of two voters committed entries.
+    TwoVoters,
+    /// A node restarted as the only voter while its former leader still led.
+    OnlyVoterRestartedBesideLeader,
+    /// A leader refused a change because no majority of the new voters answered.
+    ChangeRefusedWithoutMajority,
+    /// A node stopped because a voter told it that it had lost its directory.
+    EmptiedStopped,
+    /// Such a node had been the only first member, so it had begun a cluster of its own.
+    SecondClusterStopped,
+    /// A node learned that its directory is an older copy.
+    OlderCopyNoticed,
+    /// Such a node still lacked acknowledged entries while all nodes that had them were down.
+    OlderCopyOutlastedLeader,
+    /// `recover` refused a node that was catching up after a checkpoint.
+    RecoverRefused,
+    /// A cluster was recovered from a node that lacked committed entries.
+    RecoverLostEntries,
+    /// After `recover`, the old replicas had a leader of their own.
+    OldSideLed,
+    /// A node that needed a checkpoint answered reads again while clients wrote all the time.
+    CaughtUpUnderLoad,
 }
 
 /// Counts how often each situation occurred.
@@ -190,6 +214,13 @@ impl Sometimes {
                         .is_some_and(|term| term < status.term)
                 {
                     self.saw(Situation::EntriesOfAnOldTermCommitted);
+                }
+                if status.commit_index > wake.commit_before && status.role == Role::Leader {
+                    match facts.nodes[&node].members().configuration.voters.len() {
+                        1 => self.saw(Situation::OneVoter),
+                        2 => self.saw(Situation::TwoVoters),
+                        _ => {}
+                    }
                 }
                 for (context, outcome) in &effects.reads {
                     if let Some(true) = self.lease_reads.remove(&(node, *context))

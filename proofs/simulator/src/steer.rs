@@ -12,6 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::data_dir::{DATA_DIR, has_whole_log, is_log, log_dir};
 use crate::fault::{Disks, Fault, Shape, Target};
+use crate::mistakes;
 use crate::plan::Due;
 use crate::rule::Rule;
 use crate::world::{Down, World};
@@ -29,6 +30,11 @@ const STOPS_WITHIN: Duration = Duration::from_millis(250);
 /// Waits until a fault is due, begins it, and ends it.
 pub(crate) async fn carry_out(world: World, number: usize, due: Due) {
     sleep(due.at).await;
+    // A mistake decides by itself whether other faults may be in force.
+    let _turn = match due.fault {
+        Fault::Mistake(_) => None,
+        _ => Some(world.beside_other_faults().await),
+    };
     world.judge().fault(true);
     Steer {
         rng: StdRng::seed_from_u64(due.seed),
@@ -164,6 +170,11 @@ impl Steer {
                 self.log_end(fault);
             }
             Fault::Stop(target) => self.stop(fault, *target).await,
+            Fault::Mistake(mistake) => {
+                let (world, rng) = (&self.world, &mut self.rng);
+                let made = mistakes::make(world, *mistake, self.number, self.length, rng).await;
+                self.took_effect(fault, made.is_some());
+            }
         }
     }
 

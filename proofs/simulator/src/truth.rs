@@ -96,6 +96,11 @@ impl Truth {
         }
     }
 
+    /// Goes back to the state before the first entry.
+    pub(crate) fn reset(&mut self) {
+        *self = Truth::new(self.limits);
+    }
+
     /// Returns the index of the last applied entry.
     pub fn applied(&self) -> LogIndex {
         self.applied

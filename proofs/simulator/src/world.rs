@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
-use telegraft_cluster::env::{Disk, Env};
+use telegraft_cluster::env::{Env, Observer};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{self, Advertise, Node, Settings};
 use telegraft_cluster::raft::{Configuration, Members, NodeId};
 use telegraft_cluster::testbed::sim::{Cut, LinkFaults, SimDisk, SimNetwork, SimNode};
 use telegraft_cluster::time::Time;
+use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::time::sleep;
 
 use crate::data_dir::DATA_DIR;
@@ -27,6 +28,9 @@ const PAUSE_BEFORE_NEXT_START: Duration = Duration::from_millis(10);
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// How many starts of a node may fail in a row.
 const MAX_FAILED_STARTS: u32 = 200;
+
+/// The words with which a node says that it was emptied.
+const EMPTIED: &str = "lost its data directory";
 
 /// How a node goes down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,6 +54,10 @@ struct Inner {
     members: Configuration,
     machines: Mutex<BTreeMap<NodeId, Machine>>,
     links: Mutex<Links>,
+    /// Each fault shares this lock while it is in force. A mistake that must be alone takes all of it.
+    turns: RwLock<()>,
+    /// The node from which the cluster was recovered.
+    survivor: OnceLock<NodeId>,
 }
 
 /// The faults of each link, with the number of the plan's fault that caused them. A link is whole
@@ -147,6 +155,8 @@ impl World {
             machines: Mutex::new(machines),
             network,
             links: Mutex::default(),
+            turns: RwLock::default(),
+            survivor: OnceLock::new(),
             plan: plan.clone(),
         }))
     }
@@ -188,6 +198,43 @@ impl World {
         self.with(id, |machine| machine.up.clone())
     }
 
+    /// Returns a node if it is running and clients reach it. They do not reach another cluster: the old side after
+    /// `recover`, or the only first member after it was emptied, which cannot know that before a peer tells it.
+    pub(crate) fn serving(&self, id: NodeId) -> Option<Up> {
+        self.up(id)
+            .filter(|_| !self.is_left_behind(id) && !self.is_second_cluster(id))
+    }
+
+    fn is_second_cluster(&self, id: NodeId) -> bool {
+        self.0.members.voters.keys().eq([&id]) && self.with(id, |machine| machine.wiped)
+    }
+
+    /// Returns the node from which the cluster was recovered.
+    pub(crate) fn survivor(&self) -> Option<NodeId> {
+        self.0.survivor.get().copied()
+    }
+
+    /// Whether the cluster was recovered from another node.
+    pub(crate) fn is_left_behind(&self, id: NodeId) -> bool {
+        self.survivor().is_some_and(|survivor| survivor != id)
+    }
+
+    /// Notes that `recover` has made a stopped node the only member.
+    pub(crate) fn recovered(&self, id: NodeId) {
+        self.0.survivor.set(id).expect("a plan recovers once");
+        self.0.judge.recovered(id);
+    }
+
+    /// Waits until a fault may begin. No mistake is alone until the guard is dropped.
+    pub(crate) async fn beside_other_faults(&self) -> RwLockReadGuard<'_, ()> {
+        self.0.turns.read().await
+    }
+
+    /// Waits until the faults in force have ended. No other one begins until the guard is dropped.
+    pub(crate) async fn without_other_faults(&self) -> RwLockWriteGuard<'_, ()> {
+        self.0.turns.write().await
+    }
+
     /// Returns all running nodes.
     pub(crate) fn all_up(&self) -> Vec<(NodeId, Up)> {
         let machines = self.machines();
@@ -201,6 +248,13 @@ impl World {
         let machines = self.machines();
         let alive = machines.iter().filter(|(_, machine)| !machine.lost);
         alive.map(|(id, _)| *id).collect()
+    }
+
+    /// Returns the nodes with an emptied disk that are not out for good yet.
+    pub(crate) fn emptied(&self) -> Vec<NodeId> {
+        let mut nodes = self.not_lost();
+        nodes.retain(|id| self.with(*id, |machine| machine.wiped));
+        nodes
     }
 
     /// Whether a node is or was a member.
@@ -224,6 +278,7 @@ impl World {
     /// Returns the members that are not lost for good.
     pub(crate) fn members(&self) -> Vec<NodeId> {
         let mut members = self.not_lost();
+        members.retain(|id| !self.is_left_behind(*id));
         if let Some((_, known)) = self.leader() {
             let all = known.all();
             members.retain(|id| all.contains_key(id));
@@ -300,14 +355,7 @@ impl World {
             .0
             .judge
             .observer(id, life, Arc::clone(&disk), sim.clone());
-        let env = Env {
-            clock: sim.clock(),
-            disk: Arc::clone(&disk) as Arc<dyn Disk>,
-            transport: Arc::new(self.0.network.transport(id)),
-            spawner: sim.spawner(),
-            seed,
-            observer: Some(observer),
-        };
+        let env = self.env(id, seed, (!self.is_left_behind(id)).then_some(observer));
         let settings = Settings {
             id,
             cluster_id: "sim".to_owned(),
@@ -340,6 +388,19 @@ impl World {
             life,
         };
         self.started(id, up);
+    }
+
+    /// Returns the environment of a process on a node's machine.
+    pub(crate) fn env(&self, id: NodeId, seed: u64, observer: Option<Arc<dyn Observer>>) -> Env {
+        let sim = self.with(id, |machine| machine.sim.clone());
+        Env {
+            clock: sim.clock(),
+            disk: self.disk(id),
+            transport: Arc::new(self.0.network.transport(id)),
+            spawner: sim.spawner(),
+            seed,
+            observer,
+        }
     }
 
     fn started(&self, id: NodeId, up: Up) {
@@ -408,7 +469,16 @@ impl World {
             self.lose(id, reason);
             return;
         }
-        if !self.disk_failed(id) {
+        let says_emptied = reason.contains(EMPTIED);
+        if says_emptied && self.with(id, |machine| machine.wiped) {
+            self.0.judge.saw(Situation::EmptiedStopped);
+            if self.is_second_cluster(id) {
+                self.0.judge.saw(Situation::SecondClusterStopped);
+            }
+            self.lose(id, reason);
+            return;
+        }
+        if says_emptied || !self.disk_failed(id) {
             let text = format!("node {id} stops, and its disk did nothing to it: {reason}");
             self.0.judge.fail(Rule::StopsWithoutCause.broken(text));
             return;
@@ -524,8 +594,23 @@ impl World {
         self.start(id).await;
     }
 
+    /// Kills nodes, and keeps them from being started.
+    pub(crate) fn kill_and_hold(&self, ids: &[NodeId]) {
+        for id in ids {
+            self.hold(*id);
+            self.bring_down(*id, Down::Killed, 0);
+        }
+    }
+
+    /// Releases nodes, one after another.
+    pub(crate) async fn release_all(&self, ids: &[NodeId]) {
+        for id in ids {
+            self.release(*id).await;
+        }
+    }
+
     /// Takes a node down for good.
-    fn lose(&self, id: NodeId, why: &str) {
+    pub(crate) fn lose(&self, id: NodeId, why: &str) {
         self.0
             .judge
             .log(|| format!("node {id} is out for good: {why}"));
@@ -536,12 +621,21 @@ impl World {
 
     /// Whether the cluster can lose one more node for good.
     pub(crate) fn may_lose(&self) -> bool {
+        let voters = self.0.judge.facts(|facts| match facts.changes.last() {
+            Some((_, members)) if members.is_joint() => members
+                .outgoing
+                .len()
+                .min(members.configuration.voters.len()),
+            Some((_, members)) => members.configuration.voters.len(),
+            None => self.0.members.voters.len(),
+        });
+        let voters = self.0.plan.lasting_voters().min(voters as u64);
         let machines = self.machines();
         let gone = |(id, machine): &(&NodeId, &Machine)| {
             machine.lost || machine.wiped || self.0.judge.is_damaged(**id)
         };
         let lost = machines.iter().filter(gone).count();
-        lost < (self.0.members.voters.len() - 1) / 2
+        (lost as u64) < (voters - 1) / 2
     }
 
     /// Notes that a bit of a node's disk was flipped.
@@ -557,6 +651,11 @@ impl World {
         });
         self.0.judge.lost_directory(id);
         self.0.judge.saw(Situation::DirectoryLost);
+    }
+
+    /// Replaces a stopped node's disk.
+    pub(crate) fn replace_disk(&self, id: NodeId, disk: SimDisk) {
+        self.with(id, |machine| machine.disk = Arc::new(disk));
     }
 
     /// Pauses a node's process.
@@ -597,13 +696,15 @@ impl World {
 
     /// Lets a fault limit a node's disk to this many more bytes, or ends that with none.
     pub(crate) fn full_disk(&self, id: NodeId, fault: usize, left: Option<u64>) {
-        self.with(id, |machine| {
+        let is_limited = self.with(id, |machine| {
             machine.full.retain(|(by, _)| *by != fault);
             let used = machine.disk.used();
             machine.full.extend(left.map(|left| (fault, used + left)));
             let least = machine.full.iter().map(|(_, bytes)| *bytes).min();
             machine.disk.set_capacity(least);
+            least.is_some()
         });
+        self.0.judge.limited(id, is_limited);
     }
 
     /// Lets a fault change the speed of a node's clock, also over restarts, or ends that with none.
@@ -666,9 +767,8 @@ impl World {
             let disk = self.disk(id);
             disk.set_capacity(None);
             disk.disarm();
-            // A node whose disk is damaged or was replaced must itself be replaced.
-            let wiped = self.with(id, |machine| machine.wiped);
-            if wiped || self.0.judge.is_damaged(id) && self.up(id).is_some() {
+            // A node whose disk is damaged must be replaced.
+            if self.0.judge.is_damaged(id) && self.up(id).is_some() {
                 self.lose(id, "its disk is not what it was");
             }
         }

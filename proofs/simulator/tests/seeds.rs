@@ -4,9 +4,10 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use telegraft_simulator::fleet::{Options, run_all};
+use telegraft_simulator::fault::{Fault, Mistake};
+use telegraft_simulator::fleet::{Options, run_all, run_seed};
 use telegraft_simulator::judge::Violation;
-use telegraft_simulator::plan::Plan;
+use telegraft_simulator::plan::{Due, Plan};
 use telegraft_simulator::report::Totals;
 use telegraft_simulator::rule::Rule;
 use telegraft_simulator::run::run;
@@ -49,8 +50,38 @@ fn a_seed_always_gives_the_same_trace() {
 }
 
 #[test]
+fn a_seed_with_a_mistake_always_gives_the_same_trace() {
+    for mistake in [
+        Mistake::RestartLastVoter,
+        Mistake::RestoreOlderCopy,
+        Mistake::Recover { catching_up: true },
+    ] {
+        let seed = (0..100).find(|seed| {
+            let mut faults = Plan::draw(*seed, 3).faults.into_iter();
+            faults.any(|due| due.fault == Fault::Mistake(mistake))
+        });
+        let report = run_seed(seed.unwrap(), 3, true);
+        assert_eq!(report.violation, None, "{mistake:?}");
+    }
+}
+
+/// The command that repeats a failure names the nodes that its run had.
+#[test]
+fn a_plan_with_fewer_nodes_is_drawn_again_from_their_number() {
+    let plans = (0..200).map(|seed| Plan::draw(seed, 5));
+    let smaller: Vec<Plan> = plans.filter(|plan| plan.nodes < 5).collect();
+    for nodes in 1..=3 {
+        assert!(smaller.iter().any(|plan| plan.nodes == nodes), "{nodes}");
+    }
+    for plan in smaller {
+        assert_eq!(Plan::draw(plan.seed, plan.nodes), plan);
+    }
+}
+
+#[test]
 fn a_failure_is_made_smaller_to_what_it_needs() {
-    let plan = Plan::draw(7, 5);
+    let mut plans = (0..100).map(|seed| Plan::draw(seed, 5));
+    let plan = plans.find(|plan| plan.nodes == 5).unwrap();
     let needed = (plan.faults[3].clone(), plan.faults[6].clone());
     let violation = Violation {
         broken: Rule::Heals.broken("made up"),
@@ -99,10 +130,10 @@ fn a_story_tells_faults_roles_and_calls() {
 #[test]
 fn a_replica_answers_a_member_that_it_does_not_know_of() {
     for seed in [15_181, 26_094, 63_239] {
-        assert_eq!(
-            run(&Plan::draw(seed, 5), false).violation,
-            None,
-            "seed {seed}"
-        );
+        let plan = Plan::draw(seed, 5);
+        let is_mistake = |due: &Due| matches!(due.fault, Fault::Mistake(_));
+        let is_as_found = plan.operator.is_some() && !plan.faults.iter().any(is_mistake);
+        assert!(is_as_found, "seed {seed} has another plan now");
+        assert_eq!(run(&plan, false).violation, None, "seed {seed}");
     }
 }

@@ -17,9 +17,9 @@ use crate::rule::{Broken, Rule};
 const RULE: Rule = Rule::CheckQuorum;
 
 /// A leader wakes up for every heartbeat. A longer pause shows that it was stopped.
-const STOPPED: Duration = Duration::from_millis(110);
+pub(super) const STOPPED: Duration = Duration::from_millis(110);
 /// How much longer than the timeout it may take: one more wake-up.
-const SLACK: Duration = Duration::from_millis(150);
+pub(super) const SLACK: Duration = Duration::from_millis(150);
 
 /// A node's time as the leader of a term.
 #[derive(Debug)]

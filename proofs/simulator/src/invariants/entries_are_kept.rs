@@ -1,14 +1,16 @@
-//! A leader drops no entry that a follower still needs, as long as the follower answers. Otherwise it would need one checkpoint
-//! after another.
+//! A leader drops no entry that a follower still needs, as long as the follower makes progress: it stores more entries, or
+//! shows that it has all of them. Otherwise it would need one checkpoint after another. A leader whose own disk is full waits
+//! only two election timeouts for progress.
 //!
-//! Source: faults.md, row 17.
+//! Source: faults.md, rows 17 and 33.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use telegraft_cluster::raft::{Body, LogIndex, NodeId, Role};
+use telegraft_cluster::raft::{AppendResult, Body, LogIndex, NodeId, Role, Status, Term};
 use telegraft_cluster::time::Time;
 
+use super::promises_kept::ELECTION_TIMEOUT;
 use super::{Event, Invariant, ensure};
 use crate::facts::Facts;
 use crate::rule::{Broken, Rule};
@@ -17,11 +19,30 @@ const RULE: Rule = Rule::EntriesAreKept;
 
 /// An answer is received some time before the core handles it.
 const SLACK: Duration = Duration::from_millis(20);
+/// How long a node may take to notice that its disk has room again.
+const ROOM_NOTICED_WITHIN: Duration = Duration::from_secs(1);
+
+/// What a follower has told its leader.
+#[derive(Debug, Default)]
+struct Follower {
+    /// The last entry that it has acknowledged.
+    acknowledged: LogIndex,
+    /// When it last made progress, by the leader's clock.
+    progressed: Option<Time>,
+    /// When it repeated its acknowledgement in this wake-up.
+    repeated: Option<Time>,
+}
+
+/// A node and its followers in one term.
+#[derive(Debug, Default)]
+struct Leadership {
+    term: Term,
+    followers: BTreeMap<NodeId, Follower>,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct EntriesAreKept {
-    /// When each leader last had an answer of each follower, by the leader's clock.
-    answers: HashMap<(NodeId, NodeId), Time>,
+    leaderships: HashMap<NodeId, Leadership>,
     /// The first entry of each node's log.
     first: HashMap<NodeId, LogIndex>,
 }
@@ -30,39 +51,89 @@ impl Invariant for EntriesAreKept {
     fn judge(&mut self, facts: &Facts, node: NodeId, event: &Event) -> Result<(), Broken> {
         match event {
             Event::Started { .. } => {
-                self.answers.retain(|(leader, _), _| *leader != node);
+                self.leaderships.remove(&node);
                 self.first.remove(&node);
             }
-            Event::Received { now, from, message }
-                if matches!(message.body, Body::AppendReply { .. })
-                    && message.term == facts.nodes[&node].term =>
-            {
-                self.answers.insert((node, *from), *now);
+            // The leader cannot know yet that the follower needs these entries again.
+            Event::OlderCopy => {
+                for leadership in self.leaderships.values_mut() {
+                    leadership.followers.remove(&node);
+                }
+            }
+            Event::Received { now, from, message } => {
+                if let Body::AppendReply {
+                    result: AppendResult::Matched { durable },
+                    ..
+                } = message.body
+                    && let Some(leadership) = self.leaderships.get_mut(&node)
+                    && leadership.term == message.term
+                {
+                    let follower = leadership.followers.entry(*from).or_default();
+                    if durable > follower.acknowledged {
+                        (follower.acknowledged, follower.progressed) = (durable, Some(*now));
+                    } else if durable == follower.acknowledged {
+                        follower.repeated = Some(*now);
+                    }
+                }
             }
             Event::Woke { now, status, .. } => {
                 let before = self.first.insert(node, status.first_index);
-                let has_dropped = before.is_some_and(|before| before < status.first_index);
-                if status.role != Role::Leader || !has_dropped {
+                if status.role != Role::Leader {
                     return Ok(());
                 }
-                let patience = facts.follower_patience.saturating_sub(SLACK);
-                for follower in facts.nodes[&node].members().all().into_keys() {
-                    // The judge does not follow the disk that has replaced a lost one.
-                    if facts.nodes[&follower].directory_lost {
-                        continue;
-                    }
-                    let answered = self.answers.get(&(node, follower));
-                    let answers = answered.is_some_and(|at| now.since(*at) < patience);
-                    let has = facts.nodes[&follower].disk.len() as LogIndex;
-                    ensure!(
-                        !answers || has + 1 >= status.first_index,
-                        "node {node} drops the entries before {}, and node {follower}, which answers, has \
-                         only {has}",
-                        status.first_index
-                    );
+                let leadership = self.leaderships.entry(node).or_default();
+                leadership.follow(status);
+                if before.is_some_and(|before| before < status.first_index) {
+                    leadership.judge_drop(facts, node, *now, status.first_index)?;
                 }
             }
             _ => {}
+        }
+        Ok(())
+    }
+}
+
+impl Leadership {
+    /// Takes in the leader's state after a wake-up.
+    fn follow(&mut self, status: &Status) {
+        if self.term != status.term {
+            self.term = status.term;
+            self.followers.clear();
+        }
+        self.followers
+            .retain(|id, _| status.peers.iter().any(|peer| peer.id == *id));
+        for follower in self.followers.values_mut() {
+            let repeated = follower.repeated.take();
+            if follower.acknowledged == status.last_index {
+                follower.progressed = follower.progressed.max(repeated);
+            }
+        }
+    }
+
+    /// Judges a leader whose log now begins with entry `first`.
+    fn judge_drop(
+        &self,
+        facts: &Facts,
+        node: NodeId,
+        now: Time,
+        first: LogIndex,
+    ) -> Result<(), Broken> {
+        let mut patience = facts.follower_patience;
+        if facts.now.saturating_sub(facts.nodes[&node].limited_until) < ROOM_NOTICED_WITHIN {
+            patience = patience.min(2 * ELECTION_TIMEOUT);
+        }
+        let is_recent = |at| now.since(at) < patience.saturating_sub(SLACK);
+        for (id, follower) in &self.followers {
+            // The judge does not follow the disk that has replaced a lost one.
+            if facts.nodes[id].directory_lost {
+                continue;
+            }
+            let has = facts.nodes[id].disk.len() as LogIndex;
+            ensure!(
+                !follower.progressed.is_some_and(is_recent) || has + 1 >= first,
+                "node {node} drops the entries before {first}, and node {id}, which makes progress, \
+                 has only {has}"
+            );
         }
         Ok(())
     }

@@ -17,16 +17,28 @@ const RULE: Rule = Rule::LogMatching;
 pub(super) struct LogMatching {
     /// The payload hash of each entry, and the term of the entry before it.
     entries: HashMap<(LogIndex, Term), (u64, Term)>,
+    /// The only node that has had entries of each term; none once a second one has.
+    only_at: HashMap<Term, Option<NodeId>>,
 }
 
 impl Invariant for LogMatching {
     fn judge(&mut self, facts: &Facts, node: NodeId, event: &Event) -> Result<(), Broken> {
+        if let Event::Started { restored, .. } = event {
+            // The only voter leads before its term is durable. A crash undoes that term if no entry of it has left the node.
+            let is_undone =
+                |term| term > restored.hard_state.term && self.only_at[&term] == Some(node);
+            if facts.is_only_voter(node) {
+                self.entries.retain(|(_, term), _| !is_undone(*term));
+            }
+        }
         let Event::Woke { effects, .. } = event else {
             return Ok(());
         };
         let observed = &facts.nodes[&node];
         let entries = effects.append.iter().flat_map(|append| &append.entries);
         for entry in entries {
+            let only_at = self.only_at.entry(entry.term).or_insert(Some(node));
+            only_at.take_if(|only| *only != node);
             let before = observed.log_term(entry.index - 1).unwrap_or(0);
             let seen = (crate::judge::hash_of(entry), before);
             let first = *self

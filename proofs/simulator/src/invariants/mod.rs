@@ -6,6 +6,7 @@ mod applied_is_readable;
 mod asks_before_it_stands;
 mod bounded_queues;
 mod changes_in_turn;
+mod changes_keep_a_majority;
 mod check_quorum;
 mod commit_is_durable;
 mod deadlines;
@@ -23,6 +24,7 @@ mod lease_means_leader;
 mod log_matching;
 mod monotonic_reads;
 mod never_back;
+mod old_side_is_refused;
 mod one_leader;
 mod one_vote;
 mod promises_kept;
@@ -70,6 +72,8 @@ pub enum Event<'a> {
     },
     /// A node's process has ended.
     Ended,
+    /// A stopped node's directory was replaced by an older copy.
+    OlderCopy,
     /// A node accepts a connection to or from a peer.
     Accepted {
         /// The peer.
@@ -179,11 +183,13 @@ pub fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(promises_kept::PromisesKept::default()),
         Box::new(asks_before_it_stands::AsksBeforeItStands::default()),
         Box::new(changes_in_turn::ChangesInTurn),
+        Box::new(changes_keep_a_majority::ChangesKeepAMajority::default()),
         Box::new(check_quorum::CheckQuorum::default()),
         Box::new(lease_means_leader::LeaseMeansLeader::default()),
         Box::new(read_rounds::ReadRounds::default()),
         Box::new(rounds_of_their_term::RoundsOfTheirTerm::default()),
         Box::new(forgetful_are_refused::ForgetfulAreRefused::default()),
+        Box::new(old_side_is_refused::OldSideIsRefused),
         Box::new(entries_are_kept::EntriesAreKept::default()),
         Box::new(deadlines::Deadlines),
         Box::new(steady_terms::SteadyTerms::default()),

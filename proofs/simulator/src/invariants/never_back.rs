@@ -61,6 +61,10 @@ impl Invariant for NeverBack {
                     *most = term.max(*most);
                 }
             }
+            // The operator has taken the term back, not the node.
+            Event::OlderCopy => {
+                self.spoken.remove(&node);
+            }
             Event::Loaded { index, .. } => {
                 self.applied.insert(node, *index);
             }

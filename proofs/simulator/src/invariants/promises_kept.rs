@@ -1,6 +1,7 @@
 //! A node that hears from a leader grants no vote and no pre-vote for one election timeout. Neither
 //! does a restarted node. The only exception is a leader that asks another node to take over.
-//! Leases depend on this.
+//! Leases depend on this. A node that restarts as the only voter need keep only the promise that it
+//! has really given.
 //!
 //! Source: thesis, §6.4.1 and §4.2.3; faults.md, rows 1 and 15.
 
@@ -45,10 +46,9 @@ impl Invariant for PromisesKept {
     fn judge(&mut self, facts: &Facts, node: NodeId, event: &Event) -> Result<(), Broken> {
         match event {
             Event::Started { now, restored, .. } => {
-                self.given.remove(&node);
                 self.fresh.remove(&node);
                 self.heard.remove(&node);
-                if restored.restarted {
+                if restored.restarted && !facts.is_only_voter(node) {
                     let until = *now + ELECTION_TIMEOUT;
                     self.given.insert(node, Promise { until, term: 0 });
                 }

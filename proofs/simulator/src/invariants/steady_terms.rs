@@ -80,6 +80,10 @@ impl Invariant for SteadyTerms {
             }
             Event::Started { .. } | Event::Ended => {
                 self.answers.remove(&node);
+                // After `recover`, the first term is the survivor's.
+                if self.highest == 0 {
+                    self.highest = facts.nodes[&node].term;
+                }
                 if !self.calm {
                     self.change(facts.now);
                 }
