@@ -29,8 +29,8 @@ struct Follower {
     acknowledged: LogIndex,
     /// When it last made progress, by the leader's clock.
     progressed: Option<Time>,
-    /// When it repeated its acknowledgement in this wake-up.
-    repeated: Option<Time>,
+    /// When it answered in this wake-up, and the last entry that it acknowledged then.
+    answer: Option<(Time, LogIndex)>,
 }
 
 /// A node and its followers in one term.
@@ -69,10 +69,8 @@ impl Invariant for EntriesAreKept {
                     && leadership.term == message.term
                 {
                     let follower = leadership.followers.entry(*from).or_default();
-                    if durable > follower.acknowledged {
-                        (follower.acknowledged, follower.progressed) = (durable, Some(*now));
-                    } else if durable == follower.acknowledged {
-                        follower.repeated = Some(*now);
+                    if follower.answer.is_none_or(|(_, before)| before < durable) {
+                        follower.answer = Some((*now, durable));
                     }
                 }
             }
@@ -86,6 +84,8 @@ impl Invariant for EntriesAreKept {
                 if before.is_some_and(|before| before < status.first_index) {
                     leadership.judge_drop(facts, node, *now, status.first_index)?;
                 }
+                // The drop may have come before the answers of the same wake-up, so they count only from the next one on.
+                leadership.count_answers(status.last_index);
             }
             _ => {}
         }
@@ -94,7 +94,7 @@ impl Invariant for EntriesAreKept {
 }
 
 impl Leadership {
-    /// Takes in the leader's state after a wake-up.
+    /// Forgets the followers of an earlier term, and removed ones.
     fn follow(&mut self, status: &Status) {
         if self.term != status.term {
             self.term = status.term;
@@ -102,10 +102,15 @@ impl Leadership {
         }
         self.followers
             .retain(|id, _| status.peers.iter().any(|peer| peer.id == *id));
+    }
+
+    /// Finds the progress in the answers of a wake-up. `last` is the leader's last entry.
+    fn count_answers(&mut self, last: LogIndex) {
         for follower in self.followers.values_mut() {
-            let repeated = follower.repeated.take();
-            if follower.acknowledged == status.last_index {
-                follower.progressed = follower.progressed.max(repeated);
+            if let Some((at, durable)) = follower.answer.take()
+                && (durable > follower.acknowledged || durable == last)
+            {
+                (follower.acknowledged, follower.progressed) = (durable, Some(at));
             }
         }
     }
