@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use telegraft_cluster::env::Env;
 use telegraft_cluster::http::api::FullStatus;
-use telegraft_cluster::log::Durability;
+use telegraft_cluster::log::{Durability, LogError};
 use telegraft_cluster::node::{self, Mailbox, MoreOptions, NodeError, NodeOptions};
 use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_loadgen::target::parse_target;
@@ -166,6 +166,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         options.bootstrap = joined.is_new;
         options.peers = joined.members;
     }
+    let id = options.id;
     let ended = runtime.block_on(async {
         let mut interrupts = Interrupts::new()?;
         let shutdown = async move { interrupts.next().await };
@@ -173,7 +174,12 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
             .as_ref()
             .map_or_else(Handle::current, |http| http.handle().clone());
         let ended = node::run_with(env, clients, options, more, shutdown).await;
-        ended.map_err(Failure::from)
+        ended.map_err(|error| match error {
+            NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
+                "{error}. The other replicas must go on without this one: `telegraft admin replace {id}` gives them a new one"
+            )),
+            other => other.into(),
+        })
     });
     if let Some(http) = http {
         http.shutdown_background();

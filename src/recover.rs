@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use telegraft_cluster::node::Survivor;
+use telegraft_cluster::log::IdentityError;
+use telegraft_cluster::node::{NodeError, Survivor};
 
 use crate::exit::{Exit, Failure};
 use crate::output;
@@ -35,7 +36,13 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
-    let survivor = Survivor::open(&args.data_dir)?;
+    let survivor = Survivor::open(&args.data_dir).map_err(|error| match error {
+        NodeError::Directory(IdentityError::Empty(path)) => Failure::failed(format!(
+            "{} is no data directory of a replica",
+            path.display()
+        )),
+        other => other.into(),
+    })?;
     let members = survivor.members.all().into_keys();
     let members: Vec<String> = members.map(|id| id.to_string()).collect();
     let (id, (index, term)) = (survivor.id, survivor.last);
@@ -44,6 +51,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         survivor.cluster_id,
         members.join(", "),
     ))?;
+    if !survivor.members.all().contains_key(&id) {
+        return Err(NodeError::NotAMember(id).into());
+    }
     let directory = output::shell_word(&args.data_dir);
     if !args.yes {
         output::print(&format!(

@@ -128,22 +128,31 @@ pub(crate) async fn add(
     })?;
 
     let is_new = member(id).is_none();
-    let used = if is_new && before.details.used_ids.contains(&id) {
+    let hint = if is_new && before.details.used_ids.contains(&id) {
         format!(
             "\nThe cluster has had a replica {id} before. Only that one's data directory is accepted: a new replica needs a \
              new number."
         )
+    } else if is_new && place.peer.is_none() {
+        "\nWithout --peer, only `telegraft cluster` can start the new replica.".to_owned()
     } else {
         String::new()
     };
-    let stays = format!(
-        "Replica {id} stays a learner. To let it vote later: telegraft admin promote {id}. To remove it: telegraft admin \
-         remove {id}"
-    );
+    // A reason names the address if the leader has no link to the replica.
+    let explained = |reason: &RequestError| match reason.to_string() {
+        reason if reason.contains(&peer) => reason + &hint,
+        reason => reason,
+    };
+    let later = match replaced {
+        Some(old) => format!("To go on later: telegraft admin replace {old} --with {id}"),
+        None => format!("To let it vote later: telegraft admin promote {id}"),
+    };
+    let stays =
+        format!("Replica {id} stays a learner. {later}. To remove it: telegraft admin remove {id}");
     let promotion = put(true, replaced);
     let promoted = tokio::select! {
         () = runtime::interrupt()? => return Err(Failure::Interrupted(stays)),
-        promoted = promote(remote, &promotion, id, place.timeout, &used) => promoted,
+        promoted = promote(remote, &promotion, id, place.timeout, explained) => promoted,
     };
     match (promoted, replaced) {
         (Ok(()), None) => Ok(format!("Replica {id} votes.")),
@@ -165,18 +174,18 @@ pub(crate) async fn add(
             } else {
                 &stays
             };
-            Err(Failure::failed(format!("{reason}{used}\n{left}")))
+            Err(Failure::failed(format!("{}\n{left}", explained(&reason))))
         }
     }
 }
 
-/// Lets a learner vote once it has caught up, and shows meanwhile why it has not. `hint` follows a reason that lasts.
+/// Lets a learner vote once it has caught up, and shows meanwhile why it has not. A reason that lasts is `explained`.
 async fn promote(
     remote: &Remote,
     promotion: &Change,
     id: u64,
     timeout: Duration,
-    hint: &str,
+    explained: impl Fn(&RequestError) -> String,
 ) -> Result<(), RequestError> {
     let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
     let progress = ProgressBar::new_spinner()
@@ -185,14 +194,15 @@ async fn promote(
     progress.enable_steady_tick(Duration::from_millis(100));
     let (mut last, mut since, mut is_told) = (String::new(), Instant::now(), false);
     let waiting = |reason: &RequestError| {
-        let reason = format!("Waiting for replica {id}: {reason}");
+        let short = reason.to_string();
         // The numbers in a reason change all the time.
-        let words = reason.replace(|char: char| char.is_ascii_digit(), "");
+        let words = short.replace(|char: char| char.is_ascii_digit(), "");
         if words != last {
             (last, since, is_told) = (words, Instant::now(), false);
         }
         let lasts = since.elapsed() >= TOLD_AFTER;
-        let message = reason + if lasts { hint } else { "" };
+        let reason = if lasts { explained(reason) } else { short };
+        let message = format!("Waiting for replica {id}: {reason}");
         if lasts && progress.is_hidden() && !std::mem::replace(&mut is_told, true) {
             say!("{message}");
         }

@@ -6,10 +6,13 @@ mod join;
 mod remote;
 mod table;
 
+use std::time::Duration;
+
 use clap::Subcommand;
 use serde::Serialize;
 use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::http::{MemberStatus, NodeStatus};
+use telegraft_cluster::say;
 use telegraft_loadgen::target::parse_target;
 
 use crate::args::Format;
@@ -21,6 +24,9 @@ use change::{BUSY_TIMEOUT, Change};
 use digest::Comparison;
 pub(crate) use remote::{Remote, RequestError};
 use table::Members;
+
+/// How long the replicas take to try a new address, and to show the outcome in their status.
+const REDIAL_TIME: Duration = Duration::from_millis(700);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -142,7 +148,13 @@ fn id() -> clap::builder::RangedU64ValueParser {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let remote = Remote::new(args.target);
-    runtime::launcher()?.block_on(carry_out(args.command, &remote, args.format))
+    let done = runtime::launcher()?.block_on(carry_out(args.command, &remote, args.format));
+    done.map_err(|failure| match failure {
+        Failure::Request(error) if error.is("no-leader") => Failure::failed(format!(
+            "{error}\n`telegraft admin status` shows which replicas are missing."
+        )),
+        other => other,
+    })
 }
 
 async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<Exit, Failure> {
@@ -150,8 +162,13 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
     let status = &before.answer.status;
     let done = match command {
         Command::Status => {
-            let members = Members::ask(remote, before).await;
+            let cluster_id = status.cluster_id.clone();
+            let (members, strangers) =
+                tokio::join!(Members::ask(remote, before), remote.strangers(&cluster_id));
             show(format, &members, &members.text())?;
+            for (url, other) in strangers {
+                say!("warning: {url} belongs to cluster {other}, and this is cluster {cluster_id}");
+            }
             return Ok(Exit::Done);
         }
         Command::Digest => {
@@ -181,6 +198,7 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
         }
         Command::Move { id, peer } => {
             put(remote, id, peer.clone(), member(status, id)?.voter).await?;
+            warn_of_trouble(remote, id).await;
             format!("Replica {id} is at {peer} now. Use this address wherever --peers names it.")
         }
         Command::Remove { id } => {
@@ -205,6 +223,19 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
 fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
     let member = status.members.iter().find(|member| member.id == id);
     member.ok_or_else(|| Failure::failed(format!("replica {id} is no member")))
+}
+
+/// Says what is wrong with a replica that has just moved, once its peers have tried the new address.
+async fn warn_of_trouble(remote: &Remote, id: u64) {
+    tokio::time::sleep(REDIAL_TIME).await;
+    let Ok(status) = remote.full_status().await else {
+        return;
+    };
+    let members = Members::ask(remote, status).await.members;
+    let moved = members.into_iter().find(|member| member.id == id);
+    if let Some(error) = moved.and_then(|member| member.error) {
+        say!("warning: replica {id}: {error}");
+    }
 }
 
 /// Adds a member, or changes it.

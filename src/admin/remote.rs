@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::{DigestAnswer, FullStatus, Problem};
 use telegraft_loadgen::call;
+use tokio::task::JoinSet;
 
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -87,7 +88,21 @@ impl Remote {
         newest.ok_or(refusal.unwrap_or(RequestError::Unreachable(failures)))
     }
 
-    /// The same without the details.
+    /// The targets that belong to another cluster than this one, with the id of theirs.
+    pub(super) async fn strangers(&self, cluster_id: &str) -> Vec<(String, String)> {
+        let mut asked = JoinSet::new();
+        for url in self.urls.clone() {
+            let remote = self.clone();
+            asked.spawn(async move {
+                let full = remote.status_of(&url).await.ok()?;
+                Some((url, full.answer.status.cluster_id))
+            });
+        }
+        let found = asked.join_all().await.into_iter().flatten();
+        found.filter(|(_, other)| other != cluster_id).collect()
+    }
+
+    /// Like [`Remote::full_status`], without the details.
     pub(crate) async fn status(&self) -> Result<NodeStatus, RequestError> {
         Ok(self.full_status().await?.answer.status)
     }

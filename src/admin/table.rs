@@ -35,7 +35,7 @@ pub(crate) struct Member {
     /// The replica's own term.
     term: Option<u64>,
     /// Why the replica does not answer, or what else is wrong with it.
-    error: Option<String>,
+    pub(crate) error: Option<String>,
 }
 
 /// Each member's status, or why it has given none.
@@ -61,7 +61,7 @@ impl Members {
             term: status.term,
             leader: status.leader.as_ref().map(|leader| leader.id),
             members: members
-                .map(|listed| Member::new(listed, &answers[&listed.id], &newest))
+                .map(|listed| Member::new(listed, &answers, &newest))
                 .collect(),
         }
     }
@@ -95,26 +95,38 @@ impl Members {
         }
         if self.leader.is_none() {
             text.push_str("\nNo leader is known.\n");
+            let voters = self.members.iter().filter(|member| member.voter);
+            let (up, down): (Vec<_>, Vec<_>) = voters.partition(|member| member.role.is_some());
+            if up.len() <= down.len() {
+                text.push_str(
+                    "No majority of the voters answers. Start them. If they are lost for good: telegraft recover --help\n",
+                );
+            }
         }
         text
     }
 }
 
 impl Member {
-    /// Joins what a member says about itself, and what the replica with the `newest` view says about it.
-    fn new(
-        listed: &MemberStatus,
-        answer: &Result<FullStatus, String>,
-        newest: &FullStatus,
-    ) -> Self {
+    /// Joins what a member says about itself, and what the replica with the `newest` view says about it. The others speak about
+    /// that replica.
+    fn new(listed: &MemberStatus, answers: &Answers, newest: &FullStatus) -> Self {
         let id = listed.id;
+        let answer = &answers[&id];
         let status = answer.as_ref().ok().map(|full| &full.answer.status);
         let peer = newest.answer.status.peers.iter().find(|peer| peer.id == id);
         let own_error = match answer {
             Ok(full) => full.details.error.as_ref(),
             Err(why) => Some(why),
         };
-        let seen = newest.details.peer_errors.iter().find(|it| it.id == id);
+        let witnesses: Vec<&FullStatus> = if id == newest.answer.status.id {
+            answers.values().flatten().collect()
+        } else {
+            vec![newest]
+        };
+        let mut errors = witnesses.iter().flat_map(|full| &full.details.peer_errors);
+        let seen = errors.find(|it| it.id == id);
+        let is_cut_off = status.is_none_or(|status| status.leader.is_none());
         Member {
             id,
             role: status.map(|status| status.role.clone()),
@@ -125,10 +137,8 @@ impl Member {
             behind: peer.map(|peer| peer.lag),
             term: status.map(|status| status.term),
             error: match (own_error, seen) {
-                // Why the others cannot reach a replica often explains its silence.
-                (Some(own), Some(seen)) if answer.is_err() => {
-                    Some(format!("{own}; {}", seen.error))
-                }
+                // Why the others cannot reach a replica often explains what it says.
+                (Some(own), Some(seen)) if is_cut_off => Some(format!("{own}; {}", seen.error)),
                 (own, seen) => own.or(seen.map(|seen| &seen.error)).cloned(),
             },
         }

@@ -16,6 +16,10 @@ use crate::raft::NodeId;
 
 const LOCK: &str = "LOCK";
 const IDENTITY: &str = "identity.json";
+/// What to do about a missing or empty data directory.
+const NO_DATA: &str = "If this replica has run before, check the path and its volume; if its data is lost, use `telegraft admin \
+                       replace`. Only a replica of a new cluster starts with --bootstrap";
+
 /// The subdirectory with the log's segments.
 const LOG: &str = "log";
 /// A replica that goes on alone appends this and a random number to the id of its cluster.
@@ -56,10 +60,10 @@ pub enum IdentityError {
         source: Box<dyn Error + Send + Sync>,
     },
     /// The directory does not exist.
-    #[error("there is no data directory {0}: to make a new replica, start with --bootstrap")]
+    #[error("there is no data directory {0}. {NO_DATA}")]
     NoDirectory(PathBuf),
     /// The directory is empty.
-    #[error("data directory {0} is empty: to make a new replica, start with --bootstrap")]
+    #[error("data directory {0} is empty. {NO_DATA}")]
     Empty(PathBuf),
     /// Another process has locked the directory.
     #[error("data directory {0} is in use by another process")]

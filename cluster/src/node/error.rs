@@ -39,7 +39,7 @@ pub enum NodeError {
     /// Entries of the log were dropped, and the checkpoint that has their effects cannot be used.
     #[error(
         "the log in {directory} begins after entry {base}, and the checkpoint of the earlier entries cannot be used: \
-         {why}. Replace this replica with `telegraft admin replace`"
+         {why}. The other replicas must go on without it: `telegraft admin replace` gives them a new one"
     )]
     Checkpoint {
         /// The data directory.

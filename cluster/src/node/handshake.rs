@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::local::Local;
 use super::mailbox::Input;
 use super::wire::{COMMON_KINDS, Hello, ReadError, Welcome, WireError, read_frame};
-use super::{directories, standing};
+use super::{addresses, directories, standing};
 use crate::env::Stream;
 use crate::http::MAX_MEMBERS;
 use crate::log::{IdentityError, descends_from};
@@ -232,6 +232,9 @@ pub(super) async fn welcome(
         return None;
     }
     local.context.shared.set_url(hello.from, hello.url);
+    if let Some(theirs) = hello.standing {
+        addresses::note(local, hello.from, theirs.sender_addresses);
+    }
     if let Some(address) = hello.peer {
         let met = Input::Met(hello.from, address);
         // If the lane is full, a stranger gets no answers, and connects again.

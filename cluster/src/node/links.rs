@@ -39,11 +39,9 @@ pub(crate) fn dial(local: &Arc<Local>, peer: NodeId, address: String) -> (Outbox
     let context = &local.context;
     let (outbox, frames) = outbox(Arc::clone(&context.metrics));
     let seed = context.env.seed ^ peer.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    let given = local.given_addresses.get(&peer);
     let link = Link {
         local: Arc::clone(local),
         peer,
-        given_address: given.filter(|given| **given != address).cloned(),
         address,
         frames,
         is_unknown: false,
@@ -70,8 +68,6 @@ struct Link {
     peer: NodeId,
     /// The peer's address in the log.
     address: String,
-    /// Its address in the options, if that differs. The peer may have moved there while no majority could change the log.
-    given_address: Option<String>,
     frames: Outgoing,
     /// Whether the peer may not know this replica, because it has refused it.
     is_unknown: bool,

@@ -20,6 +20,8 @@ pub(crate) struct Local {
     pub(crate) data_dir: PathBuf,
     /// The replicas' addresses in the options. Those in the log come first.
     pub(crate) given_addresses: BTreeMap<NodeId, String>,
+    /// The addresses that each peer has named as its own.
+    pub(crate) named_addresses: Mutex<BTreeMap<NodeId, Vec<String>>>,
     /// The HTTP address that this replica tells its peers.
     pub(crate) url: String,
     pub(crate) known_peers: Mutex<KnownPeers>,

@@ -1,6 +1,7 @@
 //! Makes one replica the only member of its cluster, after the majority is lost for good.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use super::start::{Opened, log_options, open, refuse_if_lost};
 use super::{DEFAULT_SEGMENT_BYTES, NodeError, Settings, checkpoints};
@@ -54,7 +55,7 @@ impl Survivor {
             ..Settings::new(id, &cluster_id, Configuration::default(), data_dir.into())
         };
         let options = log_options(&settings, env.seed);
-        let restored = Log::inspect(disk, &data_dir.join("log"), &options)?;
+        let restored = Log::inspect(Arc::clone(&env.disk), &data_dir.join("log"), &options)?;
         match checkpoints::fit(Checkpoint::read(disk, data_dir), &restored) {
             // ⚠ New entries would take the indexes of messages that are in the state, and lend them their texts.
             Ok(ahead) if !restored.holds((ahead.index, ahead.term)) => {

@@ -3,6 +3,7 @@
 //! ⚠ A peer can be wrong. It may have lost its own directory, or have met an emptied replica first. So a replica believes
 //! only a voter of its cluster whose own directory does not contradict the records.
 
+use super::addresses;
 use super::directories::{self, Record};
 use super::local::Local;
 use super::mailbox::Input;
@@ -35,6 +36,7 @@ pub(super) fn towards(local: &Local, peer: NodeId) -> Standing {
         settled_at: if roster.is_committed { roster.at } else { 0 },
         receiver_seat: seat(&roster.members, peer),
         receiver_directory: directories::of_peer(local, peer),
+        sender_addresses: addresses::own(local),
     }
 }
 
@@ -160,6 +162,7 @@ mod tests {
             settled_at: 10,
             receiver_seat: Seat::Voter,
             receiver_directory: Some("own".to_owned()),
+            sender_addresses: Vec::new(),
         };
         change(&mut theirs);
         find(&own, &roster, record, &theirs)

@@ -161,6 +161,7 @@ pub(super) async fn start_as(
         identity,
         data_dir: settings.data_dir.clone(),
         given_addresses,
+        named_addresses: Mutex::default(),
         url,
         known_peers: Mutex::new(known_peers),
         more_peers: Notify::new(),

@@ -80,3 +80,73 @@ async fn a_replica_starts_with_the_present_members_in_peers() {
     room.is_whole_at(&[&first, &second]).await;
     assert!(!first.log().contains("admin move"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_that_has_missed_a_move_follows_the_moved_one() {
+    let site = Site::new().await;
+    let ([mut moved, mut second, mut absent], mut room) = site.cluster(&[]).await;
+    absent.kill();
+    moved.kill();
+    second.kill();
+    let _old_port = std::mem::replace(&mut moved.peer_port, Port::reserve());
+    let peers = peers(&[&moved, &second, &absent]);
+    for replica in [&mut moved, &mut second] {
+        replica.set_options(&["--peers", &peers]);
+        replica.start().await;
+    }
+    second.shows_error_of(moved.id, "admin move").await;
+    record_address(&second, &moved).await;
+
+    second.kill();
+    absent.start().await;
+    room.send(&moved, "the majority needs both").await;
+    room.is_whole_at(&[&moved, &absent]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replicas_swap_their_addresses() {
+    let site = Site::new().await;
+    let ([mut first, mut second, mut third], mut room) = site.cluster(&[]).await;
+    for replica in [&mut first, &mut second, &mut third] {
+        replica.kill();
+    }
+    std::mem::swap(&mut first.peer_port, &mut second.peer_port);
+    let peers = peers(&[&first, &second, &third]);
+    for replica in [&mut first, &mut second, &mut third] {
+        replica.set_options(&["--peers", &peers]);
+        replica.start().await;
+    }
+    for moved in [&first, &second] {
+        third.shows_error_of(moved.id, "admin move").await;
+        record_address(&third, moved).await;
+        third.shows_no_error_of(moved.id).await;
+    }
+    room.send(&first, "after the swap").await;
+    room.is_whole_at(&[&first, &second, &third]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sole_voter_at_a_new_address_gets_a_second_replica() {
+    let site = Site::new().await;
+    let ([mut first], mut room) = site.cluster(&[]).await;
+    let status = first.status().await;
+    let cluster_id = status["cluster_id"].as_str().expect("a name");
+    first.kill();
+    let _old_port = std::mem::replace(&mut first.peer_port, Port::reserve());
+    first.set_options(&["--peers", &peers(&[&first]), "--cluster-id", cluster_id]);
+    first.start().await;
+    let second = site.grow("add", 2, &first).await;
+    room.send(&second, "without `admin move`").await;
+    room.is_whole_at(&[&first, &second]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_move_to_a_wrong_address_shows_in_the_status() {
+    let site = Site::new().await;
+    let ([first, second, _third], _) = site.cluster(&[]).await;
+    let wrong = Port::reserve();
+    let command = format!("move {} --peer {}", second.id, wrong.address());
+    first.admin(&command).await.exits_with(0);
+    let right = format!("admin move {} --peer {}", second.id, second.peer());
+    first.shows_error_of(second.id, &right).await;
+}

@@ -119,3 +119,20 @@ async fn the_old_replicas_can_neither_overwrite_nor_stop_the_survivor() {
     let new = site.grow("add", 4, &survivor).await;
     room.is_whole_at(&[&survivor, &new]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_damaged_old_segment_is_refused() {
+    let site = Site::new().await;
+    let ([mut only], mut room) = site.cluster(&[SHORT_SEGMENTS]).await;
+    room.send_long(&only, 8).await;
+    only.stop().await;
+    let mut damaged = only.files();
+    let segment = damaged.get_mut(Path::new("log/0000000001.log"));
+    segment.expect("the first segment")[30_000] ^= 1;
+    only.restore(&damaged);
+    for options in [&[][..], &["--yes"]] {
+        let refused = only.recover(options).await;
+        refused.exits_with(1).says(&["corrupt log"]);
+        only.has_files(&damaged);
+    }
+}

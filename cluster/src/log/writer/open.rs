@@ -15,7 +15,7 @@ use crate::log::sealed::SealedFiles;
 use crate::log::segment::{BatchBuffer, MAX_SEGMENT_BYTES};
 use crate::log::writer::Written;
 use crate::log::zeros::Zeros;
-use crate::log::{Durability, LogError, LogOptions, Recovered};
+use crate::log::{Durability, LogError, LogOptions, LogReader, Recovered};
 use crate::raft::{Configuration, Restored};
 
 impl Log {
@@ -110,17 +110,21 @@ impl Log {
         Ok((log, Recovered { restored, torn }))
     }
 
-    /// Finds out what the log in `dir` holds, and writes nothing. The result has no entries in memory.
+    /// Reads and checks the whole log in `dir`, and writes nothing. The result has no entries in memory.
     ///
     /// # Errors
     /// As for [`Log::open`].
     pub(crate) fn inspect(
-        disk: &dyn Disk,
+        disk: Arc<dyn Disk>,
         dir: &Path,
         options: &LogOptions,
     ) -> Result<Restored, LogError> {
-        let found = recovery::recover(disk, dir, options, Access::Read)?;
+        let found = recovery::recover(disk.as_ref(), dir, options, Access::Read)?;
         let found = found.ok_or_else(|| LogError::Missing(dir.to_owned()))?;
+        let shared = Arc::new(Shared::new(disk, dir, found.index));
+        let (reader, understands) = (LogReader { shared }, options.understands);
+        let mut check = Check::new(reader, found.oldest, found.unread_through, understands);
+        while check.check_next()? {}
         Ok(found.contents.restored(Vec::new(), true))
     }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::Consensus;
 use crate::http::PeerError;
 use crate::log::Refill;
+use crate::node::links::Reach;
 use crate::node::start::ELECTION_TIMEOUT;
 use crate::node::wire::Frame;
 use crate::raft::{FollowerHealth, NodeId, OlderCopy};
@@ -74,10 +75,16 @@ impl Consensus {
             }
         }
         let (_, members) = self.core.members();
-        let errors = members.all().into_keys().filter_map(|id| {
-            let error = match self.channels.peers.reach(id).error() {
-                Some(reason) => format!("replica {} cannot reach it at {reason}", self.context.id),
-                None => followers.get(&id)?.error()?,
+        let own = self.context.id;
+        let errors = members.all().into_iter().filter_map(|(id, logged)| {
+            let error = match self.channels.peers.reach(id) {
+                Reach::NoAnswer(reason) | Reach::Refused(reason) => {
+                    format!("replica {own} cannot reach it at {reason}")
+                }
+                Reach::At(address) if address != logged => format!(
+                    "it answers at {address}, but the log has it at {logged}: run `telegraft admin move {id} --peer {address}`"
+                ),
+                Reach::At(_) | Reach::Unknown => followers.get(&id)?.error()?,
             };
             Some(PeerError { id, error })
         });

@@ -135,12 +135,13 @@ impl Consensus {
             return Ok(());
         }
         // A replica that moves counts only if it is known to be at its new address.
-        let (own, peers, before) = (self.context.id, &self.channels.peers, members.all());
+        let before = members.all();
         reliable.retain(|id| match next.voters.get(id) {
             None => false,
             Some(address) if before.get(id) == Some(&address.as_str()) => true,
-            Some(address) if *id == own => next.voters.len() == 1 || peers.is_given(own, address),
-            Some(address) => peers.reach(*id) == Reach::At(address.clone()),
+            Some(address) => {
+                self.is_at(*id, address) || *id == self.context.id && next.voters.len() == 1
+            }
         });
         if reliable.len() >= next.quorum() {
             return Ok(());
@@ -149,6 +150,15 @@ impl Consensus {
             silent: next.voter_ids().difference(&reliable).copied().collect(),
             voters: next.voters.len(),
         })
+    }
+
+    /// Whether a replica is known to listen at an address.
+    fn is_at(&self, id: NodeId, address: &str) -> bool {
+        if id == self.context.id {
+            self.channels.peers.is_given(id, address)
+        } else {
+            matches!(self.channels.peers.reach(id), Reach::At(found) if found == address)
+        }
     }
 
     /// Whether the last change of members is complete and committed.
@@ -202,7 +212,8 @@ impl Consensus {
                 let taken = next.members().find(|(other, address)| {
                     other != id && address == peer && (*voter || !is_gone(*other))
                 });
-                if let Some((other, _)) = taken {
+                // Replicas may have swapped their addresses.
+                if let Some((other, _)) = taken.filter(|_| !self.is_at(*id, peer)) {
                     return Err(ChangeRefused::AddressTaken(other));
                 }
                 if *voter && !is_voter {

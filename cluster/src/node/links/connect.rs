@@ -1,7 +1,6 @@
 //! Opens and accepts the connections of the links.
 
 use std::collections::BTreeMap;
-use std::iter;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use tokio::task::AbortHandle;
 use super::{Link, receive_frames};
 use crate::env::{Listener, Stream};
 use crate::http::MAX_MEMBERS;
+use crate::node::addresses;
 use crate::node::handshake::{self, Connection};
 use crate::node::local::Local;
 use crate::node::mailbox::Input;
@@ -82,7 +82,7 @@ impl Link {
     /// Connects to the peer at the first of its addresses that works. The handshake makes sure that it is the right replica.
     async fn connect_anywhere(&mut self) -> Result<Box<dyn Stream>, Reach> {
         let (mut reasons, mut is_refused) = (Vec::new(), false);
-        for address in iter::once(&self.address).chain(&self.given_address) {
+        for address in &addresses::to_try(&self.local, self.peer, &self.address) {
             match handshake::connect(&self.local, self.peer, address, self.is_unknown).await {
                 Ok(Connection {
                     stream,

@@ -57,6 +57,8 @@ pub(crate) struct Standing {
     pub receiver_seat: Seat,
     /// The data directory by which the sender knows the receiver.
     pub receiver_directory: Option<String>,
+    /// Where the sender listens for peers, by its log and by its options.
+    pub sender_addresses: Vec<String>,
 }
 
 /// What a replica is among the sender's members.
@@ -79,6 +81,10 @@ impl Standing {
         out.push(self.receiver_seat as u8);
         let directory = self.receiver_directory.as_deref().unwrap_or_default();
         codec::put_bytes(&mut out, directory.as_bytes());
+        out.push(u8::try_from(self.sender_addresses.len()).expect("a replica names at most two"));
+        for address in &self.sender_addresses {
+            codec::put_bytes(&mut out, address.as_bytes());
+        }
         out
     }
 
@@ -90,6 +96,11 @@ impl Standing {
                 value: value.into(),
             })
         };
+        // An earlier version ends before this field.
+        let addresses = |reader: &mut Reader| -> Result<Vec<String>, DecodeError> {
+            let count = reader.u8("number of addresses").unwrap_or(0);
+            (0..count).map(|_| reader.string("address")).collect()
+        };
         Ok(Standing {
             newest_kind: reader.u8("newest kind")?,
             cluster_id: reader.string("cluster id")?,
@@ -99,6 +110,7 @@ impl Standing {
             settled_at: reader.u64("index of the members")?,
             receiver_seat: seat(reader)?,
             receiver_directory: Some(reader.string("directory id")?).filter(|id| !id.is_empty()),
+            sender_addresses: addresses(reader)?,
         })
     }
 }

@@ -130,6 +130,7 @@ fn standing() -> Standing {
         settled_at: 9,
         receiver_seat: Seat::Learner,
         receiver_directory: Some("e".into()),
+        sender_addresses: vec!["a:1".into(), "b:2".into()],
     }
 }
 
