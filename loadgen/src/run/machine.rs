@@ -1,6 +1,12 @@
-//! How this machine's processors spent the time of a run.
+//! How the processors that a run may use spent its time.
+
+mod quota;
 
 use std::fs;
+use std::path::Path;
+use std::time::Instant;
+
+use quota::Quota;
 
 /// The share of the time from which on the host disturbs a run. Such runs are made once more, and reports warn about them.
 pub const MUCH_STOLEN: f64 = 0.1;
@@ -8,49 +14,95 @@ pub const MUCH_STOLEN: f64 = 0.1;
 /// The share of the processors' time that something took, from 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct MachineUse {
-    /// The programs on this machine and its kernel.
+    /// The programs on this machine and its kernel. Under a quota, it is the used share of the quota if that is higher.
     pub busy: f64,
     /// The host of this virtual machine, for others.
     pub stolen: f64,
 }
 
-/// The time of all processors since the machine was started, in ticks of the kernel.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Ticks {
+/// The counters of the processors at one moment.
+#[derive(Debug)]
+pub(super) struct Reading {
+    at: Instant,
+    ticks: Ticks,
+    quotas: Vec<Quota>,
+}
+
+impl Reading {
+    /// Reads the counters; none without `/proc`.
+    pub(super) fn now() -> Option<Self> {
+        let read = |path| fs::read_to_string(path).ok();
+        let status = read("/proc/self/status").unwrap_or_default();
+        let cgroups = read("/proc/self/cgroup").unwrap_or_default();
+        Some(Reading {
+            at: Instant::now(),
+            ticks: Ticks::parse(&read("/proc/stat")?, |cpu| is_allowed(&status, cpu))?,
+            quotas: Quota::all(Path::new("/sys/fs/cgroup"), &cgroups),
+        })
+    }
+
+    /// Returns what took the time since `earlier`; none if no tick has passed.
+    pub(super) fn since(&self, earlier: &Reading) -> Option<MachineUse> {
+        let used = self.ticks.since(earlier.ticks)?;
+        let quotas = self.quotas.iter().zip(&earlier.quotas);
+        let shares = quotas.map(|(now, before)| now.used_since(before, self.at - earlier.at));
+        Some(MachineUse {
+            busy: shares.fold(used.busy, f64::max),
+            ..used
+        })
+    }
+}
+
+/// Whether a process with this `/proc/PID/status` may run on a processor. It has a line like `Cpus_allowed_list: 0-3,8`.
+fn is_allowed(status: &str, cpu: u32) -> bool {
+    let mut lines = status.lines();
+    let Some(list) = lines.find_map(|line| line.strip_prefix("Cpus_allowed_list:")) else {
+        return true;
+    };
+    list.trim().split(',').any(|range| {
+        let (first, last) = range.split_once('-').unwrap_or((range, range));
+        matches!((first.parse(), last.parse()), (Ok(first), Ok(last)) if (first..=last).contains(&cpu))
+    })
+}
+
+/// The time of some processors since the machine was started, in ticks of the kernel.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Ticks {
     idle: u64,
     stolen: u64,
     total: u64,
 }
 
 impl Ticks {
-    /// Reads the times until now; none without `/proc`.
-    pub(super) fn now() -> Option<Self> {
-        Ticks::parse(&fs::read_to_string("/proc/stat").ok()?)
-    }
-
-    /// Reads the first line: `cpu  user nice system idle iowait irq softirq steal guest guest_nice`.
-    fn parse(stat: &str) -> Option<Self> {
-        let mut fields = stat.lines().next()?.split_ascii_whitespace();
-        if fields.next() != Some("cpu") {
-            return None;
+    /// Adds up the lines of the processors that `counts`: `cpu0 user nice system idle iowait irq softirq steal guest …`.
+    fn parse(stat: &str, counts: impl Fn(u32) -> bool) -> Option<Self> {
+        let mut sum: Option<Ticks> = None;
+        for line in stat.lines() {
+            let mut fields = line.split_ascii_whitespace();
+            let cpu = fields
+                .next()
+                .and_then(|name| name.strip_prefix("cpu")?.parse().ok());
+            if !cpu.is_some_and(&counts) {
+                continue;
+            }
+            // `user` and `nice` include the time of guests.
+            let ticks: Vec<u64> = fields
+                .take(8)
+                .map_while(|field| field.parse().ok())
+                .collect();
+            let [_, _, _, idle, io_wait, _, _, stolen] = ticks[..] else {
+                return None;
+            };
+            let sum = sum.get_or_insert_default();
+            sum.idle += idle + io_wait;
+            sum.stolen += stolen;
+            sum.total += ticks.iter().sum::<u64>();
         }
-        // `user` and `nice` include the time of guests.
-        let ticks: Vec<u64> = fields
-            .take(8)
-            .map_while(|field| field.parse().ok())
-            .collect();
-        let [_, _, _, idle, io_wait, _, _, stolen] = ticks[..] else {
-            return None;
-        };
-        Some(Ticks {
-            idle: idle + io_wait,
-            stolen,
-            total: ticks.iter().sum(),
-        })
+        sum
     }
 
     /// Returns what took the time since `earlier`; none if no tick has passed.
-    pub(super) fn since(self, earlier: Ticks) -> Option<MachineUse> {
+    fn since(self, earlier: Ticks) -> Option<MachineUse> {
         // The kernel may correct a counter downwards.
         let total = self.total.saturating_sub(earlier.total);
         let share =
@@ -70,8 +122,12 @@ mod tests {
 
     #[test]
     fn shares_are_those_of_the_time_between_two_readings() {
-        let before = Ticks::parse("cpu  100 0 50 800 50 0 0 10 7 0\ncpu0 1 2 3\n").unwrap();
-        let after = Ticks::parse("cpu  140 5 60 820 60 2 3 20 9 0\n").unwrap();
+        let parse = |stat| Ticks::parse(stat, |cpu| cpu != 1).unwrap();
+        let before =
+            parse("cpu  9 9 9 9 9 9 9 9\ncpu0 100 0 50 800 50 0 0 10 7 0\ncpu1 0 0 0 0 0 0 0 0\n");
+        let after = parse(
+            "cpu  9 9 9 9 9 9 9 9\ncpu0 140 5 60 820 60 2 3 20 9 0\ncpu1 0 0 0 100 0 0 0 0\n",
+        );
         let used = after.since(before).unwrap();
         assert!((used.busy - 0.6).abs() < 1e-9, "{used:?}");
         assert!((used.stolen - 0.1).abs() < 1e-9, "{used:?}");
@@ -83,11 +139,19 @@ mod tests {
         for text in [
             "",
             "cpu",
-            "cpu  1 2 3",
-            "cpu0 1 2 3 4 5 6 7 8",
-            "cpu a b c d e f g h",
+            "cpu0 1 2 3",
+            "cpu  1 2 3 4 5 6 7 8",
+            "cpu0 a b c d e f g h",
         ] {
-            assert_eq!(Ticks::parse(text), None, "{text:?}");
+            assert_eq!(Ticks::parse(text, |_| true), None, "{text:?}");
         }
+    }
+
+    #[test]
+    fn only_the_listed_processors_are_allowed() {
+        let status = "Name:\ttelegraft\nCpus_allowed_list:\t1-2,5\n";
+        let allowed: Vec<u32> = (0..8).filter(|cpu| is_allowed(status, *cpu)).collect();
+        assert_eq!(allowed, [1, 2, 5]);
+        assert!(is_allowed("", 7));
     }
 }

@@ -48,7 +48,7 @@ use crate::systems;
 use crate::trace::{RecordError, Recording, RecordingPart};
 use crate::world::Checks;
 pub use error::RunError;
-use machine::Ticks;
+use machine::Reading;
 pub use machine::{MUCH_STOLEN, MachineUse};
 #[cfg(test)]
 pub(crate) use rows::config_hash;
@@ -456,12 +456,12 @@ async fn processors_in(window: Window, stop: &Stop) -> (f64, Option<MachineUse>)
         }
     };
     reached(window.from).await;
-    let (own_before, machine_before) = (own(), Ticks::now());
+    let (own_before, machine_before) = (own(), Reading::now());
     reached(window.to).await;
-    let machine = Ticks::now().zip(machine_before);
+    let machine = Reading::now().zip(machine_before);
     (
         (own() - own_before).max(0.0),
-        machine.and_then(|(now, before)| now.since(before)),
+        machine.and_then(|(now, before)| now.since(&before)),
     )
 }
 
