@@ -20,10 +20,11 @@ mod metrics;
 mod replica;
 mod stages;
 
+use std::collections::BTreeSet;
 use std::pin::pin;
-use std::sync::Arc;
 use std::time::Duration;
 
+use telegraft_cluster::http::MAX_MEMBERS;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -52,7 +53,9 @@ const MAX_SECONDS: u32 = 3600;
 pub struct Scraper {
     run_id: String,
     http: reqwest::Client,
-    replicas: Arc<[Addresses]>,
+    replicas: Vec<Addresses>,
+    /// The members that were there at first, and those that were added to `replicas` since; none before the first answer.
+    members: Option<BTreeSet<u64>>,
     leader: watch::Sender<Option<u64>>,
 }
 
@@ -67,6 +70,15 @@ pub struct Scraped {
     pub events: Vec<EventRow>,
 }
 
+fn addresses(urls: &[String]) -> Result<Vec<Addresses>, RoutesError> {
+    let routes = Routes::new(urls, Targets::Any)?;
+    let addresses = (0..routes.count()).map(|place| Addresses {
+        status: routes.url(place, "/v1/status"),
+        metrics: routes.url(place, "/metrics"),
+    });
+    Ok(addresses.collect())
+}
+
 /// The answers of one round of scrapes, in the replicas' order; none for a replica that did not answer.
 type Round = Vec<Option<Scrape>>;
 
@@ -76,15 +88,11 @@ impl Scraper {
     /// # Errors
     /// There are no replicas, or an address is no URL.
     pub fn new(run_id: String, urls: &[String]) -> Result<Scraper, RoutesError> {
-        let routes = Routes::new(urls, Targets::Any)?;
-        let addresses = (0..routes.count()).map(|place| Addresses {
-            status: routes.url(place, "/v1/status"),
-            metrics: routes.url(place, "/metrics"),
-        });
         Ok(Scraper {
             run_id,
             http: http_client(),
-            replicas: addresses.collect(),
+            replicas: addresses(urls)?,
+            members: None,
             leader: watch::Sender::new(None),
         })
     }
@@ -100,8 +108,8 @@ impl Scraper {
     /// The row of second `s` describes the time from `from` + `s` to `from` + `s` + 1, and needs
     /// the scrapes at both ends. The second in which `until` completes has no row. If the machine
     /// was too busy to scrape at the end of a second, that second has no row, and the next one has
-    /// no rates. Only the first hour is recorded.
-    pub async fn run(self, from: Instant, until: impl Future<Output = ()>) -> Scraped {
+    /// no rates. Only the first hour is recorded. A replica that joins the cluster meanwhile is scraped too.
+    pub async fn run(mut self, from: Instant, until: impl Future<Output = ()>) -> Scraped {
         let mut until = pin!(until);
         let mut ended = false;
         let mut rows = Rows::new(self.run_id.clone(), self.replicas.len(), from);
@@ -124,7 +132,7 @@ impl Scraper {
             // A late scrape belongs to the second in which it happens.
             let late = due.elapsed().as_secs();
             number = number.saturating_add(u32::try_from(late).unwrap_or(u32::MAX));
-            let mut scraping = pin!(self.round());
+            let mut scraping = pin!(ask_all(self.http.clone(), self.replicas.clone()));
             let round = loop {
                 tokio::select! {
                     biased;
@@ -134,7 +142,9 @@ impl Scraper {
                 }
             };
             self.leader.send_replace(leader(&round));
+            let joined = self.add_new_members(&round);
             rows.add(number, round);
+            rows.add_replicas(joined);
             number = number.saturating_add(1);
         }
         if !ended {
@@ -143,36 +153,60 @@ impl Scraper {
         rows.finish()
     }
 
-    /// Asks every replica at once.
-    async fn round(&self) -> Round {
-        let mut asking = JoinSet::new();
-        for place in 0..self.replicas.len() {
-            let (http, replicas) = (self.http.clone(), Arc::clone(&self.replicas));
-            asking.spawn(async move {
-                let scrape = Scrape::take(&http, &replicas[place]);
-                let scrape = timeout(SCRAPE_TIMEOUT, scrape).await;
-                (
-                    place,
-                    scrape.unwrap_or_else(|_| Err("no answer in time".to_owned())),
-                )
-            });
-        }
-        let mut round: Round = self.replicas.iter().map(|_| None).collect();
-        while let Some(asked) = asking.join_next().await {
-            match asked {
-                Ok((place, Ok(scrape))) => round[place] = Some(scrape),
-                Ok((place, Err(why))) => tracing::debug!(place, why, "a replica did not answer"),
-                Err(error) => tracing::error!(%error, "a scrape failed"),
+    /// Adds the members that have joined since the first round, once their addresses are known. Returns their ids.
+    fn add_new_members(&mut self, round: &Round) -> Vec<u64> {
+        let statuses = round.iter().flatten().map(|scrape| &scrape.status);
+        let Some(newest) = statuses.max_by_key(|status| (status.term, status.last_index)) else {
+            return Vec::new();
+        };
+        let all = || newest.members.iter().map(|member| member.id).collect();
+        let known = self.members.get_or_insert_with(all);
+        known.extend(round.iter().flatten().map(|scrape| scrape.status.id));
+        let mut joined = Vec::new();
+        for member in &newest.members {
+            if let Some(url) = &member.url
+                && self.replicas.len() < MAX_MEMBERS
+                && known.insert(member.id)
+                && let Ok(new) = addresses(std::slice::from_ref(url))
+            {
+                self.replicas.extend(new);
+                joined.push(member.id);
             }
         }
-        round
+        joined
     }
+}
+
+/// Asks every replica at once.
+async fn ask_all(http: reqwest::Client, replicas: Vec<Addresses>) -> Round {
+    let mut asking = JoinSet::new();
+    for (place, replica) in replicas.iter().cloned().enumerate() {
+        let http = http.clone();
+        asking.spawn(async move {
+            let scrape = Scrape::take(&http, &replica);
+            let scrape = timeout(SCRAPE_TIMEOUT, scrape).await;
+            (
+                place,
+                scrape.unwrap_or_else(|_| Err("no answer in time".to_owned())),
+            )
+        });
+    }
+    let mut round: Round = replicas.iter().map(|_| None).collect();
+    while let Some(asked) = asking.join_next().await {
+        match asked {
+            Ok((place, Ok(scrape))) => round[place] = Some(scrape),
+            Ok((place, Err(why))) => tracing::debug!(place, why, "a replica did not answer"),
+            Err(error) => tracing::error!(%error, "a scrape failed"),
+        }
+    }
+    round
 }
 
 /// The rows of a run.
 struct Rows {
     run_id: String,
-    rows: Vec<ClusterRow>,
+    /// Each row with the position of its replica.
+    rows: Vec<(usize, ClusterRow)>,
     /// The last round and its number.
     last: Option<(u32, Round)>,
     /// The replicas' ids. Until a replica answers, its id is assumed to be its position, from 1.
@@ -194,6 +228,12 @@ impl Rows {
         }
     }
 
+    /// Adds replicas, which the next round has too.
+    fn add_replicas(&mut self, ids: Vec<u64>) {
+        self.ids.extend(ids);
+        self.stages.resize_with(self.ids.len(), Stages::default);
+    }
+
     /// Adds a round. Round `n` ends second `n` − 1.
     fn add(&mut self, number: u32, round: Round) {
         for ((id, stages), scrape) in self.ids.iter_mut().zip(&mut self.stages).zip(&round) {
@@ -210,25 +250,27 @@ impl Rows {
             let highest = answers.map(|scrape| scrape.status.last_index).max();
             let begun = self.last.as_ref().filter(|(last, _)| *last == second);
             for (place, scrape) in round.iter().enumerate() {
-                let earlier = begun.and_then(|(_, round)| round[place].as_ref());
-                self.rows.push(match scrape {
+                let earlier = begun.and_then(|(_, round)| round.get(place)?.as_ref());
+                let row = match scrape {
                     Some(scrape) => scrape.row(&self.run_id, second, highest.unwrap_or(0), earlier),
                     None => unreachable(&self.run_id, second),
-                });
+                };
+                self.rows.push((place, row));
             }
         }
         self.last = Some((number, round));
     }
 
     /// Returns all rows, each with its replica's id.
-    fn finish(mut self) -> Scraped {
-        let ids = self.ids.iter().cycle();
-        for (row, id) in self.rows.iter_mut().zip(ids) {
-            row.replica = *id;
-        }
+    fn finish(self) -> Scraped {
+        let rows = self.rows.into_iter().map(|(place, row)| ClusterRow {
+            replica: self.ids[place],
+            ..row
+        });
+        let cluster = rows.collect();
         let stages = self.ids.into_iter().zip(self.stages);
         Scraped {
-            cluster: self.rows,
+            cluster,
             stages: stages
                 .flat_map(|(id, stages)| stages.rows(&self.run_id, id))
                 .collect(),

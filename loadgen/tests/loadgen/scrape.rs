@@ -5,7 +5,7 @@ use std::slice::from_ref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use telegraft_cluster::http::{LeaderInfo, NodeStatus};
+use telegraft_cluster::http::{LeaderInfo, MemberStatus, NodeStatus};
 use telegraft_loadgen::results::{ClusterRow, ReplicaRole, ResultDir};
 use telegraft_loadgen::scrape::{Scraped, Scraper};
 use tokio::sync::{Semaphore, oneshot, watch};
@@ -611,4 +611,42 @@ async fn a_replica_with_bad_answers_counts_as_unreachable() {
 
     assert!(Scraper::new("run-t1".to_owned(), &[]).is_err());
     assert!(Scraper::new("run-t1".to_owned(), &["nonsense".to_owned()]).is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_that_joins_gets_rows_with_its_lag() {
+    let answers = |status, round| Some((status, Used::after(round).text()));
+    let new = replica(move |round| answers(status(4, "learner", 1, Some(1), 300), round)).await;
+    let new_url = new.url.clone();
+    let leader = replica(move |round| {
+        let member = |id, url| MemberStatus {
+            id,
+            peer: format!("127.0.0.1:{id}"),
+            voter: id == 1,
+            url,
+        };
+        let mut status = status(1, "leader", 1, Some(1), 1000);
+        status.members.push(member(1, None));
+        if round >= 1 {
+            status.members.push(member(4, Some(new_url.clone())));
+        }
+        answers(status, round)
+    })
+    .await;
+    let mut running = Running::start(from_ref(&leader.url));
+    running.seconds(3).await;
+    let rows = running.rows().await;
+    let lags: Vec<_> = rows
+        .iter()
+        .map(|row| (row.second, row.replica, row.lag_entries))
+        .collect();
+    let (none, behind) = (Some(0), Some(700));
+    let expected = [
+        (0, 1, none),
+        (1, 1, none),
+        (1, 4, behind),
+        (2, 1, none),
+        (2, 4, behind),
+    ];
+    assert_eq!(lags, expected);
 }
