@@ -115,6 +115,15 @@ pub fn parse_number(text: &str) -> Result<f64, ValueError> {
     }
 }
 
+/// Returns a duration for people. Unlike [`duration_text`], it rounds one of a second or more to milliseconds.
+pub(crate) fn rounded_duration_text(duration: Duration) -> String {
+    if duration.as_secs() == 0 || duration.subsec_nanos().is_multiple_of(100_000_000) {
+        return duration_text(duration);
+    }
+    let seconds = format!("{:.3}", duration.as_secs_f64());
+    format!("{}s", seconds.trim_end_matches('0').trim_end_matches('.'))
+}
+
 /// Returns the shortest text that [`parse_duration`] reads as `duration`.
 pub fn duration_text(duration: Duration) -> String {
     let nanos = duration.as_nanos();
@@ -266,6 +275,19 @@ mod tests {
         for text in ["0", "128", "1000", "1KiB", "60KiB", "1MiB", "1025", "3GiB"] {
             let bytes = parse_size(text).expect(text);
             assert_eq!(size_text(bytes), text);
+        }
+    }
+
+    #[test]
+    fn long_durations_are_rounded_for_people() {
+        for (exact, rounded) in [
+            ("27005940us", "27.006s"),
+            ("20000001us", "20s"),
+            ("2500ms", "2500ms"),
+            ("1500us", "1500us"),
+        ] {
+            let duration = parse_duration(exact).expect(exact);
+            assert_eq!(rounded_duration_text(duration), rounded);
         }
     }
 

@@ -175,7 +175,8 @@ async fn a_terminal_shows_progress_bars() {
     let ended = Running::start(command.env("TERM", "xterm")).ended().await;
     let output = ended.exits_with(0).stdout;
     assert!(output.contains("0/1 runs, 0:0"), "{output}");
-    assert!(output.contains("null-mixed-t1: warming up"), "{output}");
+    assert!(output.contains(", null-mixed-t1"), "{output}");
+    assert!(output.contains("] warming up"), "{output}");
     assert!(
         output.contains("null-mixed-t1: ") && output.contains("\r"),
         "{output}"

@@ -15,6 +15,8 @@ use crate::suite::Suite;
 const OVERHEAD: Duration = Duration::from_secs(3);
 /// How often the bars are drawn while nothing is reported.
 const REDRAW: Duration = Duration::from_millis(250);
+/// The width of the narrowest usual terminal.
+const COLUMNS: usize = 80;
 
 /// How the progress is shown.
 enum Display {
@@ -37,8 +39,6 @@ pub(crate) struct Progress {
     begun: usize,
     /// How long a run takes on average.
     each: Duration,
-    /// The name of the current run.
-    title: String,
     /// The number of runs that an earlier job has finished.
     before: usize,
     /// The length of a run's window in seconds.
@@ -56,16 +56,16 @@ impl Progress {
         } else {
             let (template, bar) = match runs {
                 Some(runs) => (
-                    "[{bar:24}] {pos}/{len} runs, {msg}",
+                    "[{bar:10}] {pos}/{len} runs, {wide_msg}",
                     ProgressBar::new((before + runs) as u64),
                 ),
-                None => ("{pos} runs", ProgressBar::no_length()),
+                None => ("{pos} runs, {wide_msg}", ProgressBar::no_length()),
             };
             let style = ProgressStyle::with_template(template)
                 .expect("the template is well-formed")
                 .progress_chars("=> ");
             let bar = all.add(bar.with_style(style));
-            let style = ProgressStyle::with_template("[{bar:24}] {msg}")
+            let style = ProgressStyle::with_template("[{bar:10}] {wide_msg}")
                 .expect("the template is well-formed")
                 .progress_chars("=> ");
             let run = ProgressBar::new(suite.duration.as_secs().max(1)).with_style(style);
@@ -83,7 +83,6 @@ impl Progress {
             runs,
             begun: 0,
             each: suite.warmup + suite.duration + OVERHEAD,
-            title: String::new(),
             before,
             seconds: suite.duration.as_secs().max(1),
         }
@@ -93,7 +92,6 @@ impl Progress {
     pub(crate) fn begin(&mut self, title: &str) {
         let done = self.begun;
         self.begun += 1;
-        title.clone_into(&mut self.title);
         if let Ok(count) = u32::try_from(done)
             && count > 0
         {
@@ -113,12 +111,13 @@ impl Progress {
         };
         match &self.shown {
             Display::Nowhere => {}
-            Display::Lines if left.is_empty() => say!("[{place}] {}", self.title),
-            Display::Lines => say!("[{place}] {} ({left})", self.title),
+            Display::Lines if left.is_empty() => say!("[{place}] {title}"),
+            Display::Lines => say!("[{place}] {title} ({left})"),
             Display::Bars { suite, run, .. } => {
                 run.set_position(0);
                 suite.set_position((self.before + done) as u64);
-                suite.set_message(left);
+                let parts = [left.as_str(), title];
+                suite.set_message(parts.join(", ").trim_start_matches(", ").to_owned());
             }
         }
     }
@@ -126,7 +125,7 @@ impl Progress {
     /// Reports what the current run does now.
     pub(crate) fn stage(&self, what: &str) {
         if let Display::Bars { run, .. } = &self.shown {
-            run.set_message(format!("{}: {what}", self.title));
+            run.set_message(what.to_owned());
         }
     }
 
@@ -146,8 +145,7 @@ impl Progress {
         };
         run.set_position((tick.second as u64 + 1).min(self.seconds));
         run.set_message(format!(
-            "{}: {}/s, p50 {}, p99 {}, {errors} errors{queued}{leader}",
-            self.title,
+            "{}/s, p50 {}, p99 {}, {errors} errors{queued}{leader}",
             counts.ok,
             at(500),
             at(990),
@@ -160,7 +158,7 @@ impl Progress {
             Display::Nowhere => {}
             Display::Lines => say!("  {summary}"),
             // The terminal may have been closed; ignore the error.
-            Display::Bars { all, .. } => drop(all.println(summary)),
+            Display::Bars { all, .. } => drop(all.println(folded(summary))),
         }
     }
 
@@ -170,5 +168,36 @@ impl Progress {
             run.finish_and_clear();
             suite.finish_and_clear();
         }
+    }
+}
+
+/// Breaks a long line after its commas. A terminal would break it anywhere, also inside a number.
+fn folded(line: &str) -> String {
+    let mut lines = vec![String::new()];
+    for part in line.split_inclusive(", ") {
+        let last = lines.last_mut().expect("there is one");
+        if last.is_empty() || last.chars().count() + part.trim_end().chars().count() <= COLUMNS {
+            last.push_str(part);
+        } else {
+            lines.push(format!("  {part}"));
+        }
+    }
+    let lines: Vec<&str> = lines.iter().map(|line| line.trim_end()).collect();
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_summary_breaks_between_its_numbers() {
+        let first = "telegraft-3-write-heavy-some-part-t1: 21600/s, p50 2.60 ms, p99 12.00 ms,";
+        let line = format!("{first} 1234567 missed, audit ok");
+        assert_eq!(
+            folded(&line),
+            format!("{first}\n  1234567 missed, audit ok")
+        );
+        assert_eq!(folded("short, line"), "short, line");
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{Suite, SuiteError};
-use crate::values::duration_text;
+use crate::values::rounded_duration_text;
 
 /// Lists the configurations of a suite in the order of their runs, and the total time under load.
 ///
@@ -31,13 +31,13 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     let load = each.saturating_mul(runs);
     let load = match load.as_secs() {
         seconds if seconds >= 120 => format!("{} min", seconds.div_ceil(60)),
-        _ => duration_text(load),
+        _ => rounded_duration_text(load),
     };
     let s = if runs == 1 { "" } else { "s" };
     text += &format!(
         "\n{runs} run{s} of {} + {}: {load} of load, and a second or two around each.\n",
-        duration_text(suite.warmup),
-        duration_text(suite.duration)
+        rounded_duration_text(suite.warmup),
+        rounded_duration_text(suite.duration)
     );
     Ok(text)
 }
