@@ -103,6 +103,14 @@ pub(super) fn as_recorded(estimate: Estimate, share: f64) -> Estimate {
 /// The width of a histogram's buckets as a fraction of their values (three significant digits).
 pub(super) const BUCKET: f64 = 1.0 / 1024.0;
 
+/// Returns the value with the digits that it has in tables.
+pub(super) fn rounded(estimate: Estimate) -> Number {
+    match estimate.interval {
+        Some(Interval { low, high }) => Number::with_interval(estimate.value, low, high)[0],
+        None => Number::sig3(estimate.value),
+    }
+}
+
 /// Returns the value and the interval as cells.
 pub(super) fn estimate(estimate: Option<Estimate>) -> [Cell; 2] {
     let Some(estimate) = estimate else {

@@ -5,7 +5,7 @@ use telegraft_loadgen::results::Environment;
 use super::text::one_line;
 use crate::data::{Data, Run, Source};
 use crate::number::sig3;
-use crate::summary::settings;
+use crate::summary::{CONDITIONS, NO_CONDITION, settings};
 
 /// The value of a setting that does not apply, such as the mailbox of `null`.
 pub(super) const NOTHING: &str = "-";
@@ -25,12 +25,15 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
         "mailbox",
         "clients",
         "message bytes",
-    ] {
+    ]
+    .into_iter()
+    .chain(CONDITIONS)
+    {
         let value = of_runs(runs, |run| {
             let found = settings(run.any()).into_iter().find(|(n, _)| *n == name);
             found.map_or(String::new(), |(_, value)| value)
         });
-        if !value.is_empty() {
+        if !value.is_empty() && (value != NO_CONDITION || !CONDITIONS.contains(&name)) {
             parts.push(format!("{name} {value}"));
         }
     }

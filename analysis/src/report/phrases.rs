@@ -4,9 +4,10 @@ use telegraft_loadgen::suite::System;
 
 use crate::data::{ALL, SEND};
 use crate::number::sig3;
+use crate::report::conditions::listed;
 use crate::report::results::speed::several;
 use crate::stats::{Estimate, Interval};
-use crate::summary::Group;
+use crate::summary::{CONDITIONS, Group, NO_CONDITION};
 
 /// The numbers that are written as words.
 const WORDS: [&str; 11] = [
@@ -34,6 +35,14 @@ pub(crate) fn replicas(group: &Group<'_>) -> String {
         (_, true) => replicas,
         (_, false) => format!("{replicas} of {}", row.system),
     }
+}
+
+/// Names what slows down the network and the disks of a configuration: `added rtt 20 ms and least sync time 5 ms`.
+pub(crate) fn delays(group: &Group<'_>) -> Option<String> {
+    let settings = group.settings.iter();
+    let set = settings.filter(|(name, value)| CONDITIONS.contains(name) && value != NO_CONDITION);
+    let set: Vec<String> = set.map(|(name, value)| format!("{name} {value}")).collect();
+    (!set.is_empty()).then(|| listed(&set, "and"))
 }
 
 /// Returns `s` if the configuration is singular: `one replica handle|s`.

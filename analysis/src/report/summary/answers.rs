@@ -7,10 +7,11 @@ use telegraft_loadgen::results::LatencyUs;
 use crate::alike::{differing, same_but_replicas};
 use crate::data::{ALL, Op, SEND};
 use crate::number::{plain, sig3};
-use crate::report::cells::ms;
+use crate::report::cells::{ms, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::{
-    self, Change, change, mix, number, operations, replicas, sentence, share_of_sends, verb_ending,
+    self, Change, change, delays, mix, number, operations, replicas, sentence, share_of_sends,
+    verb_ending,
 };
 use crate::report::results::failover;
 use crate::report::results::floor;
@@ -19,7 +20,7 @@ use crate::report::results::latency::is_open;
 use crate::report::results::replicas::{latency_ratio, throughput_ratio};
 use crate::report::results::speed::several;
 use crate::report::results::systems;
-use crate::stats::{self, Estimate};
+use crate::stats::{self, Estimate, MIN_TRIALS};
 use crate::summary::Group;
 
 /// The maximum number of workloads in one sentence.
@@ -82,6 +83,17 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     answered.collect()
 }
 
+/// Ends a sentence about a configuration. It names the delays, and the number of trials if they are too few for an interval.
+fn ended(text: &str, group: &Group<'_>) -> String {
+    let delays = delays(group).map(|delays| format!(", with {delays}"));
+    let trials = match group.valid().count() {
+        1 => ", in one trial".to_owned(),
+        few @ 2..MIN_TRIALS => format!(", in {} trials", number(few)),
+        _ => String::new(),
+    };
+    sentence(&format!("{text}{}{trials}.", delays.unwrap_or_default()))
+}
+
 /// The operation that represents a group: all operations together, or the only one.
 fn whole<'a>(group: &Group<'a>) -> &'a Op {
     group.operations().last().copied().unwrap_or(ALL)
@@ -105,6 +117,7 @@ fn speed(context: &Context<'_>) -> Option<String> {
     let same = |group: &&&Group<'_>| {
         let (one, other) = (group.any(), first.any());
         (one.replicas, &one.system) == (other.replicas, &other.system)
+            && delays(group) == delays(first)
     };
     let groups: Vec<_> = groups.iter().filter(same).take(MAX_WORKLOADS).collect();
     let mut mixes: Vec<String> = groups.iter().map(|group| mix(group)).collect();
@@ -116,17 +129,18 @@ fn speed(context: &Context<'_>) -> Option<String> {
     }
     let parts = groups.iter().zip(&mixes).enumerate();
     let parts = parts.filter_map(|(nth, (group, mix))| {
-        let rate = sig3(throughput(group)?.value);
+        let rate = rounded(throughput(group)?);
         let what = if nth == 0 { " operations a second" } else { "" };
         Some(format!("{rate}{what} ({mix})"))
     });
     let parts: Vec<String> = parts.collect();
-    Some(sentence(&format!(
-        "{} handle{} {}.",
+    let text = format!(
+        "{} handle{} {}",
         replicas(first),
         verb_ending(first),
         crate::report::conditions::listed(&parts, "and")
-    )))
+    );
+    Some(ended(&text, first))
 }
 
 fn latency(context: &Context<'_>) -> Option<String> {
@@ -156,21 +170,22 @@ fn latency(context: &Context<'_>) -> Option<String> {
     };
     let what = several(op);
     let verb = format!("{} answer{}", replicas(group), verb_ending(group));
-    Some(match (pooled.at(500), pooled.at(990)) {
+    let text = match (pooled.at(500), pooled.at(990)) {
         (LatencyUs::Known(half), LatencyUs::Known(most)) => format!(
-            "{load}, {verb} half of the {what} within {} ms and 99 % within {} ms.",
+            "{load}, {verb} half of the {what} within {} ms and 99 % within {} ms",
             sig3(ms(half)),
             sig3(ms(most))
         ),
         (LatencyUs::Known(half), LatencyUs::BeyondTimeout) => format!(
-            "{load}, {verb} half of the {what} within {} ms, but more than 1 % not before the timeout.",
+            "{load}, {verb} half of the {what} within {} ms, but more than 1 % not before the timeout",
             sig3(ms(half)),
         ),
         (LatencyUs::BeyondTimeout, _) => {
-            format!("{load}, {verb} fewer than half of the {what} before the timeout.")
+            format!("{load}, {verb} fewer than half of the {what} before the timeout")
         }
         _ => return None,
-    })
+    };
+    Some(ended(&text, group))
 }
 
 fn by_replicas(context: &Context<'_>) -> Option<String> {
@@ -218,20 +233,21 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
         parts.push(format!("{who} handle {how}"));
     }
     let parts = parts.join("; ");
-    Some(sentence(&format!("{parts} ({}).", mix(first))))
+    Some(ended(&format!("{parts} ({})", mix(first)), middle))
 }
 
 /// Compares the response times of the largest and the smallest cluster.
 fn latency_by_replicas(groups: &[&Group<'_>]) -> Option<String> {
     let (fewer, more) = (groups.first()?, groups.last()?);
     let ratio = latency_ratio(more, fewer, whole(more), 990)?;
-    Some(format!(
-        "With {} instead of {}, the p99 response time is {} ({}).",
+    let text = format!(
+        "With {} instead of {}, the p99 response time is {} ({})",
         replicas(more),
         number(fewer.any().replicas),
         phrases::latency(ratio),
         more.any().workload
-    ))
+    );
+    Some(ended(&text, more))
 }
 
 /// Compares the workload with the most sends with the one with the fewest.
@@ -244,21 +260,23 @@ fn workload(context: &Context<'_>) -> Option<String> {
         groups.iter().min_by(by_sends)?,
         groups.iter().max_by(by_sends)?,
     );
-    if mix(reads) == mix(sends) || reads.any().replicas != sends.any().replicas {
+    let is_alike = reads.any().replicas == sends.any().replicas && delays(reads) == delays(sends);
+    if mix(reads) == mix(sends) || !is_alike {
         return None;
     }
     let ratio = stats::ratio(
         &reads.ok_per_s_by_trial(whole(reads)),
         &sends.ok_per_s_by_trial(whole(sends)),
     )?;
-    Some(format!(
-        "With {} instead of {}, {} handle{} {}.",
+    let text = format!(
+        "With {} instead of {}, {} handle{} {}",
         mix(reads),
         mix(sends),
         replicas(reads),
         verb_ending(reads),
         operations(ratio)
-    ))
+    );
+    Some(ended(&text, reads))
 }
 
 /// Compares a cluster that does not wait for its disks with the usual one.
@@ -280,10 +298,11 @@ fn disk(context: &Context<'_>) -> Option<String> {
     } else {
         "is"
     };
-    Some(format!(
-        "Without waiting for the disk, {} {verb} {how}.",
+    let text = format!(
+        "Without waiting for the disk, {} {verb} {how}",
         replicas(usual)
-    ))
+    );
+    Some(ended(&text, usual))
 }
 
 /// Returns how long the usual cluster accepts no writes after a fault.
@@ -292,13 +311,14 @@ fn outage(context: &Context<'_>) -> Option<String> {
     let is_usual = |group: &&Group<'_>| group.any().replicas == USUAL_REPLICAS;
     let of = |group: &Group<'_>| {
         let outage = failover::outage_ms(group)?;
-        Some(format!(
-            "After a {}, {} accept{} no write for {} ms.",
+        let text = format!(
+            "After a {}, {} accept{} no write for {} ms",
             failover::faults(group).trim_start_matches("a "),
             replicas(group),
             verb_ending(group),
-            sig3(outage.value)
-        ))
+            rounded(outage)
+        );
+        Some(ended(&text, group))
     };
     let usual = groups().filter(is_usual).find_map(of);
     usual.or_else(|| groups().find_map(of))

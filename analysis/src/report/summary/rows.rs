@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use std::collections::BTreeMap;
+
 use serde::{Serialize, Serializer};
 use telegraft_loadgen::results::{LatencyUs, LogStorage};
 use telegraft_loadgen::suite::System;
@@ -12,11 +14,12 @@ use crate::number::{Number, count};
 use crate::report::cells::{self, estimate, ms};
 use crate::report::conditions::listed;
 use crate::report::context::Context;
+use crate::report::phrases::delays;
 use crate::report::results::speed::share_of_null;
 use crate::report::results::systems;
 use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, MARK, Table};
 use crate::report::text::Text;
-use crate::stats::{self, Estimate, Interval, MIN_TRIALS};
+use crate::stats::{self, Estimate, MIN_TRIALS};
 use crate::summary::{CLOSED, Group};
 
 /// A row of a summary: one configuration with all its operations.
@@ -172,13 +175,34 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
             format!("{least} to {most}")
         };
         notes.push(if most >= MIN_TRIALS {
-            format!("Intervals (±): 95 %, from {number} trials.")
+            format!("Intervals: 95 %, from {number} trials.")
         } else {
             format!("Intervals need {MIN_TRIALS} trials.")
         });
     }
-    notes.extend(conditions(&groups(context)));
+    let groups = groups(context);
+    notes.extend(conditions(&groups));
+    notes.extend(delayed(&groups));
     notes
+}
+
+/// For example `With added rtt 20 ms.` If only some rows have a delay, the sentence names their workloads.
+fn delayed(groups: &[&Group<'_>]) -> Vec<String> {
+    let mut by_delay: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for group in groups {
+        if let Some(delay) = delays(group) {
+            let workload = group.any().workload.clone();
+            by_delay.entry(delay).or_default().push(workload);
+        }
+    }
+    let sentences = by_delay.into_iter().map(|(delay, mut workloads)| {
+        if workloads.len() == groups.len() {
+            return format!("With {delay}.");
+        }
+        workloads.dedup();
+        format!("With {delay}: {}.", listed(&workloads, "and"))
+    });
+    sentences.collect()
 }
 
 /// For example `64 clients, 128-byte messages, synced by a majority.`
@@ -266,18 +290,4 @@ pub(super) fn percent(share: Estimate) -> Number {
         value: share.value * 100.0,
         decimals: 0,
     }
-}
-
-/// Returns a value and the larger distance to an end of its interval, with equal precision.
-pub(super) fn plus_minus(estimate: Estimate) -> (Number, Option<Number>) {
-    let Some(Interval { low, high }) = estimate.interval else {
-        return (Number::sig3(estimate.value), None);
-    };
-    let half = (high - estimate.value).max(estimate.value - low);
-    let [value, ..] = Number::with_interval(estimate.value, low, high);
-    let half = Number {
-        value: half,
-        decimals: value.decimals,
-    };
-    (value, (half.value > 0.0).then_some(half))
 }
