@@ -125,7 +125,7 @@ impl Common {
             promised_until: self.promised_until,
             refill_to: self.refill_to,
             removed_at: self.removed_at,
-            acknowledged: self.acknowledged.clone(),
+            acknowledged: BTreeMap::new(),
             older_copies: self.older_copies.clone(),
             answered_reads: self.answered_reads.clone(),
             open_fetches: self.open_fetches.clone(),

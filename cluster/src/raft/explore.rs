@@ -187,11 +187,24 @@ pub(super) fn kind(body: &Body) -> u8 {
 
 impl Raft {
     /// Returns an independent copy, which draws its election timeouts from `seed`.
+    ///
+    /// The copy does not notice followers that lose what they have acknowledged so far. That depends on the order of rounds,
+    /// which the hash leaves out, and a model checker's disks lose nothing.
     pub fn fork(&self, seed: u64) -> Raft {
+        let mut role = self.role.clone();
+        if let RoleState::Leader(leader) = &mut role {
+            leader.forget_acknowledgements();
+        }
         Raft {
             common: self.common.fork(seed),
-            role: self.role.clone(),
+            role,
         }
+    }
+
+    /// Whether this replica has found a follower that lacks what it has acknowledged, and the driver has not been told.
+    #[doc(hidden)]
+    pub fn has_found_older_copy(&self) -> bool {
+        !self.common.older_copies.is_empty()
     }
 
     /// The entries in memory, in order. That is the whole log until it exceeds

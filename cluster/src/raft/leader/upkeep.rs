@@ -29,6 +29,13 @@ impl Leader {
         }
     }
 
+    /// Forgets what would show that a follower has lost entries.
+    pub(in crate::raft) fn forget_acknowledgements(&mut self) {
+        for peer in self.peers.values_mut() {
+            peer.acknowledged = 0;
+        }
+    }
+
     /// Returns the progress of each peer.
     pub(in crate::raft) fn progress(&self) -> Vec<PeerProgress> {
         let peers = self.peers.iter();

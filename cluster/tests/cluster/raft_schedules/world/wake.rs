@@ -82,7 +82,9 @@ impl World<'_> {
         let local = self.node(id).clock.read(now);
         let core = self.node(id).core.as_mut().expect("it runs");
         let effects = core.take_effects(local);
+        let suspects = core.has_found_older_copy();
         self.judge.effects(id, &effects, &self.disks, local)?;
+        rule!(!suspects, "{id} takes a sound follower for an older copy");
         if completed {
             let status = self.nodes[&id].core.as_ref().map(Raft::status);
             let durable = status.map_or(0, |status| status.durable_index);
