@@ -239,7 +239,9 @@ async fn an_slo_that_no_rate_meets_is_reported() {
     let outcome = run(job, pending()).await.unwrap();
     assert_recorded(&outcome);
     let text = outcome.text();
-    let rates: Vec<f64> = outcome.probes.iter().map(|probe| probe.rate).collect();
+    let mut rates: Vec<f64> = outcome.probes.iter().map(|probe| probe.rate).collect();
+    // A probe that the machine has disturbed is repeated.
+    rates.dedup();
     assert_eq!(rates, [4.0, 2.0, 1.0], "{text}");
     assert!(outcome.probes.iter().all(|probe| !probe.meets), "{text}");
     let found = outcome.found.unwrap();
