@@ -11,6 +11,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_loadgen::results::BuildInfo;
 use telegraft_loadgen::suite::{ConditionOverrides, Overrides, System, Targets};
+use telegraft_loadgen::trace::Columns;
 use telegraft_loadgen::values::{parse_count, parse_duration, parse_number};
 
 use crate::conditions::{self, ConditionArgs};
@@ -82,11 +83,21 @@ pub(crate) struct LoadArgs {
     /// Write the operations of a single run to a file, for --replay.
     #[arg(long, value_name = "FILE.csv")]
     pub(crate) record: Option<PathBuf>,
-    /// Replay recorded operations instead of a workload.
+    /// Replay a recording or a chat export instead of a workload.
     ///
-    /// The file comes from --record, or has the columns offset, user, operation, room and size.
+    /// The file comes from --record, or is a table with a time, a user and a room for each message.
+    /// --explain shows how it is understood.
     #[arg(long, value_name = "FILE.csv")]
     replay: Option<PathBuf>,
+    /// Columns of the replayed file, such as time=created,room=room_id.
+    ///
+    /// The meanings are time, date, offset, user, room, operation, size and text. Columns with usual
+    /// names are found without this option. An empty name, as in size=, leaves a column out.
+    #[arg(long, value_name = "MEANING=NAME,…")]
+    columns: Option<Columns>,
+    /// Replay only the busiest stretch of this length, such as 10m.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    busiest: Option<Duration>,
     /// Speed of the replay: 2 is twice as fast as recorded.
     #[arg(long, value_name = "FACTOR")]
     speed: Option<f64>,
@@ -98,6 +109,8 @@ impl LoadArgs {
         Overrides {
             rate: self.rate,
             trace: self.replay,
+            columns: self.columns,
+            busiest: self.busiest,
             speed: self.speed,
             ..self.run.overrides()
         }

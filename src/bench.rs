@@ -36,6 +36,9 @@ Examples:
     telegraft bench chat --record day.csv
     telegraft bench --replay day.csv --replicas 1,3,5
 
+  Replay the busiest ten minutes of a chat export:
+    telegraft bench --replay export.csv --busiest 10m
+
   Stop a suite with Ctrl-C, and run the rest later:
     telegraft bench --out results/mine
     telegraft bench --resume results/mine";
@@ -73,8 +76,8 @@ pub(crate) struct Args {
         value_name = "DIR",
         help_heading = heading::RUNS,
         conflicts_with_all = [
-            "suite", "SuiteArgs", "RunArgs", "rate", "record", "replay", "speed", "ReplicaArgs",
-            "ConditionArgs", "explain", "out",
+            "suite", "SuiteArgs", "RunArgs", "rate", "record", "replay", "columns", "busiest",
+            "speed", "ReplicaArgs", "ConditionArgs", "explain", "out",
         ]
     )]
     resume: Option<PathBuf>,

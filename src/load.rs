@@ -7,8 +7,7 @@ use telegraft_loadgen::job;
 use telegraft_loadgen::load::{self, Job, Outcome};
 use telegraft_loadgen::plan::Share;
 use telegraft_loadgen::results::utc;
-use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::suite::{self, System};
+use telegraft_loadgen::suite::System;
 use telegraft_loadgen::target::parse_target;
 
 use crate::args::{self, LoadArgs};
@@ -110,20 +109,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let workload = args.workload.unwrap_or_else(|| "write-heavy".to_owned());
     if args.explain {
         let suite = load::single_run_suite(&workload, &overrides).map_err(Failure::usage)?;
-        let workload = suite.workloads[0].clone();
-        let trace = Scenario::read_trace(&workload).map_err(Failure::usage)?;
-        let scenario = Scenario::new(workload, suite.seed, trace).map_err(Failure::usage)?;
-        let lengths = job::lengths(&scenario, &overrides, &suite)?;
-        let mut text = suite::explain(scenario.workload(), lengths.warmup, lengths.duration);
-        if let Some(trace) = scenario.trace() {
-            text.push_str(&format!(
-                "The recording has {} operations of {} users in {} rooms.\n",
-                trace.steps.len(),
-                trace.users.len(),
-                trace.rooms.len()
-            ));
-        }
-        output::print(&text)?;
+        output::print(&job::explain(&suite, &overrides)?)?;
         return Ok(Exit::Done);
     }
     let quiet = args.output.quiet;

@@ -154,9 +154,9 @@ fn only_telegraft_runs(suite: &Suite) -> Option<String> {
 /// When the suite, a workload or an override is wrong.
 pub fn explain(name: &str, overrides: &Overrides) -> Result<String, JobError> {
     let mut suite = load_suite(name, overrides)?;
-    let runs = plan(&suite)?;
+    let (runs, recordings) = plan::plan_and_describe(&suite)?;
     fit_recording(&mut suite, &runs, overrides)?;
-    Ok(suite::outline(&suite)?)
+    Ok(suite::outline(&suite)? + &recordings)
 }
 
 /// Sets the suite's lengths to those of the recording that replaces its workloads, if there is one.

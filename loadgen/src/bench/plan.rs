@@ -3,13 +3,18 @@
 use super::fresh::{Planned, SharedTrace};
 use crate::job::JobError;
 use crate::run::Scenario;
-use crate::suite::{Arrival, Suite, Workload, in_turn};
+use crate::suite::{Suite, Workload, in_turn};
 
 /// Returns the runs of a suite. Each trial runs all configurations before the next trial begins, so
 /// that slow changes of the machine affect all systems alike.
 pub(super) fn plan(suite: &Suite) -> Result<Vec<Planned>, JobError> {
+    Ok(plan_and_describe(suite)?.0)
+}
+
+/// Does the same as [`plan`], and describes how the recordings were understood.
+pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String), JobError> {
     let configurations = suite.configurations()?;
-    let mut traces = Traces(Vec::new());
+    let mut traces = Traces::default();
     let mut runs = Vec::new();
     for (trial, configuration) in in_turn(&configurations) {
         runs.push(Planned {
@@ -25,23 +30,30 @@ pub(super) fn plan(suite: &Suite) -> Result<Vec<Planned>, JobError> {
             seed: suite.seed.wrapping_add(u64::from(trial) - 1),
         });
     }
-    Ok(runs)
+    Ok((runs, traces.understood))
 }
 
-/// The recordings that were read, each with the arrival that names it, so that each is read once.
-struct Traces(Vec<(Arrival, SharedTrace)>);
+/// The recordings that were read, so that each is read once.
+#[derive(Default)]
+struct Traces<'a> {
+    read: Vec<(&'a Workload, SharedTrace)>,
+    understood: String,
+}
 
-impl Traces {
-    fn read(&mut self, workload: &Workload) -> Result<SharedTrace, JobError> {
-        let is_known = |(arrival, _): &&(Arrival, SharedTrace)| *arrival == workload.arrival;
-        if let Some((_, trace)) = self.0.iter().find(is_known) {
+impl<'a> Traces<'a> {
+    fn read(&mut self, workload: &'a Workload) -> Result<SharedTrace, JobError> {
+        let known = self.read.iter().find(|(other, _)| {
+            other.arrival == workload.arrival && other.selection == workload.selection
+        });
+        if let Some((_, trace)) = known {
             return Ok(trace.clone());
         }
-        let trace = Scenario::read_trace(workload).map_err(JobError::Scenario)?;
-        if trace.is_some() {
-            self.0.push((workload.arrival.clone(), trace.clone()));
-        }
-        Ok(trace)
+        let Some((trace, understood)) = Scenario::read_and_describe(workload)? else {
+            return Ok(None);
+        };
+        self.understood += &understood;
+        self.read.push((workload, Some(trace.clone())));
+        Ok(Some(trace))
     }
 }
 

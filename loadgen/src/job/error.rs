@@ -35,8 +35,8 @@ pub enum JobError {
     Scenario(#[from] ScenarioError),
     /// A recording is longer than a run may be.
     #[error(
-        "the recording takes {:.2} hours, and a run counts for one at most: say --duration, or a \
-         higher --speed",
+        "the recording takes {:.2} hours, and a run counts for one at most: replay its busiest \
+         stretch with --busiest 10m, its start with --duration, or all of it with a higher --speed",
         .0.as_secs_f64() / 3600.0
     )]
     LongRecording(Duration),

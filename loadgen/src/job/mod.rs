@@ -14,7 +14,7 @@ use rand::rngs::SysRng;
 
 use crate::results::{BuildInfo, Environment, ResultDir, ResultsError};
 use crate::run::Scenario;
-use crate::suite::{MAX_DURATION, Overrides, Suite};
+use crate::suite::{self, MAX_DURATION, Overrides, Suite};
 pub use error::{JobError, ResumeError, SearchError};
 pub(crate) use progress::Progress;
 pub(crate) use usage::Usage;
@@ -100,4 +100,17 @@ pub fn lengths(
         return Err(JobError::LongRecording(duration));
     }
     Ok(Lengths { warmup, duration })
+}
+
+/// Describes the first workload of `suite`, and how its recording is understood if it has one.
+///
+/// # Errors
+/// When the recording is wrong or too long, or the operations cannot be drawn.
+pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError> {
+    let workload = &suite.workloads[0];
+    let (trace, understood) = Scenario::read_and_describe(workload)?.unzip();
+    let scenario = Scenario::new(workload.clone(), suite.seed, trace)?;
+    let lengths = lengths(&scenario, overrides, suite)?;
+    let text = suite::explain(workload, lengths.warmup, lengths.duration);
+    Ok(text + &understood.unwrap_or_default())
 }

@@ -10,6 +10,7 @@ use crate::suite::{
     self, Arrival, Inbox, Operations, Polling, Popularity, Population, Read, ReadPage, Spacing,
     Stage, Weight, Workload,
 };
+use crate::trace::Selection;
 
 const SEED: u64 = 11;
 
@@ -38,6 +39,7 @@ fn workload() -> Workload {
             spacing: Spacing::Poisson,
             stages: Vec::new(),
         },
+        selection: Selection::default(),
         operations: Operations {
             sequence: Vec::new(),
             send: Some(Weight { weight: 5 }),

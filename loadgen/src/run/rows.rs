@@ -122,7 +122,7 @@ impl Rows<'_> {
             arrival: ArrivalModel::from(&workload.arrival).into(),
             clients: workload.connections(),
             connections: workload.connections(),
-            message_bytes: workload.message_bytes.typical(),
+            message_bytes: self.scenario.message_bytes(),
             target_rate_per_s: self.scenario.offered_per_s(run.warmup, run.duration),
             trial: run.trial,
             seed: run.seed,

@@ -81,10 +81,24 @@ impl Scenario {
     /// # Errors
     /// What is wrong with the recording, and in which line.
     pub fn read_trace(workload: &Workload) -> Result<Option<Arc<Trace>>, ScenarioError> {
+        Ok(Scenario::read_and_describe(workload)?.map(|(trace, _)| trace))
+    }
+
+    /// Does the same as [`Scenario::read_trace`], and describes how the file was understood.
+    pub(crate) fn read_and_describe(
+        workload: &Workload,
+    ) -> Result<Option<(Arc<Trace>, String)>, ScenarioError> {
         let Arrival::Trace { file, .. } = &workload.arrival else {
             return Ok(None);
         };
-        Ok(Some(Arc::new(Trace::read(file)?)))
+        let trace = Trace::read(file)?;
+        let text = format!(
+            "The recording has {} operations of {} users in {} rooms.\n",
+            trace.steps.len(),
+            trace.users.len(),
+            trace.rooms.len()
+        );
+        Ok(Some((Arc::new(trace), text)))
     }
 
     /// Draws the population of `workload` with `seed`, or takes it from the recording `trace`.
@@ -143,6 +157,12 @@ impl Scenario {
     /// The recording, if the workload replays one.
     pub fn trace(&self) -> Option<&Arc<Trace>> {
         self.trace.as_ref()
+    }
+
+    /// Returns the median size of the messages in bytes. A replay has the sizes of its recording.
+    pub(crate) fn message_bytes(&self) -> usize {
+        let recorded = self.trace.as_deref().and_then(Trace::median_send_bytes);
+        recorded.unwrap_or_else(|| self.workload.message_bytes.typical())
     }
 
     /// The kinds of operations.

@@ -32,6 +32,9 @@ pub(super) const MIN_RATE: f64 = 0.001;
 pub(super) const MAX_STAGES: usize = 1_000;
 /// The speed of a replay: from a second in a quarter of an hour to a day in a minute and a half.
 pub(super) const SPEED: RangeInclusive<f64> = 0.001..=1_000.0;
+/// The busiest stretch of a recording. A longer one exceeds the longest run even at the highest speed.
+pub(super) const BUSIEST: RangeInclusive<Duration> =
+    MIN_DURATION..=Duration::from_secs(1_000 * 3600);
 /// Operations in a sequence.
 pub(super) const MAX_SEQUENCE: usize = 1_000;
 /// Faults in one run. Each needs some time to show an effect.

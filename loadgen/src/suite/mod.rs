@@ -35,6 +35,7 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
+use crate::trace::Columns;
 pub(crate) use bounds::MAX_DURATION;
 pub use built_in::{BuiltIn, built_in_suites, built_in_workloads};
 pub use conditions::{ConditionOverrides, Conditions, Distance};
@@ -46,6 +47,7 @@ pub use load::{load, load_alone, load_with_note, load_workload};
 pub use names::UnknownName;
 pub(crate) use names::nearest;
 pub use outline::outline;
+pub(crate) use text::printable;
 pub use workload::{
     Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, Operations, Polling, Popularity,
     Population, Read, ReadPage, Sizes, Slo, Spacing, Stage, Think, Weight, Workload,
@@ -159,6 +161,10 @@ pub struct Overrides {
     /// A recording to replay as the only workload, which gets its file's name. The path is relative to
     /// the working directory.
     pub trace: Option<PathBuf>,
+    /// The names of the columns in every replayed file.
+    pub columns: Option<Columns>,
+    /// Every replay has only the busiest stretch of this length.
+    pub busiest: Option<Duration>,
     /// The speed of every replay, relative to its recording.
     pub speed: Option<f64>,
     /// The number of trials.

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{Suite, SuiteError};
+use super::{Suite, SuiteError, printable};
 use crate::values::rounded_duration_text;
 
 /// Lists the configurations of a suite in the order of their runs, and the total time under load.
@@ -13,7 +13,8 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     let configurations = suite.configurations()?;
     let mut text = format!("{}\n", suite.name);
     if !suite.description.is_empty() {
-        text += &format!("  {}.\n", suite.description.trim_end_matches('.'));
+        let description = printable(suite.description.trim_end());
+        text += &format!("  {}.\n", description.trim_end_matches('.'));
     }
     text += "\nIn turn, trial by trial\n";
     let widths = configurations.iter().map(|each| each.name.len());

@@ -9,13 +9,15 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::bounds::{
-    CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MIN_DURATION, MIN_RATE, REPLICAS, SPEED, TRIALS,
+    BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MIN_DURATION, MIN_RATE, REPLICAS,
+    SPEED, TRIALS,
 };
 use super::conditions::BANDWIDTH;
 use super::names::check_plain;
 use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
 use super::workload::{Arrival, Operations, Population, Sizes, Spacing, Stage, Workload};
 use super::{Overrides, Suite, SuiteError, Targets, names};
+use crate::trace::Selection;
 use crate::values::duration_text;
 
 /// Checks the values, and that they do not contradict each other.
@@ -47,6 +49,7 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
         SPEED,
         f64::to_string,
     )?;
+    within("the busiest stretch", overrides.busiest, BUSIEST, text)?;
     within("trials", overrides.trials, TRIALS, u32::to_string)?;
     within("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)?;
     let conditions = &overrides.conditions;
@@ -132,7 +135,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         suite.workloads = vec![trace(file)?];
     }
     let everywhere = suite.also.iter().flat_map(|part| &part.workloads);
-    check_speed(suite.workloads.iter().chain(everywhere), overrides)?;
+    check_replay_options(suite.workloads.iter().chain(everywhere), overrides)?;
     change(&mut suite.workloads, overrides)?;
     for part in &mut suite.also {
         change(&mut part.workloads, overrides)?;
@@ -167,22 +170,27 @@ pub(super) fn apply_to_workloads(
     workloads: &mut [Workload],
     overrides: &Overrides,
 ) -> Result<(), SuiteError> {
-    check_speed(workloads.iter(), overrides)?;
+    check_replay_options(workloads.iter(), overrides)?;
     change(workloads, overrides)
 }
 
-/// Checks that there is a recording to apply the speed to, if the overrides have one.
-fn check_speed<'a>(
+/// Checks that there is a recording, if the overrides have an option for recordings.
+fn check_replay_options<'a>(
     mut workloads: impl Iterator<Item = &'a Workload>,
     overrides: &Overrides,
 ) -> Result<(), SuiteError> {
     let is_trace = |workload: &Workload| matches!(workload.arrival, Arrival::Trace { .. });
-    if overrides.speed.is_some() && !workloads.any(is_trace) {
-        return Err(SuiteError::Override(
-            "--speed is that of a recording, and no workload is one: say --replay FILE".to_owned(),
-        ));
+    let options = [
+        ("--speed", overrides.speed.is_some()),
+        ("--columns", overrides.columns.is_some()),
+        ("--busiest", overrides.busiest.is_some()),
+    ];
+    match options.into_iter().find(|(_, is_given)| *is_given) {
+        Some((option, _)) if !workloads.any(is_trace) => Err(SuiteError::Override(format!(
+            "{option} is for a recording, and no workload is one: say --replay FILE"
+        ))),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), SuiteError> {
@@ -200,6 +208,9 @@ fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), Suite
             } => {
                 set(connections, &overrides.clients);
                 set(speed, &overrides.speed);
+                let selection = &mut workload.selection;
+                set(&mut selection.columns, &overrides.columns);
+                selection.busiest = overrides.busiest.or(selection.busiest);
             }
         }
     }
@@ -259,6 +270,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
             speed: 1.0,
             connections: DEFAULT_CONNECTIONS,
         },
+        selection: Selection::default(),
         operations: Operations::default(),
         polling: None,
         slo: BTreeMap::new(),

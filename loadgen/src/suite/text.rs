@@ -45,6 +45,17 @@ pub(super) fn decoded(bytes: &[u8]) -> Result<String, EncodingError> {
     Ok(unix_lines(&text))
 }
 
+/// Returns text from a file as one line that is safe to print. Tabs and line breaks become spaces. Other
+/// control characters, which could command a terminal, become U+FFFD.
+pub(crate) fn printable(text: &str) -> String {
+    let letters = text.chars().map(|letter| match letter {
+        '\t' | '\n' | '\r' => ' ',
+        _ if letter.is_control() => char::REPLACEMENT_CHARACTER,
+        _ => letter,
+    });
+    letters.collect()
+}
+
 /// Converts the line ends of Windows (`\r\n`) and of old Macs (`\r`).
 fn unix_lines(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n")

@@ -10,6 +10,7 @@ use telegraft_cluster::http::Consistency;
 
 use super::Targets;
 use crate::plan::Kind;
+use crate::trace::Selection;
 
 /// A workload.
 ///
@@ -36,6 +37,10 @@ pub struct Workload {
     pub population: Population,
     /// When operations are due.
     pub arrival: Arrival,
+    /// The columns and the stretch of the recording, if the arrival is one. The default is not serialized,
+    /// so that results of earlier versions keep their hash.
+    #[serde(skip_serializing_if = "Selection::is_default")]
+    pub selection: Selection,
     /// Which operations clients do, and how often.
     pub operations: Operations,
     /// Periodic reads of inboxes, in addition to the arrivals.

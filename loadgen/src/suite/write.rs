@@ -9,6 +9,7 @@ use super::workload::{
 };
 use super::{Conditions, Part, Suite, System};
 use crate::plan::Kind;
+use crate::trace::Selection;
 use crate::values::{duration_text, size_text};
 
 /// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
@@ -151,6 +152,7 @@ impl Out {
             self.key("max_errors", share);
         }
         self.arrival(&path, &workload.arrival);
+        self.selection(&workload.selection);
         // Those of a trace are in its recording.
         if !matches!(workload.arrival, Arrival::Trace { .. }) {
             self.population(&path, &workload.population);
@@ -224,6 +226,16 @@ impl Out {
                 self.key("speed", speed);
                 self.key("connections", connections);
             }
+        }
+    }
+
+    /// Writes further keys of a trace's `[arrival]`.
+    fn selection(&mut self, selection: &Selection) {
+        for (meaning, name) in &selection.columns.0 {
+            self.key(&format!("columns.{meaning}"), quoted(name));
+        }
+        if let Some(length) = selection.busiest {
+            self.key("busiest", time(length));
         }
     }
 

@@ -28,14 +28,17 @@ mod merge;
 mod parse;
 mod record;
 mod row;
+mod selection;
 mod spool;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
 use std::path::Path;
 
 pub use error::{RecordError, TraceError};
 pub use record::{Recording, RecordingPart, RecordingSummary};
+pub(crate) use selection::Meaning;
+pub use selection::{Columns, ColumnsError, Selection};
 
 use crate::plan::{Kind, Step};
 
@@ -109,6 +112,20 @@ impl Trace {
             .into_iter()
             .map(|creator| creator.unwrap_or(0))
             .collect()
+    }
+
+    /// Returns the median size of the sends in bytes; none without sends.
+    pub(crate) fn median_send_bytes(&self) -> Option<usize> {
+        let mut counts = BTreeMap::<u32, u64>::new();
+        for send in self.steps.iter().filter(|step| step.kind == Kind::Send) {
+            *counts.entry(send.size).or_default() += 1;
+        }
+        let half = counts.values().sum::<u64>().div_ceil(2);
+        let mut seen = 0;
+        counts.into_iter().find_map(|(size, count)| {
+            seen += count;
+            (seen >= half).then_some(size as usize)
+        })
     }
 
     /// Returns each pair of a user and a room that the user sends to or reads, once, in order of time.

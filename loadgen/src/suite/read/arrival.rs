@@ -6,10 +6,11 @@ use std::time::Duration;
 use strum::VariantArray as _;
 
 use crate::suite::bounds::{
-    CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_STAGES, MIN_DURATION, MIN_RATE, SPEED,
+    BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_STAGES, MIN_DURATION, MIN_RATE, SPEED,
 };
 use crate::suite::document::{Invalid, Item, Table};
 use crate::suite::workload::{Arrival, ArrivalModel, Stage, Think};
+use crate::trace::{Columns, Meaning, Selection};
 
 /// The default number of connections of an open loop or a trace.
 pub(in crate::suite) const DEFAULT_CONNECTIONS: usize = 64;
@@ -19,12 +20,12 @@ fn keys(model: ArrivalModel) -> &'static [&'static str] {
     match model {
         ArrivalModel::Closed => &["clients", "think"],
         ArrivalModel::Open => &["connections", "rate", "stages", "spacing"],
-        ArrivalModel::Trace => &["file", "speed", "connections"],
+        ArrivalModel::Trace => &["file", "speed", "connections", "columns", "busiest"],
     }
 }
 
 /// Reads the table. The path of a recording is relative to `directory`.
-pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<Arrival, Invalid> {
+pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Selection), Invalid> {
     let table = item.table("a table, as [arrival] with model = \"closed\" and clients = 64")?;
     let Some(model) = table.get("model") else {
         // `model` may be there, but misspelt. Then that is the better error.
@@ -42,11 +43,16 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<Arrival, Inva
     };
     let model = model.name("model of arrival")?;
     check_keys(&table, model)?;
-    match model {
+    let arrival = match model {
         ArrivalModel::Closed => closed(&table),
         ArrivalModel::Open => open(&table),
         ArrivalModel::Trace => trace(&table, directory),
-    }
+    }?;
+    let selection = Selection {
+        columns: table.read("columns", columns)?.unwrap_or_default(),
+        busiest: table.read("busiest", |item| item.duration(BUSIEST))?,
+    };
+    Ok((arrival, selection))
 }
 
 /// Refuses keys that are unknown or belong to another model.
@@ -196,4 +202,17 @@ fn trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
         speed: speed.unwrap_or(1.0),
         connections: connections(table)?,
     })
+}
+
+fn columns(item: &Item<'_>) -> Result<Columns, Invalid> {
+    let table = item.table("a table, as { time = \"created\", room = \"room_id\" }")?;
+    table.only(<Meaning as strum::VariantNames>::VARIANTS)?;
+    let names = table.items().map(|(meaning, name)| {
+        let meaning = meaning.parse().expect("the key is one of the meanings");
+        Ok((
+            meaning,
+            name.text("a column's name, as \"created\"")?.to_owned(),
+        ))
+    });
+    names.collect::<Result<_, _>>().map(Columns)
 }

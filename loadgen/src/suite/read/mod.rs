@@ -54,7 +54,7 @@ pub(super) fn workload(
         "arrival",
         "[arrival], with model = \"closed\" and clients = 64",
     )?;
-    let arrival = arrival::arrival(&arrival, directory)?;
+    let (arrival, selection) = arrival::arrival(&arrival, directory)?;
     let (population, operations) = match arrival {
         Arrival::Trace { .. } => {
             refuse_recorded_tables(table)?;
@@ -82,6 +82,7 @@ pub(super) fn workload(
             operations::polling(item, &arrival, &population)
         })?,
         arrival,
+        selection,
         operations,
         slo: BTreeMap::new(),
         faults,

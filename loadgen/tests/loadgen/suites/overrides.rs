@@ -173,7 +173,7 @@ fn invalid_overrides_are_refused() {
                 speed: Some(2.0),
                 ..none()
             },
-            "--speed is that of a recording",
+            "--speed is for a recording",
         ),
         (
             Overrides {

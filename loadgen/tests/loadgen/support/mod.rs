@@ -26,7 +26,7 @@ use telegraft_loadgen::suite::{
     Arrival, Inbox, Operations, Popularity, Population, Read, ReadPage, Sizes, Targets, Think,
     Weight, Workload,
 };
-use telegraft_loadgen::trace::Recording;
+use telegraft_loadgen::trace::{Recording, Selection};
 use telegraft_loadgen::world::{Checks, World};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -206,6 +206,7 @@ pub fn workload(clients: usize) -> Workload {
             clients,
             think: Think::None,
         },
+        selection: Selection::default(),
         operations: Operations {
             send: Some(Weight { weight: 2 }),
             read: Some(Read {
