@@ -15,7 +15,8 @@
 //! | `data` | the content of all directories |
 //! | `completeness`, `drawn_runs`, `shards` | missing rows, runs drawn over time, and merging shares |
 //! | `gather` | reading all directories |
-//! | `summary`, `alike`, `pairing` | the trials of one configuration, and pairs of configurations |
+//! | `summary`, `alike` | the trials of one configuration, and similar configurations |
+//! | `metric`, `pairing` | what is compared, and whether two configurations surely differ in it |
 //! | `limit` | what limited a run |
 //! | `plots`, [`report`] | figures, tables and sentences |
 //! | [`compare`], [`export`], [`write_up`] | comparisons, other formats, and a user's own text |
@@ -45,6 +46,7 @@ mod drawn_runs;
 pub mod export;
 mod gather;
 mod limit;
+mod metric;
 mod number;
 mod op;
 mod pairing;

@@ -1,105 +1,293 @@
-//! Pairs the trials of a system with those of the null system.
+//! Decides whether two configurations differ. The report and `compare --by` both ask here.
 //!
 //! A suite alternates between the configurations, so that trials with the same number see the
-//! machine in the same state. If a slow moment invalidates a trial of one system, the other
-//! system's trial with the same number is left out too. Otherwise only one of them would be
-//! compared without its slow moments.
+//! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
+//! If one of them is invalid or disturbed, its partner is left out too. Otherwise only one
+//! configuration would be compared without its slow moments.
+//!
+//! A difference is sure if its p-value stays below [`stats::ALPHA`] after a correction for the
+//! three metrics (Bonferroni). The correction ignores other configurations, so that the answer does
+//! not depend on the table in which it stands.
 
-use crate::run::Run;
-use crate::summary::Group;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// Trials of two configurations.
+use crate::data::{Op, Run};
+use crate::metric::{Metric, Value};
+use crate::stats::{self, Estimate, NOISE, Verdict};
+use crate::summary::{Group, counted, enough_remain};
+
+/// The largest relative difference between numbers that differ only by rounding errors.
+const ROUNDING: f64 = 1e-9;
+
+/// Compares a metric of `op` in the group `of` with the same in the group `to`.
+///
+/// Groups from the same directories are compared by paired trials, others by Welch's test. Say that
+/// they differ only if [`Difference::is_sure`]; an interval that excludes 1 is not enough. The
+/// trials that were used are those of [`pairs`].
+///
+/// Returns `None` if there is no ratio: for the throughput of an open loop, without any pair, or if
+/// a trial's value is 0 or beyond the timeout.
+#[allow(dead_code, reason = "for the ratios of the report")]
+pub(crate) fn difference(
+    of: &Group<'_>,
+    to: &Group<'_>,
+    op: &Op,
+    metric: Metric,
+) -> Option<Difference> {
+    let pairs = pairs(of, to);
+    let values = |runs: &[&Run]| -> Vec<Option<Value>> {
+        runs.iter().map(|run| metric.of(run, op)).collect()
+    };
+    let (of, to) = (values(&pairs.of), values(&pairs.to));
+    Difference::between(&of, &to, pairs.is_paired, metric, NOISE)
+}
+
+/// How two configurations differ in one metric.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Difference {
+    /// The ratio with its 95 % interval. `ratio.trials` is the number of pairs, or without pairs
+    /// the number of trials on the smaller side.
+    pub(crate) ratio: Estimate,
+    /// The p-value; `None` if there are too few trials for an interval.
+    pub(crate) p: Option<f64>,
+    /// The largest change that does not matter, or that the resolution of the values may cause.
+    pub(crate) noise: f64,
+    metric: Metric,
+}
+
+impl Difference {
+    /// Compares the values of trials; a trial without the operation has none. If `is_paired`, values
+    /// with the same index are a pair.
+    pub(crate) fn between(
+        of: &[Option<Value>],
+        to: &[Option<Value>],
+        is_paired: bool,
+        metric: Metric,
+        noise: f64,
+    ) -> Option<Difference> {
+        let known = |values: &[Option<Value>]| -> Option<Vec<f64>> {
+            values.iter().flatten().map(|value| value.known()).collect()
+        };
+        let (all_of, all_to) = (known(of)?, known(to)?);
+        let typical = [stats::typical(&all_of)?, stats::typical(&all_to)?];
+        let [a, b] = typical.map(|typical| typical.value);
+        let (ratio, p) = if is_paired {
+            let both = |(of, to): (&Option<Value>, &Option<Value>)| {
+                Some(((*of)?.known()?, (*to)?.known()?))
+            };
+            let pairs: Vec<(f64, f64)> = of.iter().zip(to).filter_map(both).collect();
+            let found = stats::paired(&pairs)?;
+            (found.ratio, found.p)
+        } else {
+            let p = stats::welch(&all_of, &all_to).map(|found| found.p);
+            (stats::ratio(&all_of, &all_to)?, p)
+        };
+        Some(Difference {
+            ratio,
+            p: ratio.interval.and(p),
+            noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
+            metric,
+        })
+    }
+
+    /// The p-value after the correction for all metrics of an operation.
+    #[allow(clippy::cast_precision_loss, reason = "there are three metrics")]
+    pub(crate) fn adjusted_p(&self) -> Option<f64> {
+        Some((self.p? * Metric::EACH.len() as f64).min(1.0))
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        let better = self.metric.better();
+        stats::judge(&self.ratio, self.adjusted_p(), better, self.noise)
+    }
+
+    /// Whether the difference is neither chance nor within noise.
+    #[allow(dead_code, reason = "for the sentences of the report")]
+    pub(crate) fn is_sure(&self) -> bool {
+        matches!(self.verdict(), Verdict::Faster | Verdict::Slower)
+    }
+}
+
+/// Returns the largest change of `value` that recording it in steps of `step` may cause.
+pub(crate) fn resolution(step: f64, value: f64) -> f64 {
+    step / value * (1.0 + ROUNDING)
+}
+
+/// The trials in which two configurations are compared.
 #[derive(Debug)]
 pub(crate) struct Pairs<'a> {
     pub(crate) of: Vec<&'a Run>,
     pub(crate) to: Vec<&'a Run>,
+    /// Whether runs with the same index are partners. They are if both configurations were measured
+    /// in the same directories.
+    pub(crate) is_paired: bool,
     /// The number of trials that are left out, on the side with more of them.
     pub(crate) left_out: usize,
 }
 
-/// Returns the valid trials of both groups. If a directory has trials of both, a trial needs a
-/// valid counterpart with the same number there.
+/// Returns the trials in which two groups are compared.
 pub(crate) fn pairs<'a>(of: &Group<'a>, to: &Group<'a>) -> Pairs<'a> {
-    let (first, second) = (counted(of, to), counted(to, of));
-    let left_out = |group: &Group<'_>, counted: &[&Run]| group.runs.len() - counted.len();
-    Pairs {
-        left_out: left_out(of, &first).max(left_out(to, &second)),
-        of: first,
-        to: second,
+    Pairs::new(&of.runs, &to.runs)
+}
+
+impl<'a> Pairs<'a> {
+    /// Selects from all runs of two configurations. Pairs with a disturbed trial are left out if
+    /// [`enough_remain`].
+    pub(crate) fn new(all_of: &[&'a Run], all_to: &[&'a Run]) -> Self {
+        let directories =
+            |runs: &[&Run]| -> BTreeSet<usize> { runs.iter().map(|run| run.source).collect() };
+        if directories(all_of) != directories(all_to) {
+            let (of, to) = (counted(all_of), counted(all_to));
+            return Pairs {
+                left_out: (all_of.len() - of.len()).max(all_to.len() - to.len()),
+                of,
+                to,
+                is_paired: false,
+            };
+        }
+        let (firsts, seconds) = (by_trial(all_of), by_trial(all_to));
+        let mut pairs: Vec<(&Run, &Run)> = firsts
+            .iter()
+            .filter_map(|(trial, run)| Some((*run, *seconds.get(trial)?)))
+            .filter(|(one, other)| one.valid() && other.valid())
+            .collect();
+        let undisturbed =
+            |(one, other): &(&Run, &Run)| !one.is_disturbed() && !other.is_disturbed();
+        let remaining = pairs.iter().copied().filter(undisturbed).count();
+        if enough_remain(remaining, pairs.len()) {
+            pairs.retain(undisturbed);
+        }
+        let left_out = firsts.len().max(seconds.len()) - pairs.len();
+        let (of, to) = pairs.into_iter().unzip();
+        Pairs {
+            of,
+            to,
+            is_paired: true,
+            left_out,
+        }
+    }
+
+    /// Whether disturbed trials are compared because too few others remain. This may be so even if
+    /// each group alone has enough.
+    #[allow(
+        dead_code,
+        reason = "for the warnings of the report and of comparisons"
+    )]
+    pub(crate) fn keeps_disturbed(&self) -> bool {
+        self.of.iter().chain(&self.to).any(|run| run.is_disturbed())
     }
 }
 
-fn counted<'a>(group: &Group<'a>, other: &Group<'a>) -> Vec<&'a Run> {
-    let has_pair = |run: &&Run| {
-        let same_directory = other.runs.iter().filter(|other| other.source == run.source);
-        let mut same_directory = same_directory.peekable();
-        let same_trial = |other: &&Run| other.valid() && other.any().trial == run.any().trial;
-        same_directory.peek().is_none() || same_directory.any(same_trial)
-    };
-    group.valid().filter(has_pair).collect()
+/// Returns one run for each directory and trial number. A suite that lists a configuration twice has
+/// two, which would not make independent pairs: the first valid and undisturbed one is preferred.
+fn by_trial<'a>(runs: &[&'a Run]) -> BTreeMap<(usize, u32), &'a Run> {
+    let mut best_first = runs.to_vec();
+    best_first.sort_by_key(|run| (!run.valid(), run.is_disturbed()));
+    let mut found = BTreeMap::new();
+    for run in best_first {
+        found.entry((run.source, run.any().trial)).or_insert(run);
+    }
+    found
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::data::Data;
+    use crate::data::ALL;
     use crate::shards::tests::run;
+    use crate::summary::CLOSED;
 
-    /// Trials with numbers from 1, each valid or not.
-    fn trials(system: &str, source: usize, valid: &[bool]) -> Vec<Run> {
-        let trial = |(trial, valid): (u32, &bool)| {
+    /// Trials with numbers from 1: `.` is a good one, `x` an invalid one and `d` a disturbed one.
+    /// The machine is twice as fast in each trial as in the one before.
+    fn trials(source: usize, states: &str, ok_per_s: f64) -> Vec<Run> {
+        let trial = |(trial, state): (u32, char)| {
             let mut run = run("", &[1_000], 0);
             run.source = source;
             for row in &mut run.rows {
-                row.system = system.into();
                 row.trial = trial;
-                if !valid {
+                row.arrival = CLOSED.into();
+                row.ok_per_s = ok_per_s * f64::from(trial).exp2();
+                row.machine_stolen = Some(if state == 'd' { 0.3 } else { 0.0 });
+                if state == 'x' {
                     row.verdict = "invalid:generator-saturated".into();
                 }
             }
             run
         };
-        (1..).zip(valid).map(trial).collect()
+        (1..).zip(states.chars()).map(trial).collect()
     }
 
-    /// Returns the numbers of the paired trials on both sides, and how many are left out.
-    fn paired(runs: Vec<Run>) -> (Vec<u32>, Vec<u32>, usize) {
-        let data = Data {
-            sources: Vec::new(),
-            runs,
-            stress: Vec::new(),
-            problems: Vec::new(),
-            unreadable: None,
-        };
-        let mut groups: Vec<Group<'_>> = Vec::new();
-        for run in &data.runs {
-            match groups
-                .iter_mut()
-                .find(|g| g.any().system == run.any().system)
-            {
-                Some(group) => group.runs.push(run),
-                None => groups.push(Group::of(run)),
-            }
+    fn group(runs: &[Run]) -> Group<'_> {
+        let mut group = Group::of(&runs[0]);
+        group.runs.extend(&runs[1..]);
+        group
+    }
+
+    fn numbers(runs: &[&Run]) -> Vec<u32> {
+        runs.iter().map(|run| run.any().trial).collect()
+    }
+
+    /// Returns the numbers of the pairs in one directory, and how many trials are left out.
+    fn paired(of: &str, to: &str) -> (Vec<u32>, usize) {
+        let (of, to) = (trials(0, of, 1.0), trials(0, to, 1.0));
+        let pairs = pairs(&group(&of), &group(&to));
+        assert_eq!(numbers(&pairs.of), numbers(&pairs.to));
+        (numbers(&pairs.of), pairs.left_out)
+    }
+
+    fn throughput(of: &[Run], to: &[Run]) -> Difference {
+        difference(&group(of), &group(to), ALL, Metric::OkPerS).unwrap()
+    }
+
+    #[test]
+    fn a_trial_counts_only_with_its_partner() {
+        assert_eq!(paired(".x..", "..x."), (vec![1, 4], 2));
+        assert_eq!(paired("..", "."), (vec![1], 1));
+    }
+
+    #[test]
+    fn a_disturbed_pair_is_left_out_while_three_and_half_remain() {
+        assert_eq!(paired("d....d", ".d...."), (vec![3, 4, 5], 3));
+        assert_eq!(paired("d...", ".d.."), (vec![1, 2, 3, 4], 0));
+        assert_eq!(paired("dd.....", "..dd...").1, 0);
+    }
+
+    #[test]
+    fn a_group_tells_what_became_of_its_disturbed_trials() {
+        for (states, counted, left_out, kept) in [(".d.x.", 3, 1, 0), (".dx.", 3, 0, 1)] {
+            let runs = trials(0, states, 1.0);
+            let group = group(&runs);
+            assert_eq!(group.ok_per_s_by_trial(ALL).len(), counted);
+            assert_eq!(group.disturbed_left_out(), left_out);
+            assert_eq!(group.disturbed_kept(), kept);
+            assert_eq!(pairs(&group, &group).keeps_disturbed(), kept > 0);
         }
-        let pairs = pairs(&groups[0], &groups[1]);
-        let numbers = |runs: &[&Run]| runs.iter().map(|run| run.any().trial).collect();
-        (numbers(&pairs.of), numbers(&pairs.to), pairs.left_out)
     }
 
     #[test]
-    fn a_trial_counts_only_with_its_counterpart() {
-        let mut runs = trials("telegraft", 0, &[true, false, true, true]);
-        runs.extend(trials("null", 0, &[true, true, false, true]));
-        assert_eq!(paired(runs), (vec![1, 4], vec![1, 4], 2));
-        let mut runs = trials("telegraft", 0, &[true, true]);
-        runs.extend(trials("null", 0, &[true]));
-        assert_eq!(paired(runs), (vec![1], vec![1], 1));
+    fn trials_of_different_directories_have_no_partners() {
+        let (of, to) = (trials(0, ".x.", 1.0), trials(1, "..", 1.0));
+        let pairs = pairs(&group(&of), &group(&to));
+        assert!(!pairs.is_paired);
+        assert_eq!(
+            (numbers(&pairs.of), numbers(&pairs.to)),
+            (vec![1, 3], vec![1, 2])
+        );
     }
 
     #[test]
-    fn trials_of_different_directories_have_no_counterparts() {
-        let mut runs = trials("telegraft", 0, &[true, false, true]);
-        runs.extend(trials("null", 1, &[true, true]));
-        assert_eq!(paired(runs), (vec![1, 3], vec![1, 2], 1));
+    fn pairs_show_a_difference_that_the_drift_of_the_machine_hides() {
+        let slower = trials(0, ".....", 0.8);
+        let within = throughput(&slower, &trials(0, ".....", 1.0));
+        assert!(within.is_sure() && (within.ratio.value - 0.8).abs() < 1e-9);
+        assert!(!throughput(&slower, &trials(1, ".....", 1.0)).is_sure());
+        assert!(!throughput(&slower, &trials(0, ".....", 0.81)).is_sure());
+    }
+
+    #[test]
+    fn a_configuration_that_ran_twice_has_one_pair_for_each_trial() {
+        let twice = [trials(0, ".d.x", 0.8), trials(0, "....", 0.8)].concat();
+        assert_eq!(throughput(&twice, &trials(0, "....", 1.0)).ratio.trials, 4);
+        assert_eq!(throughput(&twice, &twice).ratio.trials, 4);
     }
 }

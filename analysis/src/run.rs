@@ -138,10 +138,16 @@ impl Run {
         self.lacking.is_empty() && self.shares.as_ref().is_none_or(Shares::complete)
     }
 
-    /// Whether the run counts.
+    /// Whether the run is whole, and neither its verdict nor its audit found anything wrong.
     pub(crate) fn valid(&self) -> bool {
         let valid = |row: &RunRow| row.verdict == RunVerdict::Valid;
         self.whole() && self.audit_fine() && self.rows.iter().all(valid)
+    }
+
+    /// Whether the host of the virtual machine gave much of the processors' time to others.
+    pub(crate) fn is_disturbed(&self) -> bool {
+        let stolen = self.any().machine_stolen;
+        stolen.is_some_and(|share| share > MUCH_STOLEN)
     }
 
     /// Returns the different verdicts of the rows, and what is missing.

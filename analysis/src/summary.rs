@@ -1,6 +1,7 @@
 //! Groups the trials of each configuration.
 //!
-//! Only valid runs count here. The report lists the invalid ones separately.
+//! Only valid runs count here. The report lists the invalid ones separately. Runs that the host
+//! disturbed are left out too, if [`enough_remain`].
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
@@ -14,6 +15,7 @@ use telegraft_loadgen::suite::System;
 use crate::data::Data;
 use crate::op::{ALL, Op};
 use crate::run::{Configuration, Run, missed};
+use crate::stats::MIN_TRIALS;
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
 pub(crate) const PER_MILLE: [u64; 6] = [500, 900, 950, 990, 999, 1000];
@@ -86,9 +88,21 @@ impl<'a> Group<'a> {
         self.runs[0].is_stress()
     }
 
-    /// The valid trials.
+    /// The trials behind the group's figures: see [`counted`].
     pub(crate) fn valid(&self) -> impl Iterator<Item = &'a Run> {
-        self.runs.iter().copied().filter(|run| run.valid())
+        counted(&self.runs).into_iter()
+    }
+
+    /// The number of valid trials that the figures leave out because the host disturbed them.
+    #[allow(dead_code, reason = "for the first lines of the report")]
+    pub(crate) fn disturbed_left_out(&self) -> usize {
+        self.runs.iter().filter(|run| run.valid()).count() - self.valid().count()
+    }
+
+    /// The number of disturbed trials that the figures include because too few others remain.
+    #[allow(dead_code, reason = "for the first lines of the report")]
+    pub(crate) fn disturbed_kept(&self) -> usize {
+        self.valid().filter(|run| run.is_disturbed()).count()
     }
 
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
@@ -179,6 +193,22 @@ impl<'a> Group<'a> {
         self.known.pooled.borrow_mut().insert(key, found.clone());
         found
     }
+}
+
+/// Whether the `undisturbed` ones of `all` trials, or pairs of trials, can stand alone. They must
+/// be enough for an interval, and at least half: otherwise they describe a few lucky moments.
+pub(crate) fn enough_remain(undisturbed: usize, all: usize) -> bool {
+    undisturbed >= MIN_TRIALS && undisturbed * 2 >= all
+}
+
+/// Returns the valid runs of a configuration, without the disturbed ones if [`enough_remain`].
+pub(crate) fn counted<'a>(runs: &[&'a Run]) -> Vec<&'a Run> {
+    let mut valid: Vec<&Run> = runs.iter().copied().filter(|run| run.valid()).collect();
+    let undisturbed = valid.iter().filter(|run| !run.is_disturbed()).count();
+    if enough_remain(undisturbed, valid.len()) {
+        valid.retain(|run| !run.is_disturbed());
+    }
+    valid
 }
 
 /// Returns the number of a run's operations that were due and did not succeed.

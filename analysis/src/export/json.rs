@@ -197,7 +197,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
                 .collect(),
         ),
         runs: group.runs.iter().map(|run| run.name.as_str()).collect(),
-        valid_runs: group.valid().count(),
+        valid_runs: group.runs.iter().filter(|run| run.valid()).count(),
         operations: group.operations().into_iter().map(operation).collect(),
     }
 }

@@ -100,7 +100,7 @@ fn around(value: f64, half: f64) -> Interval {
 pub(super) struct Logs {
     pub(super) trials: usize,
     /// `trials` as a float.
-    count: f64,
+    pub(super) count: f64,
     /// The first trial itself, not its logarithm.
     first: f64,
     mean: f64,
@@ -137,7 +137,7 @@ impl Logs {
     }
 
     /// The squared standard error of the mean.
-    fn squared_error(&self) -> f64 {
+    pub(super) fn squared_error(&self) -> f64 {
         self.variance / self.count
     }
 }

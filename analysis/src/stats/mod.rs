@@ -8,6 +8,7 @@
 //! - [`typical`]: the geometric mean over trials, with a 95 % confidence interval;
 //! - [`ratio`]: the ratio of two configurations, with Welch's interval;
 //! - [`welch`]: a test for a difference between two configurations;
+//! - [`paired()`]: the ratio and the test for trials that were measured in pairs;
 //! - [`holm`]: adjusts the p-values of a table, so that a long table raises no more false alarms
 //!   than a short one;
 //! - [`judge`]: the verdict that readers see.
@@ -22,6 +23,7 @@
 //! (63, 46 and 65 %).
 
 mod estimate;
+mod paired;
 mod significance;
 mod verdict;
 
@@ -31,5 +33,6 @@ pub mod student;
 mod simulation_tests;
 
 pub use estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS, ratio, typical};
+pub use paired::{Paired, paired};
 pub use significance::{Welch, holm, welch};
 pub use verdict::{ALPHA, Better, NOISE, Verdict, judge};

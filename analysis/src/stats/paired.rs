@@ -1,0 +1,66 @@
+//! Compares trials that were measured in pairs.
+
+use super::estimate::{Estimate, Logs, typical};
+use super::student;
+
+/// The result of the paired t-test.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Paired {
+    /// The geometric mean of the pairs' ratios, with Student's interval.
+    pub ratio: Estimate,
+    /// The two-sided p-value; `None` for a single pair. If the ratios do not vary, it is 1 if they
+    /// are 1, and otherwise 0.
+    pub p: Option<f64>,
+}
+
+/// Tests the logarithms of the ratios of `pairs`, each a numerator and a denominator. A slow moment
+/// of the machine that hits both trials of a pair cancels out, whereas it widens the interval of
+/// [`super::ratio`].
+///
+/// Returns `None` if there are no pairs, or if a trial is not a positive finite number.
+///
+/// Source: Jain, The Art of Computer Systems Performance Analysis, 1991, §13.4.1, applied to
+/// logarithms.
+pub fn paired(pairs: &[(f64, f64)]) -> Option<Paired> {
+    let ratio = |(of, to): &(f64, f64)| (*to > 0.0).then(|| of / to);
+    let ratios: Vec<f64> = pairs.iter().map(ratio).collect::<Option<_>>()?;
+    let (ratio, logs) = (typical(&ratios)?, Logs::new(&ratios)?);
+    let t = match ratio.value.ln() {
+        // Equal trials would give 0 / 0.
+        0.0 => 0.0,
+        mean => mean / logs.squared_error().sqrt(),
+    };
+    let p = (pairs.len() > 1).then(|| student::two_sided(t, logs.count - 1.0));
+    Some(Paired { ratio, p })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_test_matches_a_calculation_by_hand() {
+        // The logarithms 1, 2 and 3 give t = 2√3. With two degrees of freedom, p = 1 − t / √(t² + 2).
+        let pairs = [(1.0, 5.0), (2.0, 0.1), (3.0, 70.0)];
+        let found = paired(&pairs.map(|(log, to)| (f64::exp(log) * to, to))).unwrap();
+        assert!((found.ratio.value.ln() - 2.0).abs() < 1e-12, "{found:?}");
+        let expected = 1.0 - (12.0_f64 / 14.0).sqrt();
+        assert!((found.p.unwrap() - expected).abs() < 1e-12, "{found:?}");
+    }
+
+    #[test]
+    fn ratios_without_variance_have_a_p_value_of_0_or_1() {
+        let p = |pairs: &[(f64, f64)]| paired(pairs).unwrap().p;
+        assert_eq!(p(&[(1.0, 1.0), (3.0, 3.0)]), Some(1.0));
+        assert_eq!(p(&[(2.0, 1.0), (6.0, 3.0)]), Some(0.0));
+        assert_eq!(p(&[(2.0, 1.0)]), None);
+    }
+
+    #[test]
+    fn trials_must_be_positive_and_finite() {
+        assert_eq!(paired(&[]), None);
+        for bad in [(0.0, 1.0), (1.0, 0.0), (-1.0, -1.0), (1.0, f64::INFINITY)] {
+            assert_eq!(paired(&[(1.0, 2.0), bad]), None, "{bad:?}");
+        }
+    }
+}
