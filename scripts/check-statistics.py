@@ -2,11 +2,12 @@
 """Compares the statistics of the analysis (`analysis/src/stats/`) with NumPy and SciPy.
 
 The argument is the path of the compiled example `analysis/examples/statistics.rs`, which calculates
-the results to compare:
+the results to compare together with `paired` in the same directory:
 - Student's distribution: two-sided p-values and quantiles, from 0.3 to 10,000 degrees of freedom,
   down to probabilities of 1e-290.
 - Welch's test on the logarithms of 2,000 pairs of samples: t, the degrees of freedom and p.
 - The typical trial and the ratio of each pair, with their intervals.
+- The paired t-test on the logarithms of 2,000 samples of pairs: the ratio, its interval and p.
 - Holm's correction: examples from the literature or calculated by hand, and 500 random tables.
 - Percentiles of merged histograms: they must match the order statistic ceil(q x n) of all latencies
   within the histograms' precision of 0.1 %.
@@ -18,6 +19,7 @@ line each), 2 for wrong arguments.
 import argparse
 import json
 import math
+import os
 import subprocess
 import sys
 
@@ -182,6 +184,23 @@ def ask_pairs(check, random):
         )
 
 
+def ask_paired(check, random):
+    for _ in range(PAIRS):
+        ratios, to = draw_pair(random)
+        count = min(len(ratios), len(to))
+        to = to[:count]
+        of = to * ratios[:count] / ratios.mean() * random.choice([1.0, 1.01, 2.0])
+        result = stats.ttest_rel(np.log(of), np.log(to))
+
+        def compare(found, result=result, value=float(stats.gmean(of / to)), count=count):
+            ends = map(math.exp, result.confidence_interval()) if count >= 3 else (None, None)
+            interval = found["ratio"]["interval"] or {"low": None, "high": None}
+            yield from estimate("paired ratio", found["ratio"] | interval, value, *ends)
+            yield p_value("paired p", found["p"], float(result.pvalue))
+
+        check.ask(list(zip(of.tolist(), to.tolist())), compare)
+
+
 def ask_typical(check, trials):
     value = float(stats.gmean(trials))
     low = high = None
@@ -268,12 +287,16 @@ def main():
     ask_pairs(check, random)
     ask_holm(check, random)
     ask_percentiles(check, random)
-    try:
-        differ = check.run()
-    except (OSError, ValueError, subprocess.CalledProcessError) as error:
-        reason = getattr(error, "stderr", None) or error
-        print(f"{check.program} does not answer: {reason}", file=sys.stderr)
-        return 1
+    paired = Check(os.path.join(os.path.dirname(check.program), "paired"))
+    ask_paired(paired, random)
+    differ = []
+    for each in (check, paired):
+        try:
+            differ += each.run()
+        except (OSError, ValueError, subprocess.CalledProcessError) as error:
+            reason = getattr(error, "stderr", None) or error
+            print(f"{each.program} does not answer: {reason}", file=sys.stderr)
+            return 1
     for line in differ[:50]:
         print(line, file=sys.stderr)
     print(f"{len(differ)} differ" if differ else "all agree")

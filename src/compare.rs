@@ -27,7 +27,8 @@ none: the range in brackets shows how large it may be.
 
 A test needs 3 trials on each side: run `telegraft bench` with --trials 3 or
 more. Differences between directories include changes of the machine between
-their runs. Those between settings of one suite (--by) do not.
+their runs. Settings of one suite (--by) are compared in pairs of trials that
+ran side by side.
 
 Exit codes:
   0  compared, whatever the result
@@ -102,6 +103,18 @@ enum SettingArg {
     Replicas,
     /// Which replicas the clients talk to: leader, any, round-robin.
     Targets,
+    /// The number of clients.
+    Clients,
+    /// The rate of open loops.
+    Rate,
+    /// The size of messages.
+    MessageBytes,
+    /// The added round trip between replicas.
+    Rtt,
+    /// The shortest time of a sync to disk.
+    SyncTime,
+    /// Parts of a suite that repeat a configuration: what noise looks like.
+    Part,
 }
 
 impl From<SettingArg> for Setting {
@@ -113,6 +126,12 @@ impl From<SettingArg> for Setting {
             SettingArg::System => Setting::System,
             SettingArg::Replicas => Setting::Replicas,
             SettingArg::Targets => Setting::Targets,
+            SettingArg::Clients => Setting::Clients,
+            SettingArg::Rate => Setting::Rate,
+            SettingArg::MessageBytes => Setting::MessageBytes,
+            SettingArg::Rtt => Setting::Rtt,
+            SettingArg::SyncTime => Setting::SyncTime,
+            SettingArg::Part => Setting::Part,
         }
     }
 }

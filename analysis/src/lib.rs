@@ -34,6 +34,7 @@
 //! | [`export::json`], [`export::hdr_percentiles`] | results for other tools | `export` |
 //! | [`write_up::write_up`] | a Markdown file with current numbers | `write_up` |
 //! | [`stats::typical`], [`stats::ratio`], [`stats::welch`], [`stats::holm`] | statistics over trials | `statistics` |
+//! | [`stats::paired`] | the ratio of trials that were measured in pairs | `paired` |
 //! | [`stats::judge`] | the verdict on a difference | `verdict` |
 
 mod alike;

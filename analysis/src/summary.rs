@@ -64,6 +64,9 @@ pub(crate) const ADDED_CLIENT_RTT: &str = "added client rtt";
 /// The value of such a setting without a condition.
 pub(crate) const NO_CONDITION: &str = "none";
 
+/// The name of the setting for the time before measuring begins.
+pub(crate) const WARM_UP: &str = "warm-up (s)";
+
 impl<'a> Group<'a> {
     /// Returns a group with one run.
     pub(crate) fn of(run: &'a Run) -> Self {
@@ -398,11 +401,6 @@ const CLIENTS: usize = 5;
 
 /// Returns the settings of a configuration, without workload, system and replicas.
 pub(crate) fn settings(row: &RunRow) -> Settings {
-    #[allow(clippy::cast_precision_loss, reason = "conditions are below a second")]
-    let time = |us: Option<u64>| match us {
-        None | Some(0) => NO_CONDITION.to_owned(),
-        Some(us) => format!("{} ms", crate::number::plain(us as f64 / 1e3)),
-    };
     let rate = row.bandwidth_bytes_per_s;
     #[allow(clippy::cast_precision_loss, reason = "no connection is that fast")]
     let rate = rate.map(|rate| format!("{} MB/s", crate::number::plain(rate as f64 / 1e6)));
@@ -421,13 +419,22 @@ pub(crate) fn settings(row: &RunRow) -> Settings {
         ("clients", row.clients.to_string()),
         ("connections", row.connections.to_string()),
         ("message bytes", row.message_bytes.to_string()),
-        ("warm-up (s)", crate::number::plain(row.warmup_s)),
-        (ADDED_RTT, time(row.rtt_us)),
-        (ADDED_JITTER, time(row.jitter_us)),
+        (WARM_UP, crate::number::plain(row.warmup_s)),
+        (ADDED_RTT, delay(row.rtt_us)),
+        (ADDED_JITTER, delay(row.jitter_us)),
         (BANDWIDTH, rate.unwrap_or_else(|| NO_CONDITION.to_owned())),
-        (SYNC_TIME, time(row.sync_time_us)),
-        (ADDED_CLIENT_RTT, time(row.client_rtt_us)),
+        (SYNC_TIME, delay(row.sync_time_us)),
+        (ADDED_CLIENT_RTT, delay(row.client_rtt_us)),
     ]
+}
+
+/// Returns an added delay as the value of a setting.
+#[allow(clippy::cast_precision_loss, reason = "conditions are below a second")]
+pub(crate) fn delay(us: Option<u64>) -> String {
+    match us {
+        None | Some(0) => NO_CONDITION.to_owned(),
+        Some(us) => format!("{} ms", crate::number::plain(us as f64 / 1e3)),
+    }
 }
 
 /// The arrival of a closed loop, whose throughput depends on the system. Other loads have a given rate.

@@ -150,6 +150,7 @@ fn invalid_comparisons_end_with_a_reason() {
         (vec![well, well, "--noise", "2"], 2, "add a percent sign"),
         (vec![well, "/nonexistent/results"], 1, "/nonexistent"),
         (vec![well, "--by", "durability"], 1, "nothing to compare"),
+        (vec![well, "--by", "sync-time"], 1, "nothing to compare"),
         (vec![well, well, "--out", "/nonexistent/x.md"], 1, "x.md"),
     ] {
         let (found, _, stderr) = compare(&arguments);

@@ -2,9 +2,10 @@
 
 use telegraft_loadgen::results::Problem;
 
+use super::disturbed::Disturbed;
 use super::pairs::Pair;
 use super::regressions::Regressions;
-use super::rows::{self, Row};
+use super::rows::Row;
 use super::setting::Setting;
 use super::trend::Trend;
 use crate::data::{Data, Run, distinct};
@@ -98,8 +99,10 @@ impl Comparison {
         }
     }
 
-    pub(super) fn compare_inside(&mut self, pairs: &[Pair], unpaired: Vec<String>, data: Data) {
-        self.rows = rows::rows(pairs, self.noise);
+    /// Notes what is left out of a comparison within one set of directories.
+    pub(super) fn take_notes(&mut self, pairs: &[Pair], unpaired: Vec<String>, data: Data) {
+        let disturbed = pairs.iter().map(|pair| &pair.disturbed);
+        self.warnings.extend(Disturbed::warning(disturbed, None));
         self.take_unpaired(self.letters[0], unpaired);
         self.take_problems(self.letters[0], data);
     }

@@ -7,7 +7,6 @@ use telegraft_loadgen::results::utc;
 
 use crate::circumstances::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::data::{Data, Run};
-use crate::run::MUCH_STOLEN;
 use crate::shards::nonce;
 
 /// The warning if values of a setting were measured in different directories.
@@ -106,20 +105,6 @@ impl Both<'_> {
                  and {} ms ({other})",
                 crate::number::sig3(a / 1000.0),
                 crate::number::sig3(b / 1000.0)
-            ));
-        }
-        let stolen = |data: &Data| {
-            let shares = data.runs.iter().filter_map(|run| run.any().machine_stolen);
-            crate::number::spread(shares).map_or(0.0, |spread| spread.median)
-        };
-        let [a, b] = self.data.map(stolen);
-        if a.max(b) > MUCH_STOLEN {
-            let percent = |share: f64| crate::number::sig3(share * 100.0);
-            warnings.push(format!(
-                "the host of the virtual machine gave processor time to others, which makes runs slower: {} % in \
-                 the median run of {one}, {} % of {other}",
-                percent(a),
-                percent(b)
             ));
         }
         warnings

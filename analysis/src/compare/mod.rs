@@ -5,21 +5,24 @@
 //! |---|---|
 //! | `side.rs`, `trial.rs` | one side, and the measurements of one trial |
 //! | `foreign/` | the same for the output of other tools |
-//! | `pairs.rs` | which configurations are compared |
-//! | `rows.rs` | the tests, corrected for the whole table |
+//! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
+//! | `rows.rs` | the tests, and their correction for the whole table |
 //! | `comparison.rs`, `setting.rs` | the result of a comparison, and the settings to compare |
 //! | `trend.rs` | three or more sides in order of time |
 //! | `regressions.rs` | changes for the worse beyond a limit |
-//! | `differs.rs` | other differences between the sides |
+//! | `differs.rs`, `disturbed.rs` | other differences between the sides, and disturbed trials |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
 //! A row compares one metric (throughput, p50 or p99) of one operation between a pair of
-//! configurations. The change is the ratio of typical trials ([`crate::stats::ratio`]). Welch's
-//! test, adjusted by Holm over all rows, decides whether it is significant. Trials are never
-//! pooled, because a comparison depends on how much they vary.
+//! configurations. The values of a setting are compared as in reports, by paired trials
+//! (`crate::pairing`). Other sides have no pairs: there, Welch's test, adjusted by Holm over all
+//! rows, decides whether a change is significant. Trials are never pooled, because a comparison
+//! depends on how much they vary.
 
+mod by_setting;
 mod comparison;
 mod differs;
+mod disturbed;
 mod foreign;
 mod names;
 mod pairs;
@@ -37,6 +40,7 @@ use crate::AnalysisError;
 use crate::data::Data;
 use comparison::What;
 use differs::Both;
+use disturbed::Disturbed;
 use side::Side;
 
 pub use comparison::Comparison;
@@ -72,6 +76,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
         _ => letters.map(str::to_owned),
     };
     comparison.foreign = a.is_foreign() || b.is_foreign();
+    let (of_a, of_b) = (a.configurations(), b.configurations());
     let (pairs, unpaired) = match (&a, &b) {
         (Side::Results(one), Side::Results(other)) => {
             let both = Both {
@@ -80,21 +85,32 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             };
             comparison.warnings = both.warnings();
             comparison.differs = both.usual();
-            pairs::by_hash(&pairs::configurations(one), &pairs::configurations(other))
+            let (twins, unpaired) = pairs::twins(&of_a, &of_b);
+            let lettered = twins
+                .iter()
+                .map(|[a, b]| [(letters[0], *a), (letters[1], *b)]);
+            comparison.warnings.extend(pairs::length_warnings(lettered));
+            (twins.iter().map(|[a, b]| a.with(b)).collect(), unpaired)
         }
         (Side::Foreign(one), Side::Foreign(other)) if one.is_like(other) => {
             comparison.warnings.extend(one.shared_with(other));
             comparison.warnings.push(foreign::SAME_TOOL.to_owned());
-            let each = pairs::each_with_each(&a.configurations(), &b.configurations());
+            let each = pairs::each_with_each(&of_a, &of_b);
             (each, [Vec::new(), Vec::new()])
         }
         _ => {
             comparison.warnings.push(differs::OTHER_TOOL.to_owned());
-            let each = pairs::each_with_each(&a.configurations(), &b.configurations());
+            let each = pairs::each_with_each(&of_a, &of_b);
             (each, [Vec::new(), Vec::new()])
         }
     };
-    comparison.rows = rows::rows(&pairs, noise);
+    comparison.rows = rows::corrected_together(&pairs, noise);
+    for (letter, side) in letters.into_iter().zip([&of_a, &of_b]) {
+        let disturbed = side.iter().map(|one| &one.disturbed);
+        comparison
+            .warnings
+            .extend(Disturbed::warning(disturbed, Some(letter)));
+    }
     for (letter, names) in letters.into_iter().zip(unpaired) {
         comparison.take_unpaired(letter, names);
     }
@@ -107,7 +123,8 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
     Ok(comparison)
 }
 
-/// Compares the configurations in `directories` that differ only in `setting`, each with the first.
+/// Compares the configurations in `directories` that differ only in `setting`, each with the first
+/// or lowest value.
 ///
 /// # Errors
 /// If a directory does not exist.
@@ -119,12 +136,13 @@ pub fn by(
     let data = Data::read(directories)?;
     let sides = ["left of the arrow", "right of the arrow"].map(str::to_owned);
     let mut comparison = Comparison::new(What::Setting(setting), sides, noise);
-    let configurations = pairs::configurations_by_circumstances(&data);
-    let (pairs, unpaired) = pairs::by_setting(&configurations, setting);
+    let configurations = pairs::configurations_by_circumstances(&data, setting == Setting::Part);
+    let (pairs, unpaired) = by_setting::pairs(&configurations, setting, &data);
+    comparison.rows = rows::rows(&pairs, noise);
     if pairs.iter().any(|pair| pair.directories_differ) {
         comparison.warnings.push(differs::DIRECTORIES.to_owned());
     }
-    comparison.compare_inside(&pairs, unpaired, data);
+    comparison.take_notes(&pairs, unpaired, data);
     Ok(comparison)
 }
 
@@ -137,7 +155,8 @@ pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, Analysi
     let data = Data::read(directories)?;
     let sides = ["odd trials", "even trials"].map(str::to_owned);
     let mut comparison = Comparison::new(What::Halves, sides, noise);
-    let (pairs, unpaired) = pairs::halves(&pairs::configurations_by_circumstances(&data));
-    comparison.compare_inside(&pairs, unpaired, data);
+    let (pairs, unpaired) = pairs::halves(&pairs::configurations_by_circumstances(&data, false));
+    comparison.rows = rows::corrected_together(&pairs, noise);
+    comparison.take_notes(&pairs, unpaired, data);
     Ok(comparison)
 }

@@ -1,35 +1,33 @@
 //! Selects the configurations that are compared with each other.
 
-use super::setting::Setting;
+use super::disturbed::Disturbed;
+use super::setting::{Setting, configuration_name};
 use super::trial::{self, Trial};
 use crate::data::{Data, Run};
 use crate::number::plain;
-use crate::summary::{Settings, settings};
+use crate::summary::{Settings, WARM_UP, counted, settings};
 use telegraft_loadgen::results::RunRow;
 use telegraft_loadgen::suite::System;
-
-/// The value in `runs.csv` of a setting that does not apply, such as the mailbox of `null`, a server
-/// that only answers.
-const NOT_APPLICABLE: &str = "-";
 
 /// A configuration and its valid trials. Without any, it remains, so that the comparison can name it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     /// A row of `runs.csv` with the configuration's settings; `None` if another tool, such as `hey`,
     /// measured it.
-    row: Option<RunRow>,
+    pub(super) row: Option<RunRow>,
     pub(super) workload: String,
     /// The configuration's label, for example `telegraft ×3, mailbox lanes`. It has the settings that
     /// differ between configurations with the same workload, system and replicas, and the directory
     /// if other directories have the same configuration.
     pub(super) system: String,
-    /// Each valid trial with its number.
+    /// Each trial that counts, with its number.
     trials: Vec<(u32, Trial)>,
-    /// Indexes into [`Data::sources`]: the directories that the valid trials come from.
-    sources: Vec<usize>,
+    /// All its runs, as indexes into [`Data::runs`].
+    pub(super) runs: Vec<usize>,
+    pub(super) disturbed: Disturbed,
     /// The index of the first directory that was measured under the same circumstances
     /// ([`Run::circumstances`]); 0 if circumstances are ignored.
-    circumstances: usize,
+    pub(super) circumstances: usize,
 }
 
 /// Two configurations, or two halves of one.
@@ -43,6 +41,10 @@ pub(super) struct Pair {
     pub(super) is_null: bool,
     /// The trials of each side.
     pub(super) sides: [Vec<Trial>; 2],
+    /// Whether trials with the same index are partners ([`crate::pairing`]).
+    pub(super) is_paired: bool,
+    /// The disturbed runs, if both sides come from the same data.
+    pub(super) disturbed: Disturbed,
     /// Whether the trials of the two sides come from different directories.
     pub(super) directories_differ: bool,
 }
@@ -67,7 +69,8 @@ impl Configuration {
             workload: workload.to_owned(),
             system: system.to_owned(),
             trials: (1..).zip(trials).collect(),
-            sources: Vec::new(),
+            runs: Vec::new(),
+            disturbed: Disturbed::default(),
             circumstances: 0,
         }
     }
@@ -105,9 +108,67 @@ impl Configuration {
             names: None,
             is_null: self.is_null(),
             sides: [self.all(), other.all()],
+            is_paired: false,
+            disturbed: Disturbed::default(),
             directories_differ: true,
         }
     }
+
+    /// Describes how long its trials are: `4 s after a warm-up of 1 s`.
+    fn length(&self) -> Option<String> {
+        let row = self.row.as_ref()?;
+        let (duration, warmup) = (plain(row.duration_s), plain(row.warmup_s));
+        Some(format!("{duration} s after a warm-up of {warmup} s"))
+    }
+
+    /// Whether `runs.csv` shows no difference but the length of the trials. The hash includes the
+    /// length, so it cannot tell whether the workloads' files are equal.
+    fn differs_only_in_length(&self, other: &Configuration) -> bool {
+        let (Some(a), Some(b)) = (&self.row, &other.row) else {
+            return false;
+        };
+        let same = |(one, other): (_, (&str, String))| one == other || other.0 == WARM_UP;
+        (&a.workload, system(a)) == (&b.workload, system(b))
+            && self.length() != other.length()
+            && settings(a).into_iter().zip(settings(b)).all(same)
+    }
+
+    /// Returns the index of the same configuration in `others`. Without one, a configuration with
+    /// trials of another length will do, unless there is a choice among `others` or `own_side`.
+    pub(super) fn twin(
+        &self,
+        own_side: &[Configuration],
+        others: &[&Configuration],
+    ) -> Option<usize> {
+        let alike =
+            |a: &Configuration, b: &Configuration| a.is_same(b) || a.differs_only_in_length(b);
+        let only_alike = || {
+            let mut found = (0..others.len()).filter(|at| alike(self, others[*at]));
+            let at = found.next()?;
+            let rivals = own_side.iter().filter(|own| alike(own, others[at]));
+            (found.next().is_none() && rivals.count() == 1).then_some(at)
+        };
+        let same = others.iter().position(|other| self.is_same(other));
+        same.or_else(only_alike)
+    }
+}
+
+/// Warns about twins whose trials differ in length. Each configuration comes with its side's letter.
+pub(super) fn length_warnings<'a>(
+    twins: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
+) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for [(a, one), (b, other)] in twins.filter(|[(_, one), (_, other)]| !one.is_same(other)) {
+        let [of_a, of_b] = [one, other].map(|side| side.length().unwrap_or_default());
+        let warning = format!(
+            "trials of different lengths are compared, which may explain a difference: {of_a} \
+             ({a}), {of_b} ({b}); a changed file of a workload goes unnoticed then"
+        );
+        if !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
+    warnings
 }
 
 /// Returns the name of a configuration, for example `chat: telegraft ×3`. Other tools have no workloads, so
@@ -123,22 +184,26 @@ pub(super) fn name(workload: &str, system: &str) -> String {
 /// Returns the configurations of one side of a comparison. Trials of equal configurations belong
 /// together wherever they were measured.
 pub(super) fn configurations(data: &Data) -> Vec<Configuration> {
-    grouped(data, |_| 0)
+    grouped(data, |_| 0, false)
 }
 
 /// Like [`configurations`], but keeps trials apart that were measured under different
-/// circumstances.
-pub(super) fn configurations_by_circumstances(data: &Data) -> Vec<Configuration> {
-    grouped(data, |run| run.circumstances)
+/// circumstances. If `by_part`, also those of different parts of a suite.
+pub(super) fn configurations_by_circumstances(data: &Data, by_part: bool) -> Vec<Configuration> {
+    grouped(data, |run| run.circumstances, by_part)
 }
 
 /// Groups runs with the same hash, workload, system, replicas and circumstances into configurations.
 ///
 /// The configurations are sorted by workload in order of appearance, then by system and replicas,
 /// with `null` last.
-fn grouped(data: &Data, circumstances: impl Fn(&Run) -> usize) -> Vec<Configuration> {
+fn grouped(
+    data: &Data,
+    circumstances: impl Fn(&Run) -> usize,
+    by_part: bool,
+) -> Vec<Configuration> {
     let mut found: Vec<Configuration> = Vec::new();
-    for run in &data.runs {
+    for (at, run) in data.runs.iter().enumerate() {
         let row = run.any();
         let same = |one: &&mut Configuration| {
             one.circumstances == circumstances(run)
@@ -147,6 +212,7 @@ fn grouped(data: &Data, circumstances: impl Fn(&Run) -> usize) -> Vec<Configurat
                         && other.workload == row.workload
                         && other.system == row.system
                         && other.replicas == row.replicas
+                        && (!by_part || configuration_name(other) == configuration_name(row))
                 })
         };
         let configuration = match found.iter_mut().find(same) {
@@ -157,20 +223,21 @@ fn grouped(data: &Data, circumstances: impl Fn(&Run) -> usize) -> Vec<Configurat
                     workload: row.workload.clone(),
                     system: String::new(),
                     trials: Vec::new(),
-                    sources: Vec::new(),
+                    runs: Vec::new(),
+                    disturbed: Disturbed::default(),
                     circumstances: circumstances(run),
                 });
                 found.last_mut().expect("it was just added")
             }
         };
-        if run.valid() {
-            configuration.trials.push((row.trial, trial::of_run(run)));
-            configuration.sources.push(run.source);
-        }
+        configuration.runs.push(at);
     }
     for one in &mut found {
-        one.sources.sort_unstable();
-        one.sources.dedup();
+        let all: Vec<&Run> = one.runs.iter().map(|at| &data.runs[*at]).collect();
+        let counted = counted(&all);
+        one.disturbed = Disturbed::among(&all, &counted);
+        let trial = |run: &Run| (run.any().trial, trial::of_run(run));
+        one.trials = counted.into_iter().map(trial).collect();
     }
     let rows: Vec<RunRow> = found.iter().filter_map(|one| one.row.clone()).collect();
     let all = with_settings(&rows);
@@ -200,7 +267,7 @@ fn grouped(data: &Data, circumstances: impl Fn(&Run) -> usize) -> Vec<Configurat
 }
 
 /// For example `telegraft ×3`.
-fn system(row: &RunRow) -> String {
+pub(super) fn system(row: &RunRow) -> String {
     match row.replicas {
         0 => row.system.to_string(),
         n => format!("{} ×{n}", row.system),
@@ -208,9 +275,11 @@ fn system(row: &RunRow) -> String {
 }
 
 /// A row of a configuration with its [`settings`].
-type RowWithSettings<'a> = (&'a RunRow, Settings);
+pub(super) type RowWithSettings<'a> = (&'a RunRow, Settings);
 
-fn with_settings<'a>(rows: impl IntoIterator<Item = &'a RunRow>) -> Vec<RowWithSettings<'a>> {
+pub(super) fn with_settings<'a>(
+    rows: impl IntoIterator<Item = &'a RunRow>,
+) -> Vec<RowWithSettings<'a>> {
     let rows = rows.into_iter();
     rows.map(|row| (row, settings(row))).collect()
 }
@@ -218,7 +287,11 @@ fn with_settings<'a>(rows: impl IntoIterator<Item = &'a RunRow>) -> Vec<RowWithS
 /// Returns `, NAME VALUE` for each setting, except `except`, in which a configuration differs from
 /// others with the same workload, system and replicas. If only the hash differs, returns
 /// `, configuration HASH`.
-fn distinction(row: &RunRow, all: &[RowWithSettings<'_>], except: Option<Setting>) -> String {
+pub(super) fn distinction(
+    row: &RunRow,
+    all: &[RowWithSettings<'_>],
+    except: Option<Setting>,
+) -> String {
     let others = all.iter().filter(|(other, _)| {
         (&other.workload, &other.system, other.replicas)
             == (&row.workload, &row.system, row.replicas)
@@ -227,7 +300,10 @@ fn distinction(row: &RunRow, all: &[RowWithSettings<'_>], except: Option<Setting
     let mut text = String::new();
     for (at, (name, value)) in settings(row).into_iter().enumerate() {
         let differs = |(_, other): &&RowWithSettings<'_>| other[at].1 != value;
-        if except.is_none_or(|setting| setting.name() != name) && others.iter().any(differs) {
+        // Each client has its own connection, unless the workload says otherwise.
+        let is_implied = name == "connections" && row.connections == row.clients;
+        let is_compared = except.is_some_and(|setting| setting.shown_as() == name);
+        if !is_implied && !is_compared && others.iter().any(differs) {
             text += &format!(", {name} {value}");
         }
     }
@@ -238,21 +314,25 @@ fn distinction(row: &RunRow, all: &[RowWithSettings<'_>], except: Option<Setting
     text
 }
 
-/// Pairs the configurations that both sides have. Also returns the names of those that exist on one
-/// side only.
-pub(super) fn by_hash(a: &[Configuration], b: &[Configuration]) -> (Vec<Pair>, [Vec<String>; 2]) {
-    let twin = |one: &Configuration, of: &[Configuration]| of.iter().position(|o| one.is_same(o));
-    let mut pairs = Vec::new();
-    for one in a {
-        pairs.extend(twin(one, b).map(|at| one.with(&b[at])));
-    }
+/// Returns the [twins](Configuration::twin) of two sides. Also returns the names of the
+/// configurations that exist on one side only.
+pub(super) fn twins<'a>(
+    a: &'a [Configuration],
+    b: &'a [Configuration],
+) -> (Vec<[&'a Configuration; 2]>, [Vec<String>; 2]) {
+    let of_b: Vec<&Configuration> = b.iter().collect();
+    let with_twin = |one: &'a Configuration| Some([one, of_b[one.twin(a, &of_b)?]]);
+    let twins: Vec<[&Configuration; 2]> = a.iter().filter_map(with_twin).collect();
     let alone = |side: &[Configuration], of: &[Configuration]| {
-        let alone = side.iter().filter(|one| twin(one, of).is_none());
+        let is_twin =
+            |one: &Configuration| twins.iter().flatten().any(|twin| std::ptr::eq(*twin, one));
+        let alone = side.iter().filter(|one| !is_twin(one));
         alone
             .map(|one| one.name() + &difference_from_similar(one, of))
             .collect()
     };
-    (pairs, [alone(a, b), alone(b, a)])
+    let alone = [alone(a, b), alone(b, a)];
+    (twins, alone)
 }
 
 /// Describes how a configuration differs from the first one on the other side with the same workload,
@@ -294,10 +374,8 @@ pub(super) fn each_with_each(a: &[Configuration], b: &[Configuration]) -> Vec<Pa
     let of = |one: &Configuration, other: &Configuration| Pair {
         workload: arrow(&one.workload, &other.workload),
         system: arrow(&one.system, &other.system),
-        names: None,
         is_null: false,
-        sides: [one.all(), other.all()],
-        directories_differ: true,
+        ..one.with(other)
     };
     a.iter()
         .flat_map(|one| b.iter().map(move |other| of(one, other)))
@@ -305,161 +383,12 @@ pub(super) fn each_with_each(a: &[Configuration], b: &[Configuration]) -> Vec<Pa
 }
 
 /// Returns `from → to`, or just `from` if they are equal.
-fn arrow(from: &str, to: &str) -> String {
+pub(super) fn arrow(from: &str, to: &str) -> String {
     if from == to {
         from.to_owned()
     } else {
         format!("{from} → {to}")
     }
-}
-
-/// Pairs each configuration with every base that differs from it only in `setting`. Bases are the
-/// configurations that found no base before them. Also returns the names of the configurations
-/// without a partner.
-pub(super) fn by_setting(
-    configurations: &[Configuration],
-    setting: Setting,
-) -> (Vec<Pair>, Vec<String>) {
-    let all = with_settings(configurations.iter().filter_map(|one| one.row.as_ref()));
-    let mut bases: Vec<usize> = Vec::new();
-    let mut paired: Vec<usize> = Vec::new();
-    let mut pairs = Vec::new();
-    for (at, one) in configurations.iter().enumerate() {
-        let alike = |base: &&usize| differ_in(&configurations[**base], one, setting);
-        let partners: Vec<usize> = bases.iter().filter(alike).copied().collect();
-        if partners.is_empty() {
-            bases.push(at);
-        }
-        for base in partners {
-            paired.extend([base, at]);
-            pairs.extend(pair(&configurations[base], one, setting, &all));
-        }
-    }
-    let alone = (0..configurations.len()).filter(|at| !paired.contains(at));
-    let names = alone.map(|at| configurations[at].name()).collect();
-    (pairs, names)
-}
-
-/// Labels the pair by what changes, for example `telegraft ×1 → ×3` or `telegraft ×3, none → fsync`.
-fn pair(
-    base: &Configuration,
-    one: &Configuration,
-    setting: Setting,
-    all: &[RowWithSettings<'_>],
-) -> Option<Pair> {
-    let (from, to) = (base.row.as_ref()?, one.row.as_ref()?);
-    let system = match setting {
-        Setting::System => arrow(&system(from), &system(to)),
-        Setting::Replicas => format!("{} → ×{}", system(from), to.replicas),
-        _ => {
-            let values = arrow(&value(from, setting), &value(to, setting));
-            format!("{}, {values}", system(from))
-        }
-    };
-    let distinction = distinction(from, all, Some(setting));
-    Some(Pair {
-        workload: base.workload.clone(),
-        system: system + &distinction,
-        names: Some(names(from, to, setting, &distinction)),
-        is_null: false,
-        sides: [base.all(), one.all()],
-        directories_differ: directories_differ(&base.sources, &one.sources),
-    })
-}
-
-/// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`, `with
-/// mailbox fifo` and `with lanes`.
-fn names(from: &RunRow, to: &RunRow, setting: Setting, distinction: &str) -> Names {
-    let distinction = match distinction.strip_prefix(", ") {
-        Some(distinction) => format!(" ({distinction})"),
-        None => String::new(),
-    };
-    let system_of_both = match setting {
-        Setting::System => {
-            return Names {
-                subject: system(to),
-                condition: String::new(),
-                other: system(from) + &distinction,
-            };
-        }
-        Setting::Replicas => from.system.to_string(),
-        _ => system(from),
-    };
-    let value = value(to, setting);
-    Names {
-        subject: system_of_both + &distinction,
-        condition: match setting {
-            Setting::Replicas if value == "1" => "with 1 replica".to_owned(),
-            Setting::Replicas => format!("with {value} replicas"),
-            _ => format!("with {} {value}", setting.name()),
-        },
-        other: format!("with {}", self::value(from, setting)),
-    }
-}
-
-/// Whether the two sides come from different sets of directories. A side without valid trials has no
-/// directory.
-fn directories_differ(one: &[usize], other: &[usize]) -> bool {
-    !one.is_empty() && !other.is_empty() && one != other
-}
-
-fn value(row: &RunRow, setting: Setting) -> String {
-    match setting {
-        Setting::Mailbox => row.mailbox.to_string(),
-        Setting::Consistency => row.consistency.to_string(),
-        Setting::Durability => row.durability.to_string(),
-        Setting::System => row.system.to_string(),
-        Setting::Replicas => row.replicas.to_string(),
-        Setting::Targets => row.targets.to_string(),
-    }
-}
-
-/// Whether two configurations differ in `setting`, in no other setting of `runs.csv`, and were
-/// measured under the same circumstances. When systems are compared, settings that apply to only one
-/// of them may differ.
-fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
-    let (Some(a), Some(b)) = (&one.row, &other.row) else {
-        return false;
-    };
-    let settings = [
-        Setting::Mailbox,
-        Setting::Consistency,
-        Setting::Durability,
-        Setting::System,
-        Setting::Replicas,
-        Setting::Targets,
-    ];
-    let same = |which: Setting| {
-        let (a, b) = (value(a, which), value(b, which));
-        // `null` has 0 replicas.
-        let none = |value: &str| value == NOT_APPLICABLE || value == "0";
-        a == b || (setting == Setting::System && (none(&a) || none(&b)))
-    };
-    let rest = |row: &RunRow| {
-        let load = (row.workload.clone(), row.arrival.clone());
-        let sizes = (row.clients, row.connections, row.message_bytes);
-        // Measured durations differ in their last digits, so they are compared as printed.
-        let times = (row.warmup_s, plain(row.duration_s));
-        // Null has neither peers nor a disk.
-        let cluster = [
-            row.rtt_us,
-            row.jitter_us,
-            row.bandwidth_bytes_per_s,
-            row.sync_time_us,
-        ]
-        .map(|condition| {
-            condition
-                .filter(|_| setting != Setting::System)
-                .unwrap_or(0)
-        });
-        let conditions = (cluster, row.client_rtt_us.unwrap_or(0));
-        (load, sizes, times, row.target_rate_per_s, conditions)
-    };
-    let mut others = settings.into_iter().filter(|which| *which != setting);
-    one.circumstances == other.circumstances
-        && value(a, setting) != value(b, setting)
-        && others.all(same)
-        && rest(a) == rest(b)
 }
 
 /// Splits the trials of each configuration into odd and even ones. Their differences show how much
@@ -480,6 +409,8 @@ pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String
         names: None,
         is_null: false,
         sides: [half(one, 1), half(one, 0)],
+        is_paired: false,
+        disturbed: one.disturbed.clone(),
         directories_differ: false,
     };
     let names = alone.into_iter().map(Configuration::name).collect();

@@ -1,9 +1,10 @@
-//! The rows of a comparison, with tests corrected for the whole table.
+//! The rows of a comparison, with their tests.
 
 use super::pairs::{self, Names, Pair};
 use super::trial::{Metric, Trial, Value};
 use crate::data::ALL;
-use crate::stats::{Estimate, Verdict, holm, judge, ratio, typical, welch};
+use crate::pairing::{Difference, resolution};
+use crate::stats::{Estimate, Verdict, holm, judge, ratio, typical};
 
 /// One metric of one operation on both sides.
 #[derive(Debug)]
@@ -22,11 +23,13 @@ pub(super) struct Row {
     pub(super) op: String,
     pub(super) metric: Metric,
     pub(super) sides: [Sample; 2],
+    /// [`Pair::is_paired`].
+    pub(super) is_paired: bool,
     /// The second side divided by the first.
     pub(super) ratio: Option<Estimate>,
-    /// The p-value of Welch's test; `None` if the row was not tested.
+    /// The p-value; `None` if the row was not tested.
     pub(super) p: Option<f64>,
-    /// The p-value adjusted for the whole table.
+    /// The p-value adjusted for the metrics of the operation, or for the whole table.
     pub(super) adjusted_p: Option<f64>,
     /// The noise threshold: the requested one, or the resolution of the recorded values if that is
     /// coarser.
@@ -37,7 +40,8 @@ pub(super) struct Row {
 /// The trials of one side.
 #[derive(Debug)]
 pub(super) struct Sample {
-    trials: Vec<f64>,
+    /// The value in each trial; `None` if the trial has no such operation.
+    values: Vec<Option<Value>>,
     /// The number of trials whose percentile is unknown because too many operations have no answer.
     pub(super) beyond_timeout: usize,
     /// The typical trial; `None` if a trial is not above 0 or lies beyond the timeout.
@@ -64,13 +68,15 @@ pub(super) enum Untestable {
     Zero(usize),
 }
 
-/// The largest relative difference between numbers that differ only by rounding errors.
-const ROUNDING: f64 = 1e-9;
-
-/// All rows of all pairs.
+/// Returns all rows of all pairs, with the verdicts that a report has for them.
 pub(super) fn rows(pairs: &[Pair], noise: f64) -> Vec<Row> {
     let of_pair = |(at, pair)| of_pair(at, pair, noise);
-    let mut rows: Vec<Row> = pairs.iter().enumerate().flat_map(of_pair).collect();
+    pairs.iter().enumerate().flat_map(of_pair).collect()
+}
+
+/// Returns all rows of all pairs, with their tests corrected for the whole table.
+pub(super) fn corrected_together(pairs: &[Pair], noise: f64) -> Vec<Row> {
+    let mut rows = rows(pairs, noise);
     let tested: Vec<f64> = rows.iter().filter_map(|row| row.p).collect();
     let adjusted = holm(&tested);
     let with_p = rows.iter_mut().filter(|row| row.p.is_some());
@@ -117,14 +123,11 @@ fn of_pair(at: usize, pair: &Pair, noise: f64) -> Vec<Row> {
 }
 
 fn row(pair: &Pair, op: &str, metric: Metric, sides: [Sample; 2], noise: f64) -> Row {
+    let found = difference(sides.each_ref(), pair.is_paired, metric, noise);
     let outcome = match untestable(&sides) {
         Some(why) => Outcome::Untestable(why),
-        None => Outcome::Judged(Verdict::TooFewTrials),
+        None => Outcome::Judged(found.map_or(Verdict::TooFewTrials, |found| found.verdict())),
     };
-    let testable = matches!(outcome, Outcome::Judged(_));
-    let [a, b] = &sides;
-    let ratio = b.divided_by(a).filter(|_| testable);
-    let enough = ratio.is_some_and(|ratio| ratio.interval.is_some());
     Row {
         pair: 0,
         names: pair.names.clone(),
@@ -134,30 +137,26 @@ fn row(pair: &Pair, op: &str, metric: Metric, sides: [Sample; 2], noise: f64) ->
         system: pair.system.clone(),
         op: op.to_owned(),
         metric,
-        ratio,
-        p: welch(&b.trials, &a.trials)
-            .filter(|_| enough)
-            .map(|found| found.p),
-        adjusted_p: None,
-        noise: noise.max(resolution([a, b], metric)),
+        is_paired: pair.is_paired,
+        ratio: found.map(|found| found.ratio),
+        p: found.and_then(|found| found.p),
+        adjusted_p: found.and_then(|found| found.adjusted_p()),
+        noise: found.map_or(noise, |found| found.noise),
         outcome,
         sides,
     }
 }
 
-/// Returns the largest change that may come from the resolution of the recorded values alone.
-fn resolution(sides: [&Sample; 2], metric: Metric) -> f64 {
-    let [a, b] = sides;
-    let typical = sides
-        .into_iter()
-        .filter_map(|side| Some(side.typical?.value));
-    let least = typical.clone().fold(f64::INFINITY, f64::min);
-    // Use the wider of two neighbouring buckets, and allow for the rounding error of the ratio.
-    let step = metric
-        .step(typical.fold(0.0, f64::max))
-        .max(a.step)
-        .max(b.step);
-    step / least * (1.0 + ROUNDING)
+/// Compares the second sample with the first. Other tools may record their values in coarser steps.
+fn difference(
+    [a, b]: [&Sample; 2],
+    is_paired: bool,
+    metric: Metric,
+    noise: f64,
+) -> Option<Difference> {
+    let least = a.typical?.value.min(b.typical?.value);
+    let noise = noise.max(resolution(a.step.max(b.step), least));
+    Difference::between(&b.values, &a.values, is_paired, metric, noise)
 }
 
 /// A change that was tested alone.
@@ -171,9 +170,10 @@ pub(super) struct Tested {
 /// Tests the change between two samples as one of `tests` (Bonferroni). Returns `None` if they cannot be
 /// tested.
 pub(super) fn test([a, b]: [&Sample; 2], metric: Metric, noise: f64, tests: f64) -> Option<Tested> {
-    let ratio = b.divided_by(a)?;
-    let adjusted_p = (welch(&b.trials, &a.trials)?.p * tests).min(1.0);
-    let noise = noise.max(resolution([a, b], metric));
+    let Difference {
+        ratio, p, noise, ..
+    } = difference([a, b], false, metric, noise)?;
+    let adjusted_p = (p? * tests).min(1.0);
     Some(Tested {
         ratio,
         adjusted_p,
@@ -239,53 +239,56 @@ impl Sample {
         op: &str,
         metric: Metric,
     ) -> Sample {
-        let readings = trials.into_iter().flatten();
-        let (mut known, mut beyond_timeout, mut step) = (Vec::new(), 0, 0.0_f64);
-        for reading in readings.filter(|r| r.op == op && r.metric == metric) {
-            step = step.max(reading.step);
-            match reading.value {
-                Value::Known(value) => known.push(value),
-                Value::BeyondTimeout => beyond_timeout += 1,
-            }
+        let (mut values, mut step) = (Vec::new(), 0.0_f64);
+        for trial in trials {
+            let reading = trial.iter().find(|r| r.op == op && r.metric == metric);
+            step = step.max(reading.map_or(0.0, |reading| reading.step));
+            values.push(reading.map(|reading| reading.value));
         }
+        Sample::new(values, step)
+    }
+
+    fn new(values: Vec<Option<Value>>, step: f64) -> Sample {
+        let known = known(&values);
+        let beyond_timeout = values.iter().flatten().count() - known.len();
         Sample {
             typical: typical(&known).filter(|_| beyond_timeout == 0),
-            trials: known,
+            values,
             beyond_timeout,
             step,
         }
     }
 
-    /// The number of trials.
+    /// The number of trials that have the operation.
     pub(super) fn count(&self) -> usize {
-        self.trials.len() + self.beyond_timeout
+        self.values.iter().flatten().count()
     }
 
     /// Returns a sample with the trials of all these samples.
     pub(super) fn together(samples: &[&Sample]) -> Sample {
-        let trials = samples.iter().flat_map(|sample| &sample.trials);
-        let trials: Vec<f64> = trials.copied().collect();
-        let beyond_timeout = samples.iter().map(|sample| sample.beyond_timeout).sum();
-        Sample {
-            typical: typical(&trials).filter(|_| beyond_timeout == 0),
-            trials,
-            beyond_timeout,
-            step: samples
-                .iter()
-                .fold(0.0, |step, sample| step.max(sample.step)),
-        }
+        let values = samples.iter().flat_map(|sample| &sample.values);
+        let steps = samples.iter().map(|sample| sample.step);
+        Sample::new(values.copied().collect(), steps.fold(0.0, f64::max))
     }
 
     /// Returns the ratio to another sample; `None` if one of them has no typical trial.
     pub(super) fn divided_by(&self, other: &Sample) -> Option<Estimate> {
         self.typical.and(other.typical)?;
-        ratio(&self.trials, &other.trials)
+        ratio(&known(&self.values), &known(&other.values))
     }
+}
+
+fn known(values: &[Option<Value>]) -> Vec<f64> {
+    values
+        .iter()
+        .filter_map(|value| (*value)?.known())
+        .collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::compare::disturbed::Disturbed;
     use crate::compare::trial::Reading;
     use telegraft_loadgen::results::latency_histogram;
 
@@ -307,6 +310,8 @@ mod tests {
             names: None,
             is_null: false,
             sides: [side(a_us), side(b_us)],
+            is_paired: false,
+            disturbed: Disturbed::default(),
             directories_differ: true,
         };
         rows(&[pair], 0.0).remove(0).outcome

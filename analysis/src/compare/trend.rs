@@ -15,8 +15,9 @@ use std::time::SystemTime;
 
 use super::comparison::{Comparison, What};
 use super::differs::{self, Both};
+use super::disturbed::Disturbed;
 use super::names;
-use super::pairs::Configuration;
+use super::pairs::{self, Configuration};
 use super::rows::{self, Row, Sample, Tested};
 use super::side::Side;
 use super::trial::{Metric, Trial};
@@ -199,6 +200,12 @@ fn compare(comparison: &mut Comparison, measured: &[Measured]) {
         }
     }
 
+    let steps = several.iter().flat_map(|one| {
+        let members = || one.members().map(|(side, member)| (LETTERS[side], member));
+        members().zip(members().skip(1)).map(<[_; 2]>::from)
+    });
+    comparison.warnings.extend(pairs::length_warnings(steps));
+
     let mut pairs = Vec::new();
     let mut pair_of = Vec::new();
     for one in &several {
@@ -206,7 +213,7 @@ fn compare(comparison: &mut Comparison, measured: &[Measured]) {
         pair_of.push(ends.map(|_| pairs.len()));
         pairs.extend(ends.map(|(first, last)| first.with(last)));
     }
-    comparison.rows = rows::rows(&pairs, comparison.noise);
+    comparison.rows = rows::corrected_together(&pairs, comparison.noise);
 
     let mut found = Vec::new();
     for (one, pair) in several.iter().zip(pair_of) {
@@ -311,6 +318,10 @@ fn warn(comparison: &mut Comparison, measured: &[Measured]) {
             let warnings = differs::of_side(data, LETTERS[at]);
             comparison.warnings.extend(warnings);
         }
+        let disturbed = measured[at].configurations.iter().map(|one| &one.disturbed);
+        comparison
+            .warnings
+            .extend(Disturbed::warning(disturbed, Some(LETTERS[at])));
         let before = at.checked_sub(1).and_then(data);
         if let (Some(before), Some(after)) = (before, data(at)) {
             let both = Both {
@@ -336,12 +347,11 @@ struct Series<'a>(Vec<Option<&'a Configuration>>);
 fn series(measured: &[Measured]) -> Vec<Series<'_>> {
     let mut found: Vec<Series<'_>> = Vec::new();
     for (side, one) in measured.iter().enumerate() {
+        let latest = found.iter().filter_map(|series| series.members().last());
+        let latest: Vec<&Configuration> = latest.map(|(_, member)| member).collect();
         for configuration in &one.configurations {
-            let same = |series: &Series<'_>| {
-                let mut members = series.members();
-                members.any(|(_, member)| member.is_same(configuration))
-            };
-            let at = found.iter().position(same).unwrap_or_else(|| {
+            let twin = configuration.twin(&one.configurations, &latest);
+            let at = twin.unwrap_or_else(|| {
                 found.push(Series(vec![None; measured.len()]));
                 found.len() - 1
             });

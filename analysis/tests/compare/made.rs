@@ -13,7 +13,7 @@ use telegraft_loadgen::results::{
 const VARIES: [f64; 6] = [1.000, 1.006, 0.994, 1.003, 0.997, 1.001];
 
 /// A made-up configuration with its trials. In one directory, configurations must differ in system,
-/// replicas, mailbox or workload.
+/// replicas, mailbox, workload or `suffix`.
 #[derive(Clone, Debug)]
 pub(crate) struct Made {
     pub(crate) workload: &'static str,
@@ -34,6 +34,10 @@ pub(crate) struct Made {
     pub(crate) timed_out: Option<u32>,
     /// The trial that is invalid, because the generator was saturated.
     pub(crate) invalid: Option<u32>,
+    /// Ends the configuration's name.
+    pub(crate) suffix: &'static str,
+    /// Changes the row of each trial.
+    pub(crate) change: fn(&mut RunRow),
 }
 
 /// Sends to three replicas in a closed loop.
@@ -50,6 +54,8 @@ pub(crate) const SENDS: Made = Made {
     tail_varies: 20.0,
     timed_out: None,
     invalid: None,
+    suffix: "",
+    change: |_| {},
 };
 
 /// The machine, build and time of a directory's measurements.
@@ -142,7 +148,8 @@ impl Place {
 
 impl Made {
     fn write(&self, dir: &ResultDir, trial: u32, place: &Place) {
-        let row = self.row(trial, place);
+        let mut row = self.row(trial, place);
+        (self.change)(&mut row);
         let mut histogram = latency_histogram();
         // Comparisons read the percentiles of the row, and only the count of the histogram.
         histogram.record_n(self.p50_us as u64, row.ok).unwrap();
@@ -176,8 +183,8 @@ impl Made {
         RunRow {
             schema_version: SCHEMA_VERSION,
             run_id: format!(
-                "{}-{}-{}-{}-t{trial}",
-                self.system, self.replicas, self.mailbox, self.workload
+                "{}-{}-{}-{}{}-t{trial}",
+                self.system, self.replicas, self.mailbox, self.workload, self.suffix
             ),
             config_hash: format!(
                 "{}-{}-{}-{}",

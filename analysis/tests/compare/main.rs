@@ -11,7 +11,9 @@
 
 mod foreign;
 mod inside;
+mod lengths;
 mod made;
+mod paired;
 mod regressions;
 mod sentences;
 mod trend;

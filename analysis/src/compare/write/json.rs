@@ -76,6 +76,7 @@ impl Comparison {
             "a": side(a),
             "b": side(b),
             "ratio": row.ratio.map(estimate),
+            "paired": row.is_paired,
             "p": row.p,
             "p_adjusted": row.adjusted_p,
             "noise": row.noise,

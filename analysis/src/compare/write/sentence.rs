@@ -4,6 +4,7 @@ use super::words::Amount;
 use crate::compare::comparison::{Comparison, What};
 use crate::compare::pairs::Names;
 use crate::compare::rows::Row;
+use crate::compare::setting::Setting;
 use crate::compare::trend::{Step, Trend, TrendRow};
 use crate::compare::trial::Metric;
 use crate::number::plain;
@@ -104,6 +105,9 @@ impl Comparison {
         match self.what {
             What::Sides | What::Trend => {
                 format!("There is nothing to compare: {a} and {b} have no configuration in common.")
+            }
+            What::Setting(Setting::Part) => {
+                "There is nothing to compare: no part repeats a configuration.".to_owned()
             }
             What::Setting(setting) => format!(
                 "There is nothing to compare: no two configurations differ in {} alone.",

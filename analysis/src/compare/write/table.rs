@@ -102,9 +102,16 @@ impl Comparison {
         } else {
             ""
         };
+        let test = match self.what {
+            What::Setting(_) => {
+                "the paired t-test on the logarithms of the trials (Welch's test between different \
+                 directories), times 3 for the measures of an operation"
+            }
+            _ => "Welch's test on the logarithms of the trials, adjusted by Holm for all rows",
+        };
         Text::parse(&format!(
-            "{sides}. Δ is the change from {a} to {b}, with its {} % interval. p comes from Welch's \
-             test on the logarithms of the trials, adjusted by Holm for all rows. A difference is \
+            "{sides}. Δ is the change from {a} to {b}, with its {} % interval. p comes from \
+             {test}. A difference is \
              seen if p < {ALPHA}, and is within noise if the whole interval lies within {} %. A test \
              needs {MIN_TRIALS} trials on each side.{steps} Throughput is compared only for closed \
              loops, because the generator sets that of open ones.",

@@ -201,6 +201,12 @@ impl Comparison {
         if self.trend.is_none() && self.rows.iter().any(|row| row.adjusted_p.is_some()) {
             lines.push("In brackets: the range of the change, with 95 % confidence.".to_owned());
         }
+        let is_alone = matches!(self.what, What::Setting(_));
+        if is_alone && self.rows.iter().any(|row| row.pair > 0 && row.differs()) {
+            lines.push(
+                "Each comparison is tested alone, so one of many may differ by chance.".to_owned(),
+            );
+        }
         let hidden = match &self.trend {
             Some(trend) => trend.rows.iter().any(|row| !row.is_total),
             None => self.rows.iter().any(|row| !row.is_total),
@@ -229,6 +235,7 @@ fn heading(rows: &[Row]) -> String {
     let [a, b] = [0, 1].map(|side| most(side).unwrap_or(0));
     let trials = match (a, b) {
         (1, 1) => "1 trial each".to_owned(),
+        (a, _) if rows[0].is_paired => format!("{a} pairs of trials"),
         (a, b) if a == b => format!("{a} trials each"),
         (a, b) => format!("{a} and {b} trials"),
     };

@@ -71,7 +71,7 @@ pub(super) fn result(row: &Row, letters: [&str; 2]) -> String {
 }
 
 /// Returns the words for a row without a significant difference. Its interval may exclude that there is
-/// none, because only the test is corrected for the number of rows.
+/// none, because only the test is corrected for several rows.
 pub(super) fn no_difference(row: &Row) -> &'static str {
     let interval = row.ratio.and_then(|ratio| ratio.interval);
     if interval.is_some_and(|ends| ends.low > 1.0 || ends.high < 1.0) {

@@ -1,0 +1,174 @@
+//! Pairs the configurations that differ in one setting.
+
+use telegraft_loadgen::results::RunRow;
+use telegraft_loadgen::suite::System;
+
+use super::disturbed::Disturbed;
+use super::pairs::{
+    Configuration, Names, Pair, RowWithSettings, arrow, distinction, system, with_settings,
+};
+use super::setting::Setting;
+use super::trial;
+use crate::data::{Data, Run};
+use crate::number::plain;
+use crate::pairing::Pairs;
+
+/// The settings that have a column in `runs.csv`.
+const COLUMNS: [Setting; 11] = [
+    Setting::Mailbox,
+    Setting::Consistency,
+    Setting::Durability,
+    Setting::System,
+    Setting::Replicas,
+    Setting::Targets,
+    Setting::Clients,
+    Setting::Rate,
+    Setting::MessageBytes,
+    Setting::Rtt,
+    Setting::SyncTime,
+];
+
+/// The value in `runs.csv` of a setting that does not apply, such as the mailbox of `etcd`.
+const NOT_APPLICABLE: &str = "-";
+
+/// Pairs each configuration with every base that differs from it only in `setting`. Bases are the
+/// configurations that found no base before them, in the order of [`Setting::rank`]. Also returns
+/// the names of the configurations without a partner.
+pub(super) fn pairs(
+    configurations: &[Configuration],
+    setting: Setting,
+    data: &Data,
+) -> (Vec<Pair>, Vec<String>) {
+    let rank = |at: &usize| {
+        configurations[*at]
+            .row
+            .as_ref()
+            .map_or(0.0, |row| setting.rank(row))
+    };
+    let mut order: Vec<usize> = (0..configurations.len()).collect();
+    order.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
+    let mut bases: Vec<usize> = Vec::new();
+    let mut found: Vec<[usize; 2]> = Vec::new();
+    for at in order {
+        let alike =
+            |base: &&usize| differ_in(&configurations[**base], &configurations[at], setting);
+        let partners: Vec<usize> = bases.iter().filter(alike).copied().collect();
+        if partners.is_empty() {
+            bases.push(at);
+        }
+        found.extend(partners.into_iter().map(|base| [base, at]));
+    }
+    found.sort_by_key(|[base, _]| *base);
+
+    let all = with_settings(configurations.iter().filter_map(|one| one.row.as_ref()));
+    let pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all, data);
+    let alone = (0..configurations.len()).filter(|at| !found.as_flattened().contains(at));
+    let names = alone.map(|at| configurations[at].name()).collect();
+    (found.iter().filter_map(pair).collect(), names)
+}
+
+/// Labels the pair by what changes, for example `telegraft ×1 → ×3` or `telegraft ×3, none → fsync`.
+fn pair(
+    [base, one]: [&Configuration; 2],
+    setting: Setting,
+    all: &[RowWithSettings<'_>],
+    data: &Data,
+) -> Option<Pair> {
+    let (from, to) = (base.row.as_ref()?, one.row.as_ref()?);
+    let system = match setting {
+        Setting::System => arrow(&system(from), &system(to)),
+        Setting::Replicas => format!("{} → ×{}", system(from), to.replicas),
+        _ => {
+            let values = arrow(&setting.value(from), &setting.value(to));
+            format!("{}, {values}", system(from))
+        }
+    };
+    let distinction = distinction(from, all, Some(setting));
+    let mut pair = Pair {
+        system: system + &distinction,
+        names: Some(names(from, to, setting, &distinction)),
+        is_null: false,
+        directories_differ: false,
+        ..base.with(one)
+    };
+    let runs = [base, one]
+        .map(|side| -> Vec<&Run> { side.runs.iter().map(|at| &data.runs[*at]).collect() });
+    let trials = Pairs::new(&runs[0], &runs[1]);
+    // If a side has nothing to compare, the other one still shows its own trials.
+    if !trials.of.is_empty() && !trials.to.is_empty() {
+        let compared = [trials.of, trials.to];
+        pair.disturbed = Disturbed::among(&runs.concat(), &compared.concat());
+        pair.sides = compared.map(|runs| runs.into_iter().map(trial::of_run).collect());
+        pair.is_paired = trials.is_paired;
+        pair.directories_differ = !trials.is_paired;
+    }
+    Some(pair)
+}
+
+/// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`, `with
+/// mailbox fifo` and `with lanes`.
+fn names(from: &RunRow, to: &RunRow, setting: Setting, distinction: &str) -> Names {
+    let distinction = match distinction.strip_prefix(", ") {
+        Some(distinction) => format!(" ({distinction})"),
+        None => String::new(),
+    };
+    let system_of_both = match setting {
+        Setting::System => {
+            return Names {
+                subject: system(to),
+                condition: String::new(),
+                other: system(from) + &distinction,
+            };
+        }
+        Setting::Replicas => from.system.to_string(),
+        _ => system(from),
+    };
+    let value = setting.value(to);
+    Names {
+        subject: system_of_both + &distinction,
+        condition: match setting {
+            Setting::Replicas if value == "1" => "with 1 replica".to_owned(),
+            Setting::Replicas => format!("with {value} replicas"),
+            Setting::Clients | Setting::Rate | Setting::MessageBytes => format!("with {value}"),
+            _ => format!("with {} {value}", setting.shown_as()),
+        },
+        other: format!("with {}", setting.value(from)),
+    }
+}
+
+/// Whether two configurations differ in `setting`, in no other setting of `runs.csv`, and were
+/// measured under the same circumstances. When systems are compared, settings that apply to only one
+/// of them may differ.
+fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
+    let (Some(a), Some(b)) = (&one.row, &other.row) else {
+        return false;
+    };
+    if one.circumstances != other.circumstances || setting.value(a) == setting.value(b) {
+        return false;
+    }
+    if setting == Setting::Part {
+        return one.is_same(other);
+    }
+    let by_system = setting == Setting::System;
+    // Null has neither peers nor a disk.
+    let with_null = by_system && (a.system == System::Null || b.system == System::Null);
+    let same = |which: Setting| {
+        let values = [a, b].map(|row| which.value(row));
+        let is_none = |value: &String| match which {
+            Setting::Replicas | Setting::Rtt | Setting::SyncTime => with_null,
+            _ => by_system && value == NOT_APPLICABLE,
+        };
+        which == setting || values[0] == values[1] || values.iter().any(is_none)
+    };
+    let rest = |row: &RunRow| {
+        let load = (row.workload.clone(), row.arrival.clone());
+        let connections = (setting != Setting::Clients).then_some(row.connections);
+        // Measured durations differ in their last digits, so they are compared as printed.
+        let times = (row.warmup_s, plain(row.duration_s));
+        let network = [row.jitter_us, row.bandwidth_bytes_per_s];
+        let network = network.map(|condition| condition.filter(|_| !with_null).unwrap_or(0));
+        let client_rtt = row.client_rtt_us.unwrap_or(0);
+        (load, connections, times, network, client_rtt)
+    };
+    COLUMNS.into_iter().all(same) && rest(a) == rest(b)
+}

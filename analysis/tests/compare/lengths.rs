@@ -1,0 +1,91 @@
+//! Comparisons of directories whose trials differ in length.
+
+use telegraft_analysis::compare::{self, Judgement};
+use telegraft_analysis::stats::NOISE;
+
+use crate::made::{AFTER, BEFORE, Made, Place, SENDS};
+use crate::{directory, verdict, words};
+
+/// Many short trials of [`SENDS`], under another name.
+const SHORT: Made = Made {
+    trials: 18,
+    suffix: "-short",
+    change: |row| {
+        (row.warmup_s, row.duration_s) = (0.15, 0.4);
+        row.config_hash += "-short";
+    },
+    ..SENDS
+};
+
+const SHORT_AND_SLOW: Made = Made {
+    ok_per_s: 4_000.0,
+    ..SHORT
+};
+
+#[test]
+fn a_baseline_with_longer_trials_is_checked_with_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let old = directory(&dir, "old", &BEFORE, &[Made { trials: 3, ..SENDS }]);
+    for (name, new, expected) in [
+        ("same", SHORT, Judgement::Passed),
+        ("slow", SHORT_AND_SLOW, Judgement::Regressed),
+    ] {
+        let new = directory(&dir, name, &AFTER, &[new]);
+        let mut comparison = compare::sides(&old, &new, NOISE).unwrap();
+        assert_eq!(comparison.find_regressions(0.05).judgement(), expected);
+        let text = words(&comparison);
+        let lengths = "10 s after a warm-up of 1 s (A), 0.4 s after a warm-up of 0.15 s (B)";
+        assert!(text.contains(lengths), "{text}");
+    }
+}
+
+#[test]
+fn a_trend_continues_across_a_change_of_length() {
+    let dir = tempfile::tempdir().unwrap();
+    let last = Place {
+        nonce: "90de",
+        from_s: 200_000,
+        ..AFTER
+    };
+    let sides = [
+        directory(&dir, "monday", &BEFORE, &[SENDS]),
+        directory(&dir, "tuesday", &AFTER, &[SHORT]),
+        directory(&dir, "wednesday", &last, &[SHORT_AND_SLOW]),
+    ];
+    let comparison = compare::trend(&sides, NOISE).unwrap();
+    assert_eq!(verdict(&comparison, "write-heavy", "ok_per_s"), "slower");
+    let text = words(&comparison);
+    assert!(text.contains("since wednesday"), "{text}");
+    assert_eq!(text.matches("different lengths").count(), 1, "{text}");
+}
+
+#[test]
+fn trials_of_the_same_length_are_preferred() {
+    let dir = tempfile::tempdir().unwrap();
+    let both = directory(&dir, "both", &BEFORE, &[SENDS, SHORT_AND_SLOW]);
+    let short = directory(&dir, "short", &AFTER, &[SHORT_AND_SLOW]);
+    for (a, b) in [(&both, &short), (&short, &both)] {
+        let comparison = compare::sides(a, b, NOISE).unwrap();
+        assert_eq!(
+            verdict(&comparison, "write-heavy", "ok_per_s"),
+            "within-noise"
+        );
+        assert!(!words(&comparison).contains("different lengths"));
+    }
+}
+
+#[test]
+fn nothing_but_the_length_may_differ() {
+    let dir = tempfile::tempdir().unwrap();
+    let old = directory(&dir, "old", &BEFORE, &[SENDS]);
+    let other_mailbox = Made {
+        mailbox: "fifo",
+        ..SHORT
+    };
+    let other_file = Made {
+        change: |row| row.config_hash += "-edited",
+        ..SENDS
+    };
+    let new = directory(&dir, "new", &AFTER, &[other_mailbox, other_file]);
+    assert!(compare::sides(&old, &new, NOISE).unwrap().is_empty());
+}

@@ -1,0 +1,179 @@
+//! Comparisons of paired trials: sweeps, repeated configurations and disturbed trials.
+
+use telegraft_analysis::compare::{self, Comparison, Setting};
+use telegraft_analysis::stats::NOISE;
+use telegraft_loadgen::results::RunRow;
+
+use crate::made::{AFTER, BEFORE, Made, SENDS};
+use crate::{check, directory, row, verdict, words};
+
+/// Returns the labels of the compared pairs.
+fn labels(comparison: &Comparison) -> Vec<String> {
+    let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
+    let rows = json["rows"].as_array().unwrap().iter();
+    let label = |row: &serde_json::Value| row["system"].as_str().unwrap().to_owned();
+    let mut labels: Vec<String> = rows.map(label).collect();
+    labels.dedup();
+    labels
+}
+
+/// Sets the values that end the row's name, such as `-clients-8-rtt-1000`.
+fn apply_suffix(row: &mut RunRow) {
+    let id = row.run_id.clone();
+    let words: Vec<&str> = id.split('-').collect();
+    for two in words.windows(2) {
+        match (two[0], two[1].parse::<u16>()) {
+            ("clients", Ok(n)) => (row.clients, row.connections) = (n.into(), n.into()),
+            ("rate", Ok(n)) => row.target_rate_per_s = Some(n.into()),
+            ("bytes", Ok(n)) => row.message_bytes = n.into(),
+            ("rtt", Ok(n)) => row.rtt_us = Some(n.into()),
+            ("sync", Ok(n)) => row.sync_time_us = Some(n.into()),
+            _ => continue,
+        }
+        row.config_hash += &two.concat();
+    }
+}
+
+fn swept(suffix: &'static str, ok_per_s: f64) -> Made {
+    Made {
+        suffix,
+        ok_per_s,
+        change: apply_suffix,
+        ..SENDS
+    }
+}
+
+#[test]
+fn each_value_of_a_sweep_is_compared_with_the_lowest() {
+    let dir = tempfile::tempdir().unwrap();
+    let sweep = [
+        swept("-clients-64-rtt-0", 9_000.0),
+        swept("-clients-64-rtt-5000", 6_000.0),
+        swept("-clients-1-rtt-5000", 180.0),
+        swept("-clients-1-rtt-0", 1_000.0),
+        swept("-clients-8-rtt-0", 5_000.0),
+        swept("-clients-8-rtt-5000", 1_400.0),
+    ];
+    let suite = directory(&dir, "suite", &BEFORE, &sweep);
+    let by = |setting| compare::by(&suite, setting, NOISE).unwrap();
+    check("by-clients.txt", &by(Setting::Clients).terminal());
+    let expected = [64, 1, 8].map(|n| format!("telegraft ×3, none → 5 ms, clients {n}"));
+    assert_eq!(labels(&by(Setting::Rtt)), expected);
+    assert!(by(Setting::SyncTime).is_empty() && by(Setting::Part).is_empty());
+}
+
+#[test]
+fn rates_sizes_and_sync_times_are_compared() {
+    let dir = tempfile::tempdir().unwrap();
+    let open = |suffix| Made {
+        arrival: "open",
+        ..swept(suffix, 100.0)
+    };
+    let suite = [
+        SENDS,
+        swept("-bytes-4096", 100.0),
+        swept("-sync-2000", 100.0),
+        open("-rate-2000"),
+        open("-rate-500"),
+    ];
+    let suite = directory(&dir, "suite", &BEFORE, &suite);
+    for (setting, expected) in [
+        (Setting::Rate, "500 ops/s → 2,000 ops/s"),
+        (
+            Setting::MessageBytes,
+            "128-byte messages → 4,096-byte messages",
+        ),
+        (Setting::SyncTime, "none → 2 ms"),
+    ] {
+        let labels = labels(&compare::by(&suite, setting, NOISE).unwrap());
+        assert!(
+            labels.len() == 1 && labels[0].contains(expected),
+            "{labels:?}"
+        );
+    }
+}
+
+#[test]
+fn pairs_cancel_the_drift_of_the_machine() {
+    let dir = tempfile::tempdir().unwrap();
+    let lanes = Made {
+        change: |row| row.ok_per_s *= f64::from(row.trial),
+        ..SENDS
+    };
+    let fifo = Made {
+        mailbox: "fifo",
+        ok_per_s: 4_500.0,
+        trials: 4,
+        ..lanes
+    };
+    let suite = directory(&dir, "suite", &BEFORE, &[lanes, fifo]);
+    let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
+    let row = row(&comparison, "write-heavy", "ok_per_s");
+    assert_eq!(
+        (&row["paired"], &row["verdict"]),
+        (&true.into(), &"slower".into())
+    );
+    assert!(words(&comparison).contains("(4 pairs of trials)"));
+}
+
+#[test]
+fn a_part_without_changes_is_compared_with_its_original() {
+    let dir = tempfile::tempdir().unwrap();
+    let again = Made {
+        suffix: "-again",
+        ..SENDS
+    };
+    let fifo = Made {
+        mailbox: "fifo",
+        ..SENDS
+    };
+    let suite = directory(&dir, "suite", &BEFORE, &[again, SENDS, fifo]);
+    let by_part = compare::by(&suite, Setting::Part, NOISE).unwrap();
+    assert_eq!(verdict(&by_part, "write-heavy", "ok_per_s"), "within-noise");
+    assert!(labels(&by_part)[0].contains("heavy → telegraft-3-lanes-write-heavy-again"));
+    let by_mailbox = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
+    assert!(words(&by_mailbox).contains("(5 pairs of trials)"));
+}
+
+#[test]
+fn disturbed_trials_are_left_out_while_enough_remain() {
+    let dir = tempfile::tempdir().unwrap();
+    let calm = Made {
+        mailbox: "fifo",
+        ..SENDS
+    };
+    for (trials, compared, fate) in [
+        (5, 4, "it is left out"),
+        (
+            3,
+            3,
+            "too few others remain, so the comparison includes 1 of them",
+        ),
+    ] {
+        let disturbed = Made {
+            trials,
+            change: |row| row.machine_stolen = (row.trial == 2).then_some(0.3),
+            ..SENDS
+        };
+        let suite = directory(
+            &dir,
+            &format!("a{trials}"),
+            &BEFORE,
+            &[disturbed, calm.clone()],
+        );
+        let by = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
+        assert_eq!(row(&by, "write-heavy", "ok_per_s")["b"]["trials"], compared);
+        assert!(words(&by).contains(&format!("from 1 run; {fate}")));
+
+        let later = directory(&dir, &format!("b{trials}"), &AFTER, &[SENDS]);
+        let sides = compare::sides(&suite, &later, NOISE).unwrap();
+        assert_eq!(
+            row(&sides, "write-heavy", "ok_per_s")["a"]["trials"],
+            compared
+        );
+        let trend = compare::trend(&[suite, later], NOISE).unwrap();
+        for text in [words(&sides), words(&trend)] {
+            assert!(text.contains(&format!("from 1 run of A; {fate}")), "{text}");
+        }
+    }
+}
