@@ -136,6 +136,9 @@ pub(crate) struct Args {
     segment_bytes: u64,
     #[command(flatten)]
     retention: RetentionArgs,
+    /// Start the first election at once. It is for a launcher that has just created the directories of all replicas.
+    #[arg(long, hide = true, requires = "bootstrap")]
+    lead_first: bool,
     /// End with the process that started this one, which holds a pipe to its standard input.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
@@ -153,6 +156,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let more = MoreOptions {
         retention: args.retention.into(),
         joins: !args.join.is_empty(),
+        leads_first: args.lead_first,
     };
     let runtime = runtime::node()?;
     let joined = if args.join.is_empty() {

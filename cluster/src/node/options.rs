@@ -54,6 +54,9 @@ pub struct MoreOptions {
     /// Whether this replica joins a cluster that exists. `NodeOptions::peers` are then the present members, and this
     /// replica need not be one of them.
     pub joins: bool,
+    /// Whether this replica starts the cluster's first election at once. Only the program that has just created all data
+    /// directories may ask for it: a replica cannot tell a new cluster from a lost directory.
+    pub leads_first: bool,
 }
 
 impl NodeOptions {

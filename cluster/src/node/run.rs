@@ -148,7 +148,8 @@ async fn run_until(
         let listener = listener.map_err(failed("clients", listen))?;
         let peers = peers.try_clone().and_then(TcpListener::from_std);
         let peers = TcpAccept::new(peers.map_err(failed("peers", peer_listen))?);
-        let ended = match start_as(env.clone(), settings.clone(), Box::new(peers), name).await {
+        let (peers, leads_first) = (Box::new(peers), more.leads_first);
+        let ended = match start_as(env.clone(), settings.clone(), peers, name, leads_first).await {
             Ok(running) => run_once(&env, &http, running, listener, &mut shutdown).await,
             Err(error) => Err(error),
         };

@@ -36,6 +36,9 @@ use crate::raft::{Config, NodeId, Raft, Restored, Role, SparePace};
 pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// How often a leader sends heartbeats. Five of them may be late before a follower starts an election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
+/// The time between the pre-votes of a replica that its launcher has chosen as the first leader. Its peers are still
+/// starting, and miss the first ones.
+const FIRST_ELECTION_INTERVAL: Duration = Duration::from_millis(5);
 /// The most entries in one AppendEntries, in bytes.
 const MAX_APPEND_BYTES: usize = 256 << 10;
 /// How many AppendEntries with entries may be unanswered for each follower. The follower writes one while
@@ -77,7 +80,7 @@ pub async fn start(
     settings: Settings,
     listener: Box<dyn Listener>,
 ) -> Result<Running, NodeError> {
-    start_as(env, settings, listener, ClusterName::Certain).await
+    start_as(env, settings, listener, ClusterName::Certain, false).await
 }
 
 /// How sure the cluster id in the settings is.
@@ -89,12 +92,13 @@ pub(super) enum ClusterName {
     FromDirectory,
 }
 
-/// Like [`start`].
+/// Like [`start`]. With `leads_first`, a new replica starts the first election at once.
 pub(super) async fn start_as(
     env: Env,
     settings: Settings,
     listener: Box<dyn Listener>,
     name: ClusterName,
+    leads_first: bool,
 ) -> Result<Running, NodeError> {
     let id = settings.id;
     let mut seeds = StdRng::seed_from_u64(env.seed);
@@ -230,6 +234,9 @@ pub(super) async fn start_as(
     let config = raft_config(id, settings.limits.raft_tail_bytes);
     let mut core = Raft::new(config, restored, seed, now);
     core.pace_spare_followers(SPARE_PACE);
+    if leads_first {
+        core.hasten_first_election(FIRST_ELECTION_INTERVAL);
+    }
     if let Some(to) = refill {
         tracing::warn!(
             "this replica's data directory is an older copy: it does not vote until it has entry {}",

@@ -36,6 +36,8 @@ pub(super) struct Common {
     /// When a replica other than the leader starts an election, unless it hears from a leader
     /// first.
     pub(super) election_at: Time,
+    /// In term 0, the time between this replica's pre-votes; none for the election timeout.
+    pub(super) first_election: Option<Duration>,
     /// ⚠ This replica grants no vote before this time: the leader's lease relies on it.
     pub(super) promised_until: Time,
     /// ⚠ This replica neither votes nor campaigns before its log reaches this term and index: it was restored from an
@@ -83,6 +85,7 @@ impl Common {
             outbox: Outbox::default(),
             commit: restored.base.0,
             election_at: now,
+            first_election: None,
             promised_until,
             refill_to: None,
             removed_at: None,
@@ -122,6 +125,7 @@ impl Common {
             outbox: self.outbox.clone(),
             commit: self.commit,
             election_at: self.election_at,
+            first_election: self.first_election,
             promised_until: self.promised_until,
             refill_to: self.refill_to,
             removed_at: self.removed_at,
@@ -397,6 +401,7 @@ impl Common {
             config,
             // It matters only with time.
             spare: _,
+            first_election: _,
             // The log and the first members determine these, and a model checker keeps the first ones.
             members: _,
             changes: _,

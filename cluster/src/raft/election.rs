@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::mem;
+use std::time::Duration;
 
 use super::common::Common;
 use super::explore::Fingerprint;
@@ -135,6 +136,15 @@ pub(super) struct VoteRequest {
 
 /// The steps from a follower to the leader.
 impl Raft {
+    /// Starts a pre-vote at once, and again after each `interval` until the first term begins. Only one replica of a new
+    /// cluster should do so: several would split the votes.
+    pub(crate) fn hasten_first_election(&mut self, interval: Duration) {
+        self.common.first_election = Some(interval);
+        if self.common.term() == 0 {
+            self.common.election_at = self.common.promised_until;
+        }
+    }
+
     /// Election timeout: starts a pre-vote.
     pub(super) fn ask_for_pre_votes(&mut self, now: Time) {
         debug_assert!(
@@ -142,6 +152,9 @@ impl Raft {
             "a replica that may not vote yet does not campaign"
         );
         self.common.reset_election_timer(now);
+        if let (0, Some(interval)) = (self.common.term(), self.common.first_election) {
+            self.common.election_at = now + interval;
+        }
         let (candidate, outcome) = PreCandidate::ask(&mut self.common);
         let role = RoleState::PreCandidate(candidate);
         if let RoleState::Follower(follower) = mem::replace(&mut self.role, role) {
@@ -225,5 +238,51 @@ impl Raft {
             self.common.reset_election_timer(now);
         }
         self.common.send(from, body);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::raft::{Config, Configuration, Restored};
+
+    #[test]
+    fn only_the_pre_votes_of_the_first_election_are_hastened() {
+        let (timeout, interval) = (Duration::from_millis(600), Duration::from_millis(5));
+        let config = Config {
+            id: 1,
+            election_timeout: timeout,
+            heartbeat_interval: Duration::from_millis(100),
+            max_append_bytes: 1 << 10,
+            max_inflight_appends: 1,
+            max_open_bytes: 1 << 10,
+            tail_bytes: 1 << 10,
+            max_pending_reads: 1,
+        };
+        let restored = Restored {
+            configuration: Configuration {
+                voters: (1..=3).map(|id| (id, id.to_string())).collect(),
+                learners: BTreeMap::new(),
+            },
+            ..Restored::default()
+        };
+        let mut core = Raft::new(config, restored, 1, Time::ZERO);
+        core.hasten_first_election(interval);
+        let mut now = Time::ZERO;
+        for _ in 0..3 {
+            assert_eq!(core.poll_timeout(), now);
+            core.handle_timeout(now);
+            assert_eq!(core.take_effects(now).messages.len(), 2);
+            now = now + interval;
+        }
+        let body = Body::Vote {
+            pre_vote: true,
+            granted: true,
+        };
+        core.step(now, 2, Message { term: 1, body });
+        assert_eq!(core.status().term, 1);
+        assert!(core.poll_timeout() >= now + timeout);
     }
 }

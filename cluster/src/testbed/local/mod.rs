@@ -98,10 +98,22 @@ impl LocalCluster {
     /// leader serves in time.
     pub fn start(options: LocalOptions) -> BoxFuture<'static, Result<Self, LocalError>> {
         // A boxed future is compiled here, and not again in each crate that starts a cluster.
-        Box::pin(Self::start_replicas(options))
+        Box::pin(Self::start_replicas(options, false))
     }
 
-    async fn start_replicas(options: LocalOptions) -> Result<Self, LocalError> {
+    /// Like [`start`](Self::start), but if the data directory does not exist yet, replica 1 does not wait for an election
+    /// timeout. The binary must be of this version.
+    ///
+    /// # Errors
+    /// Those of [`start`](Self::start).
+    #[doc(hidden)]
+    pub fn start_quickly(options: LocalOptions) -> BoxFuture<'static, Result<Self, LocalError>> {
+        Box::pin(Self::start_replicas(options, true))
+    }
+
+    async fn start_replicas(options: LocalOptions, quickly: bool) -> Result<Self, LocalError> {
+        let elects_early =
+            quickly && options.system == System::Telegraft && !options.data_dir.exists();
         let options = options::absolute(options)?;
         let Assigned {
             places,
@@ -132,7 +144,7 @@ impl LocalCluster {
             network,
         };
         for index in 0..cluster.members.len() {
-            cluster.spawn(index)?;
+            cluster.spawn_as(index, elects_early && index == 0)?;
         }
         cluster.wait_until_ready().await?;
         Ok(cluster)
@@ -165,18 +177,27 @@ impl LocalCluster {
     /// # Errors
     /// If a replica had to be killed or did not end cleanly. No process is left even then.
     pub fn stop(self) -> BoxFuture<'static, Result<(), LocalError>> {
-        Box::pin(self.stop_replicas())
+        // Nobody needs the data of another program, so it need not end cleanly.
+        let cleanly = self.options.program.is_none();
+        Box::pin(self.stop_replicas(cleanly))
     }
 
-    async fn stop_replicas(mut self) -> Result<(), LocalError> {
+    /// Kills all replicas and waits. This is quicker than [`stop`](Self::stop), where the leader looks for a successor.
+    ///
+    /// # Errors
+    /// If a process cannot be killed.
+    #[doc(hidden)]
+    pub fn kill_all(self) -> BoxFuture<'static, Result<(), LocalError>> {
+        Box::pin(self.stop_replicas(false))
+    }
+
+    async fn stop_replicas(mut self, cleanly: bool) -> Result<(), LocalError> {
         let mut ends = JoinSet::new();
         for member in &mut self.members {
             if let Some(process) = member.process.take() {
                 let replica = member.replica.clone();
-                // Nobody needs the data of another program, so it need not end cleanly.
-                let is_ours = self.options.program.is_none();
                 ends.spawn(async move {
-                    if is_ours {
+                    if cleanly {
                         stop_process(&replica, &process).await
                     } else {
                         kill(replica.id, &process).await
@@ -201,6 +222,10 @@ impl LocalCluster {
     }
 
     fn spawn(&mut self, index: usize) -> Result<(), LocalError> {
+        self.spawn_as(index, false)
+    }
+
+    fn spawn_as(&mut self, index: usize, leads_first: bool) -> Result<(), LocalError> {
         let member = &self.members[index];
         let network = self.network.as_ref();
         let command = match &self.options.program {
@@ -210,7 +235,12 @@ impl LocalCluster {
                     LocalError::io(format!("prepare {}", member.replica.data_dir.display())),
                 )?
             }
-            None => command::command(&self.options, &self.known, &self.members, member, network),
+            None => {
+                let (options, known) = (&self.options, &self.known);
+                let mut command = command::command(options, known, &self.members, member, network);
+                command.args(leads_first.then_some("--lead-first"));
+                command
+            }
         };
         let member = &mut self.members[index];
         let process = Process::spawn(command, &member.log).map_err(|error| {

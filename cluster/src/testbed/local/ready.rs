@@ -11,7 +11,7 @@ use super::{LocalCluster, LocalError, System};
 use crate::raft::NodeId;
 
 /// The interval between checks for a leader.
-pub(super) const READY_POLL: Duration = Duration::from_millis(20);
+pub(super) const READY_POLL: Duration = Duration::from_millis(10);
 /// How long a cluster with a leader waits for the other replicas to recognize it. The cluster can
 /// serve without them.
 const FOLLOWERS_TIMEOUT: Duration = Duration::from_secs(2);
