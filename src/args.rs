@@ -12,7 +12,9 @@ use telegraft_cluster::node::Mailbox;
 use telegraft_loadgen::results::BuildInfo;
 use telegraft_loadgen::suite::{ConditionOverrides, Overrides, System, Targets};
 use telegraft_loadgen::trace::Columns;
-use telegraft_loadgen::values::{parse_count, parse_duration, parse_number};
+use telegraft_loadgen::values::{
+    ValueError, parse_count, parse_duration, parse_number, parse_size,
+};
 
 use crate::conditions::{self, ConditionArgs};
 use crate::exit::Failure;
@@ -35,6 +37,9 @@ pub(crate) struct RunArgs {
     /// connections.
     #[arg(long, value_name = "N", value_parser = count)]
     pub(crate) clients: Option<usize>,
+    /// Size of every message, such as 128 or 4KiB.
+    #[arg(long, value_name = "BYTES", value_parser = bytes)]
+    pub(crate) message_bytes: Option<usize>,
     /// Seed for the first trial; each later trial adds 1.
     ///
     /// The same workload and seed give the same operations.
@@ -57,6 +62,7 @@ impl RunArgs {
             duration: self.duration,
             warmup: self.warmup,
             clients: self.clients,
+            message_bytes: self.message_bytes,
             seed: self.seed,
             consistency: self.consistency,
             targets: self.targets,
@@ -150,6 +156,11 @@ pub(crate) fn count(text: &str) -> Result<usize, String> {
         0 => Err("at least one is needed".to_owned()),
         count => usize::try_from(count).map_err(|_| format!("{text:?} is too large")),
     }
+}
+
+/// Parses a size in bytes.
+pub(crate) fn bytes(text: &str) -> Result<usize, ValueError> {
+    Ok(usize::try_from(parse_size(text)?).unwrap_or(usize::MAX))
 }
 
 /// Parses a rate above zero.

@@ -13,6 +13,7 @@ use crate::help::{self, heading};
 use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
 use crate::runtime;
+use crate::sweep::{self, Lists};
 use crate::tracing_setup;
 
 const EXAMPLES: &str = "\
@@ -24,7 +25,10 @@ Examples:
     telegraft bench full --explain
 
   Compare 3 and 5 replicas under one workload:
-    telegraft bench --workload write-heavy --replicas 3,5 --trials 3
+    telegraft bench --workload write-heavy --replicas 3,5
+
+  Sweep a setting, and see the curve:
+    telegraft bench --workload send-only --replicas 3 --clients 1,8,64
 
   See what replicas in several data centres with slower disks would reach:
     telegraft bench --network region --sync-time 5ms
@@ -49,10 +53,16 @@ Examples:
 /// starts a new cluster on this machine, loads it, checks that every replica has every acknowledged
 /// message, and stops it. Then it prints a summary and writes the report into the result directory.
 ///
+/// Options with ",…" take a list, and the suite runs each value. Several lists multiply.
+///
 /// A suite can list further runs in its `also` tables. They are left out if you choose your own with
-/// --systems, --replicas, --workload or --replay.
+/// --systems, --replicas, --workload, --replay or a list.
+///
+/// Most built-in suites run closed loops in many short trials. With --duration or --warmup, all
+/// workloads get a few trials of that length.
 #[derive(Debug, clap::Args)]
 #[command(
+    mut_args = sweep::take_list,
     after_help = format!("{}\n\n{}", help::suite_names(), help::workload_names()),
     after_long_help = format!(
         "{EXAMPLES}\n\n{}\n\n{}\n\n{}",
@@ -65,6 +75,8 @@ pub(crate) struct Args {
     /// Name of a suite or a workload, or a TOML file with one.
     #[arg(default_value = "default")]
     suite: String,
+    #[command(flatten)]
+    lists: Lists,
     #[command(flatten)]
     runs: SuiteArgs,
     /// List the runs and how long they take, without running them.
@@ -203,7 +215,7 @@ impl Args {
         let record = self.load.record.take();
         Ok(Job {
             suite: self.suite,
-            overrides: Overrides {
+            overrides: self.lists.added_to(Overrides {
                 systems: self.runs.systems,
                 replicas: self.runs.replicas,
                 workloads: self.runs.workload,
@@ -211,7 +223,7 @@ impl Args {
                 ..self
                     .cluster
                     .overrides(self.conditions, self.load.overrides())
-            },
+            }),
             out: self.output.out,
             resume: self.resume,
             record,

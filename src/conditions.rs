@@ -54,7 +54,7 @@ pub(crate) fn round_trip(text: &str) -> Result<Duration, ConditionError> {
     at_most(text, MAX_ROUND_TRIP)
 }
 
-fn sync_time(text: &str) -> Result<Duration, ConditionError> {
+pub(crate) fn sync_time(text: &str) -> Result<Duration, ConditionError> {
     at_most(text, MAX_SYNC_TIME)
 }
 

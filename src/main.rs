@@ -32,6 +32,7 @@ mod output;
 mod publish;
 mod retention;
 mod runtime;
+mod sweep;
 mod tracing_setup;
 
 use std::process::ExitCode;

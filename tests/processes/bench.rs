@@ -114,6 +114,40 @@ async fn a_suite_is_run_audited_and_recorded() {
     assert_eq!(fs::read_to_string(&report).expect("a report"), first);
 }
 
+#[tokio::test]
+async fn lists_in_options_are_swept_and_compared() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let lists = ["--clients", "1,3", "--message-bytes", "64,1KiB"];
+    let more = [&lists[..], &["--systems", "telegraft", "--mailbox", "fifo"]].concat();
+    let output = bench(dir.path(), SUITE, &more).await.exits_with(0);
+    let first = output.stderr.lines().next();
+    assert_eq!(
+        first,
+        Some("Sweeping clients over 1, 3 and message bytes over 64, 1KiB.")
+    );
+    let results = results(dir.path());
+    assert_eq!(results.runs().len(), 4);
+    for (clients, bytes, size) in [(1, 64, "64"), (3, 1024, "1KiB")] {
+        let id = format!("telegraft-3-mixed-clients-{clients}-message-bytes-{size}-t1");
+        let row = results.row(&id, "all");
+        assert_eq!((row.clients, row.message_bytes), (clients, bytes));
+        assert_eq!((row.mailbox.as_str(), row.audit.as_str()), ("fifo", "ok"));
+    }
+    // Runs of less than a second have the replicas' figures, too.
+    assert!(results.dir.path().join("stages.csv").exists());
+    let resumed = run(&["bench", "--resume", &path_in(dir.path(), "results")]).await;
+    let stderr = resumed.exits_with(0).stderr;
+    assert!(stderr.contains("all 4 runs were there"), "{stderr}");
+}
+
+#[tokio::test]
+async fn a_comma_between_thousands_is_not_read_as_a_list() {
+    let refused = run(&["bench", "--rate", "10,000", "--explain"]).await;
+    let stderr = refused.exits_with(2).stderr;
+    assert!(stderr.contains("--rate 10,000 is ambiguous"), "{stderr}");
+}
+
 /// A single workload with an SLO. `bench` runs it once.
 fn with_slo(slo: &str) -> String {
     let mixed = SUITE.split_once("[workload.mixed]").expect("it exists").1;
@@ -169,7 +203,7 @@ async fn a_terminal_shows_progress_bars() {
     let suite = file(dir.path(), "mine.toml", SUITE);
     let out = path_in(dir.path(), "results");
     // `script` gives the program a terminal.
-    let call = format!("'{BINARY}' bench '{suite}' --systems null --duration 1s --out '{out}'");
+    let call = format!("'{BINARY}' bench '{suite}' --systems null --duration 2s --out '{out}'");
     let mut command = Command::new("script");
     command.args(["-qec", &call, "/dev/null"]);
     let ended = Running::start(command.env("TERM", "xterm")).ended().await;

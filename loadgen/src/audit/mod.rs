@@ -28,7 +28,7 @@ use crate::results::{AuditResult, OrOther};
 /// whole run.
 const CATCH_UP: Duration = Duration::from_secs(30);
 /// The time between two status requests.
-const POLL: Duration = Duration::from_millis(20);
+const POLL: Duration = Duration::from_millis(10);
 /// How often the replicas are read at most. They are read again if a write with an unknown outcome was
 /// applied meanwhile, and there are only a few such writes.
 const MAX_ROUNDS: usize = 5;

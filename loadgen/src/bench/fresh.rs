@@ -14,27 +14,30 @@ use tokio::time::Instant;
 use super::faults::{Steered, steer};
 use crate::audit;
 use crate::engine::Stop;
-use crate::job::{JobError, Progress};
+use crate::job::{JobError, Lengths, Progress};
 use crate::plan::Share;
 use crate::results::{LogStorage, ReplicaMailbox, ResultDir};
 use crate::routes::Endpoint;
 use crate::run::{
-    ClusterFacts, Done, LEAD, MUCH_STOLEN, Measured, Place, Run, RunError, Scenario, caveat,
-    flushes, summary,
+    ClusterFacts, Done, LEAD, Measured, Place, Run, RunError, Scenario, caveat, flushes, summary,
 };
-use crate::suite::{Conditions, Suite, System, Workload};
+use crate::suite::{Conditions, System, Workload};
 use crate::systems::{self, Installed};
 use crate::world::Checks;
 
 /// How long a fresh cluster may take to start its processes and elect a leader.
 const READY: Duration = Duration::from_secs(20);
 
+/// A disturbed run that is shorter than this is not made again. The host disturbs for longer than that, and a suite of such
+/// runs has enough trials to do without some.
+const SHORTEST_REPEATED: Duration = Duration::from_secs(2);
+
 /// Makes runs on fresh clusters. It has what all runs of a job share.
 #[derive(Debug)]
 pub(crate) struct Bench {
     /// The `telegraft` binary that the replicas run.
     pub(crate) binary: PathBuf,
-    pub(crate) suite: Suite,
+    pub(crate) suite_name: String,
     pub(crate) nonce: String,
     /// The parent of the runs' data directories.
     pub(crate) data_dir: PathBuf,
@@ -55,6 +58,8 @@ pub(crate) struct Bench {
 pub(crate) struct Planned {
     /// Unique in the result directory, as `telegraft-3-write-heavy-t1`.
     pub(crate) id: String,
+    /// The name that all trials of its configuration share.
+    pub(crate) configuration: String,
     pub(crate) system: System,
     /// The number of replicas; 0 for the null system.
     pub(crate) replicas: usize,
@@ -63,6 +68,7 @@ pub(crate) struct Planned {
     pub(crate) conditions: Conditions,
     pub(crate) workload: Workload,
     pub(crate) trace: SharedTrace,
+    pub(crate) lengths: Lengths,
     pub(crate) trial: u32,
     pub(crate) seed: u64,
 }
@@ -97,12 +103,11 @@ struct Loaded {
 impl Bench {
     /// Describes a planned run as the results need it.
     pub(super) fn describe(&self, planned: &Planned, scenario: &Scenario) -> Run {
-        let suite = &self.suite;
         let null = planned.system == System::Null;
         let ours = planned.system == System::Telegraft;
         Run {
             id: planned.id.clone(),
-            suite: suite.name.clone(),
+            suite: self.suite_name.clone(),
             system: planned.system,
             replicas: planned.replicas,
             durability: match planned.durability {
@@ -120,8 +125,8 @@ impl Bench {
             client_rtt: planned.conditions.client_rtt,
             trial: planned.trial,
             seed: planned.seed,
-            warmup: suite.warmup,
-            duration: suite.duration,
+            warmup: planned.lengths.warmup,
+            duration: planned.lengths.duration,
             drain: self.drain,
             nonce: self.nonce.clone(),
             share: Share::WHOLE,
@@ -129,8 +134,8 @@ impl Bench {
         }
     }
 
-    /// Makes a run. If the host of this virtual machine took much of its time, the run is made once more, and that one
-    /// counts. Returns `None` if it was interrupted before the load.
+    /// Makes a run. If the host of this virtual machine took much of a long run's time, it is made once more, and that
+    /// one counts. Returns `None` if it was interrupted before the load.
     ///
     /// # Errors
     /// [`JobError::Run`] if this run failed, and another error if all others would fail, too.
@@ -161,7 +166,7 @@ impl Bench {
         let run = self.describe(planned, &scenario);
         let data_dir = self.data_dir.join(&run.id);
         progress.stage("starting the cluster");
-        let starting = LocalCluster::start(self.options(planned, &data_dir));
+        let starting = LocalCluster::start_quickly(self.options(planned, &data_dir));
         let Some(started) = self.unless_stopped(starting).await else {
             // Dropping the future has ended the processes that it had started.
             let _ = fs::remove_dir_all(&data_dir);
@@ -180,12 +185,13 @@ impl Bench {
             .load(&mut cluster, &run, &scenario, &place, progress)
             .await;
         progress.stage("stopping the cluster");
-        let stopped = cluster.stop().await;
+        let stopped = cluster.kill_all().await;
         let Some(loaded) = loaded.map_err(JobError::in_run(&run.id))? else {
             let _ = fs::remove_dir_all(&data_dir);
             return Ok(Made::Interrupted);
         };
         if attempt == Attempt::First
+            && run.duration >= SHORTEST_REPEATED
             && let Some(stolen) = self.disturbance(&loaded)
         {
             progress.done(&format!(
@@ -210,7 +216,12 @@ impl Bench {
         }
         notes.extend(caveat(&run, &scenario, &measured, &judgement));
         notes.extend(keep_or_remove_data(&run.id, &data_dir, &facts.audit));
-        progress.done(&summary(&run, &measured, &facts, &judgement));
+        let summary = summary(&run, &measured, &facts, &judgement);
+        if run.duration >= SHORTEST_REPEATED || judgement.flaw.is_some() {
+            progress.done(&summary);
+        } else {
+            progress.done_in_passing(&summary);
+        }
         Ok(Made::Done(Box::new(Done {
             measured,
             facts,
@@ -227,9 +238,11 @@ impl Bench {
             loaded.facts.audit,
             audit::Verdict::Ok { .. } | audit::Verdict::Skipped
         );
-        let stolen = loaded.measured.machine?.stolen;
         let may_repeat = self.record.is_none() && !self.stop.is_stopped();
-        (is_fine && may_repeat && stolen > MUCH_STOLEN).then_some(stolen)
+        loaded
+            .measured
+            .disturbance()
+            .filter(|_| is_fine && may_repeat)
     }
 
     fn options(&self, planned: &Planned, data_dir: &Path) -> LocalOptions {

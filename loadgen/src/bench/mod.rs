@@ -6,6 +6,7 @@ mod leftovers;
 mod others;
 mod plan;
 mod resume;
+mod slos;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,7 +19,8 @@ use crate::audit;
 use crate::descriptors::{self, SERVER_RESERVE};
 use crate::engine::{DRAIN, Stop};
 use crate::job::{
-    JobError, Progress, ResumeError, create_data_dir, environment, lengths, new_nonce, result_dir,
+    JobError, Lengths, Progress, ResumeError, create_data_dir, environment, lengths, new_nonce,
+    result_dir,
 };
 use crate::results::{BuildInfo, ResultDir};
 use crate::run::{Done, Scenario};
@@ -27,6 +29,7 @@ use crate::systems::Programs;
 use fresh::{Bench, Planned};
 use others::{Others, others};
 use plan::plan;
+use slos::{Slos, Trial};
 
 /// The file in a result directory that has the resolved suite.
 const SUITE_FILE: &str = "suite.toml";
@@ -69,7 +72,7 @@ pub struct Outcome {
     pub not_audited: usize,
     /// The number of runs that failed, or whose replicas did not end cleanly. The notes say why.
     pub failed: usize,
-    /// The number of runs that missed an SLO of their workload: exit code 99.
+    /// The number of configurations whose trials missed an SLO of their workload: exit code 99.
     pub slo_missed: usize,
     /// The number of runs that had been finished before a resumed suite went on.
     pub resumed: usize,
@@ -154,15 +157,15 @@ fn only_telegraft_runs(suite: &Suite) -> Option<String> {
 /// When the suite, a workload or an override is wrong.
 pub fn explain(name: &str, overrides: &Overrides) -> Result<String, JobError> {
     let mut suite = load_suite(name, overrides)?;
-    let (runs, recordings) = plan::plan_and_describe(&suite)?;
-    fit_recording(&mut suite, &runs, overrides)?;
+    let (mut runs, recordings) = plan::plan_and_describe(&suite)?;
+    fit_recording(&mut suite, &mut runs, overrides)?;
     Ok(suite::outline(&suite)? + &recordings)
 }
 
-/// Sets the suite's lengths to those of the recording that replaces its workloads, if there is one.
+/// Sets the lengths of the suite and its runs to those of the recording that replaces its workloads, if there is one.
 fn fit_recording(
     suite: &mut Suite,
-    runs: &[Planned],
+    runs: &mut [Planned],
     overrides: &Overrides,
 ) -> Result<(), JobError> {
     if overrides.trace.is_some()
@@ -172,6 +175,9 @@ fn fit_recording(
         let scenario = scenario.map_err(JobError::Scenario)?;
         let lengths = lengths(&scenario, overrides, suite)?;
         (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
+        for run in runs {
+            run.lengths = lengths;
+        }
     }
     Ok(())
 }
@@ -208,7 +214,7 @@ async fn run_all(
     stop: Stop,
 ) -> Result<Outcome, JobError> {
     let mut runs = plan(&suite)?;
-    fit_recording(&mut suite, &runs, &job.overrides)?;
+    fit_recording(&mut suite, &mut runs, &job.overrides)?;
     for run in &runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
@@ -254,10 +260,16 @@ async fn run_all(
         results.write_environment(&environment)?;
     }
     results.begin()?;
-    let mut progress = Progress::new(job.quiet, &suite, finished.len(), Some(runs.len()));
+    let sweeps = suite.sweeps();
+    if !job.quiet && !sweeps.is_empty() {
+        say!("Sweeping {}.", sweeps.join(" and "));
+    }
+    let lengths: Vec<Lengths> = runs.iter().map(|run| run.lengths).collect();
+    let mut progress = Progress::new(job.quiet, finished.len(), Some(&lengths));
+    let mut slos = Slos::default();
     let bench = Bench {
         binary: job.binary,
-        suite,
+        suite_name: suite.name,
         nonce,
         data_dir,
         results,
@@ -268,9 +280,15 @@ async fn run_all(
         installed,
     };
     for run in &runs {
-        progress.begin(&run.id);
+        progress.begin(&run.id, run.lengths);
         match bench.run(run, &mut progress).await {
-            Ok(Some(done)) => outcome.add(&run.id, done),
+            Ok(Some(done)) => {
+                // SLOs are only for whole runs.
+                if !bench.stop.is_stopped() {
+                    slos.add(&run.configuration, &run.workload, &trial(run, &done));
+                }
+                outcome.add(done);
+            }
             Ok(None) => outcome.interrupted = true,
             // The next runs may succeed, and the results so far are kept.
             Err(error @ JobError::Run { .. }) => {
@@ -285,25 +303,35 @@ async fn run_all(
         }
     }
     progress.finish();
+    for notes in slos.missed() {
+        outcome.slo_missed += 1;
+        outcome.notes.extend(notes);
+    }
     // If the data of a run was kept, the directory is not empty and stays.
     let _ = fs::remove_dir(&bench.data_dir);
     Ok(outcome)
 }
 
+fn trial<'a>(run: &'a Planned, done: &'a Done) -> Trial<'a> {
+    Trial {
+        id: &run.id,
+        counts: &done.measured.collected.total,
+        length: done.measured.window.length(),
+        is_disturbed: done.measured.disturbance().is_some(),
+        misses: &done.judgement.misses,
+    }
+}
+
 impl Outcome {
     /// Counts a run whose results were written.
-    fn add(&mut self, run_id: &str, done: Done) {
+    fn add(&mut self, done: Done) {
         self.runs += 1;
         self.failed += usize::from(!done.stopped);
-        self.slo_missed += usize::from(!done.judgement.misses.is_empty());
         match done.facts.audit {
             audit::Verdict::Violated(_) => self.violated += 1,
             audit::Verdict::Impossible(_) => self.not_audited += 1,
             audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {}
         }
         self.notes.extend(done.notes);
-        let misses = done.judgement.misses.iter();
-        let misses = misses.map(|miss| format!("{run_id}: SLO missed: {miss}"));
-        self.notes.extend(misses);
     }
 }

@@ -1,7 +1,7 @@
 //! The runs of a suite, in order.
 
 use super::fresh::{Planned, SharedTrace};
-use crate::job::JobError;
+use crate::job::{JobError, Lengths};
 use crate::run::Scenario;
 use crate::suite::{Suite, Workload, in_turn};
 
@@ -19,6 +19,7 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
     for (trial, configuration) in in_turn(&configurations) {
         runs.push(Planned {
             id: configuration.run_id(trial),
+            configuration: configuration.name.clone(),
             system: configuration.system,
             replicas: configuration.replicas,
             durability: configuration.durability,
@@ -26,6 +27,10 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
             conditions: configuration.conditions,
             workload: configuration.workload.clone(),
             trace: traces.read(&configuration.workload)?,
+            lengths: Lengths {
+                warmup: configuration.warmup,
+                duration: configuration.duration,
+            },
             trial,
             seed: suite.seed.wrapping_add(u64::from(trial) - 1),
         });
@@ -141,7 +146,7 @@ replicas = [5]
         let runs = plan(&suite).expect("no recording");
         let bench = Bench {
             binary: PathBuf::new(),
-            suite,
+            suite_name: suite.name,
             nonce: "0badcafe".to_owned(),
             data_dir: PathBuf::new(),
             results: ResultDir::create_at(&dir.path().join("results")).expect("it is made"),

@@ -184,7 +184,7 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
             results.write_environment(&environment)?;
             On::Fresh(Box::new(Bench {
                 binary: job.binary,
-                suite: suite.clone(),
+                suite_name: suite.name.clone(),
                 nonce,
                 data_dir,
                 results: results.clone(),
@@ -197,7 +197,7 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         }
     };
     let mut prober = Prober {
-        progress: Progress::new(job.quiet, &suite, 0, None),
+        progress: Progress::new(job.quiet, 0, None),
         title: title(&suite, job.system, replicas),
         suite,
         workload,

@@ -5,7 +5,7 @@ use super::{Probe, ProbeRow};
 use crate::audit;
 use crate::bench::fresh::{Bench, Planned};
 use crate::engine::Stop;
-use crate::job::{JobError, Progress};
+use crate::job::{JobError, Lengths, Progress};
 use crate::load::{self, measure, place_on, run_on};
 use crate::plan::Kind;
 use crate::results::{LatencyUs, ResultDir};
@@ -73,11 +73,14 @@ impl Prober {
             }
         }
         let number = u32::try_from(nth).expect("probes are few");
+        let configuration = configuration_name(self.system, self.replicas, &workload.name, None);
         let planned = Planned {
-            id: format!(
-                "{}-p{nth:02}",
-                configuration_name(self.system, self.replicas, &workload.name, None)
-            ),
+            id: format!("{configuration}-p{nth:02}"),
+            configuration,
+            lengths: Lengths {
+                warmup: self.suite.warmup,
+                duration: self.suite.duration,
+            },
             system: self.system,
             replicas: self.replicas,
             durability: self.suite.durability,
@@ -89,7 +92,8 @@ impl Prober {
             // Each probe has its own seed, so that the result does not depend on one plan.
             seed: self.suite.seed.wrapping_add(u64::from(number) - 1),
         };
-        self.progress.begin(&format!("{} at {rate}/s", planned.id));
+        self.progress
+            .begin(&format!("{} at {rate}/s", planned.id), planned.lengths);
         let done = match &self.on {
             On::Fresh(bench) => bench.run(&planned, &mut self.progress).await?,
             On::Target { cluster, nonce } => {

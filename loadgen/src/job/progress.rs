@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use telegraft_cluster::say;
 
+use super::Lengths;
 use crate::collect::Tick;
 use crate::results::LatencyUs;
 use crate::run::latency_text;
-use crate::suite::Suite;
 
 /// The estimate, until one run has been measured, of what a run takes besides its load: starting the
 /// cluster, setting up, the audit.
-const OVERHEAD: Duration = Duration::from_secs(3);
+const OVERHEAD: Duration = Duration::from_millis(300);
 /// How often the bars are drawn while nothing is reported.
 const REDRAW: Duration = Duration::from_millis(250);
 /// The width of the narrowest usual terminal.
@@ -37,17 +37,20 @@ pub(crate) struct Progress {
     /// The number of runs to make; none if it is not known beforehand.
     runs: Option<usize>,
     begun: usize,
-    /// How long a run takes on average.
-    each: Duration,
+    /// The time under load of the runs that have begun, and of the others.
+    load_begun: Duration,
+    load_left: Duration,
     /// The number of runs that an earlier job has finished.
     before: usize,
-    /// The length of a run's window in seconds.
+    /// The length of the current run's window in seconds.
     seconds: u64,
 }
 
 impl Progress {
-    /// Creates the progress of a job that has to make `runs`, after `before` finished ones.
-    pub(crate) fn new(quiet: bool, suite: &Suite, before: usize, runs: Option<usize>) -> Self {
+    /// Creates the progress of a job that has to make runs of these `lengths`, after `before` finished ones.
+    pub(crate) fn new(quiet: bool, before: usize, lengths: Option<&[Lengths]>) -> Self {
+        let runs = lengths.map(<[Lengths]>::len);
+        let loads = lengths.unwrap_or_default().iter();
         let all = MultiProgress::new();
         let shown = if quiet {
             Display::Nowhere
@@ -68,7 +71,7 @@ impl Progress {
             let style = ProgressStyle::with_template("[{bar:10}] {wide_msg}")
                 .expect("the template is well-formed")
                 .progress_chars("=> ");
-            let run = ProgressBar::new(suite.duration.as_secs().max(1)).with_style(style);
+            let run = ProgressBar::new(1).with_style(style);
             let run = all.add(run);
             run.enable_steady_tick(REDRAW);
             Display::Bars {
@@ -82,27 +85,30 @@ impl Progress {
             began: Instant::now(),
             runs,
             begun: 0,
-            each: suite.warmup + suite.duration + OVERHEAD,
+            load_begun: Duration::ZERO,
+            load_left: loads.map(|each| each.warmup + each.duration).sum(),
             before,
-            seconds: suite.duration.as_secs().max(1),
+            seconds: 1,
         }
     }
 
     /// Reports that the next run begins.
-    pub(crate) fn begin(&mut self, title: &str) {
+    pub(crate) fn begin(&mut self, title: &str, lengths: Lengths) {
         let done = self.begun;
         self.begun += 1;
-        if let Ok(count) = u32::try_from(done)
-            && count > 0
-        {
-            self.each = self.began.elapsed() / count;
-        }
+        let besides_load = self.began.elapsed().saturating_sub(self.load_begun);
+        let overhead = besides_load.checked_div(u32::try_from(done).unwrap_or(u32::MAX));
+        let (load, load_left) = (lengths.warmup + lengths.duration, self.load_left);
+        self.load_begun += load;
+        self.load_left = load_left.saturating_sub(load);
+        self.seconds = lengths.duration.as_secs().max(1);
         let nth = self.before + self.begun;
         let (place, left) = match self.runs {
             None => (nth.to_string(), String::new()),
             Some(runs) => {
                 let left = u32::try_from(runs - done).unwrap_or(u32::MAX);
-                let left = self.each.saturating_mul(left).as_secs();
+                let overheads = overhead.unwrap_or(OVERHEAD).saturating_mul(left);
+                let left = (load_left + overheads).as_secs();
                 (
                     format!("{nth}/{}", self.before + runs),
                     format!("{}:{:02} to go", left / 60, left % 60),
@@ -114,6 +120,7 @@ impl Progress {
             Display::Lines if left.is_empty() => say!("[{place}] {title}"),
             Display::Lines => say!("[{place}] {title} ({left})"),
             Display::Bars { suite, run, .. } => {
+                run.set_length(self.seconds);
                 run.set_position(0);
                 suite.set_position((self.before + done) as u64);
                 let parts = [left.as_str(), title];
@@ -159,6 +166,13 @@ impl Progress {
             Display::Lines => say!("  {summary}"),
             // The terminal may have been closed; ignore the error.
             Display::Bars { all, .. } => drop(all.println(folded(summary))),
+        }
+    }
+
+    /// Reports the summary of one of many short runs. A terminal does not show it, because it would scroll without pause.
+    pub(crate) fn done_in_passing(&self, summary: &str) {
+        if matches!(self.shown, Display::Lines) {
+            self.done(summary);
         }
     }
 

@@ -109,7 +109,7 @@ pub(crate) async fn measure(
         run.without_audit(&measured, audit::Verdict::Skipped)
     };
     let facts = ClusterFacts {
-        cluster_cpu_s: scraped_cpu_s(&measured.scraped.cluster),
+        cluster_cpu_s: scraped_cpu_s(&measured.scraped.cluster, measured.window),
         events: Vec::new(),
         faults: Vec::new(),
         audit,

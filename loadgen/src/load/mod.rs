@@ -154,8 +154,8 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         share: job.share,
         ..run_on(&cluster, &suite, id.clone(), nonce, &workload)
     };
-    let mut progress = Progress::new(job.quiet, &suite, 0, Some(1));
-    progress.begin(&run.id);
+    let mut progress = Progress::new(job.quiet, 0, Some(&[lengths]));
+    progress.begin(&run.id, lengths);
     let place = place_on(&cluster, &results, &stop);
     let options = Options {
         start_at,

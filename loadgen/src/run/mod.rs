@@ -54,8 +54,8 @@ pub use machine::{MUCH_STOLEN, MachineUse};
 pub(crate) use rows::config_hash;
 pub use scenario::{Scenario, ScenarioError};
 pub use summary::{caveat, latency_text, summary};
-pub(crate) use verdict::all;
 pub use verdict::{Flaw, Judgement, judge};
+pub(crate) use verdict::{all, misses};
 
 /// The time between the end of the set-up and the start of the load. The load's threads start
 /// meanwhile, so that the first operations are punctual.
@@ -128,6 +128,11 @@ pub struct Measured {
 }
 
 impl Measured {
+    /// Returns the share of the processors' time that the host of this virtual machine took, if it was much.
+    pub(crate) fn disturbance(&self) -> Option<f64> {
+        Some(self.machine?.stolen).filter(|stolen| *stolen > MUCH_STOLEN)
+    }
+
     /// Returns the address of a leader that the clients should have used but did not know.
     fn outsider(&self) -> Option<&str> {
         self.clients.first()?.routes().outsider()
@@ -268,7 +273,7 @@ impl Run {
         let kinds = scenario.kinds().to_vec();
         let collector = Collector::new(&self.id, kinds, threads, window, hlog);
         let scraper = if place.scraped {
-            Some(Scraper::new(self.id.clone(), &place.urls())?)
+            Some(Scraper::new(self.id.clone(), &place.urls())?.at_least_once_in(self.duration))
         } else {
             None
         };
@@ -466,11 +471,11 @@ async fn processors_in(window: Window, stop: &Stop) -> (f64, Option<MachineUse>)
 }
 
 /// Returns the cluster's processor time within the window, in seconds, from the scrapes.
-pub fn scraped_cpu_s(rows: &[ClusterRow]) -> f64 {
+pub fn scraped_cpu_s(rows: &[ClusterRow], window: Window) -> f64 {
     let mut by_replica: BTreeMap<u64, f64> = BTreeMap::new();
     for row in rows {
-        // Each row covers one second.
         *by_replica.entry(row.replica).or_default() += row.cpu_cores.unwrap_or(0.0);
     }
-    by_replica.values().sum()
+    // Each row covers one second, or all of a shorter window.
+    by_replica.values().sum::<f64>() * window.length().as_secs_f64().min(1.0)
 }

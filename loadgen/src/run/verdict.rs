@@ -184,7 +184,11 @@ pub fn judge(
     // SLOs are only for whole runs.
     let whole = !stop.is_stopped();
     let misses = if whole {
-        misses(workload, measured)
+        misses(
+            workload,
+            &measured.collected.total,
+            measured.window.length(),
+        )
     } else {
         Vec::new()
     };
@@ -226,10 +230,9 @@ fn nothing_due(scenario: &Scenario, run: &Run) -> String {
     }
 }
 
-/// Returns the missed goals of the workload's SLOs.
-fn misses(workload: &Workload, measured: &Measured) -> Vec<Miss> {
-    let seconds = measured.window.length().as_secs_f64().max(1e-3);
-    let total = &measured.collected.total;
+/// Returns the goals of the workload's SLOs that the operations of a measured time miss.
+pub(crate) fn misses(workload: &Workload, total: &ByKind, length: Duration) -> Vec<Miss> {
+    let seconds = length.as_secs_f64().max(1e-3);
     let mut misses = Vec::new();
     for (operation, slo) in &workload.slo {
         let kind = Kind::ALL.into_iter().find(|kind| kind.name() == operation);

@@ -37,7 +37,7 @@ use crate::results::{ClusterRow, EventRow, StageRow};
 use crate::routes::{Routes, RoutesError};
 use crate::suite::Targets;
 
-/// The time between two scrapes.
+/// The usual time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);
 /// How long a replica may take to answer. It is less than a second, so that the next scrape is punctual.
 const SCRAPE_TIMEOUT: Duration = Duration::from_millis(800);
@@ -57,6 +57,8 @@ pub struct Scraper {
     /// The members that were there at first, and those that were added to `replicas` since; none before the first answer.
     members: Option<BTreeSet<u64>>,
     leader: watch::Sender<Option<u64>>,
+    /// The time between two scrapes: a second, or all of a shorter run.
+    interval: Duration,
 }
 
 /// The results of all scrapes.
@@ -94,7 +96,15 @@ impl Scraper {
             replicas: addresses(urls)?,
             members: None,
             leader: watch::Sender::new(None),
+            interval: SECOND,
         })
+    }
+
+    /// Gives a run of less than a second one row for each replica, as its second 0.
+    pub(crate) fn at_least_once_in(mut self, duration: Duration) -> Self {
+        // A tiny run must not be scraped again and again while the scraper waits for its last round.
+        self.interval = duration.clamp(LAST_WAIT * 2, SECOND);
+        self
     }
 
     /// Returns the leader's id from the last scrape; none if no replica knew a leader. The receiver
@@ -115,7 +125,7 @@ impl Scraper {
         let mut rows = Rows::new(self.run_id.clone(), self.replicas.len(), from);
         let mut number = 0;
         while number <= MAX_SECONDS {
-            let due = from + SECOND * number;
+            let due = from + self.interval * number;
             if !ended {
                 tokio::select! {
                     biased;

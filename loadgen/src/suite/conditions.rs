@@ -11,6 +11,7 @@ use telegraft_cluster::testbed::conditions::{
 
 use super::document::{Invalid, Item, Table};
 use super::names::UnknownName;
+use super::sweep;
 
 /// What the systems and the clients of a suite pretend to have.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -108,7 +109,7 @@ const NETWORK_EXAMPLE: &str =
 /// Reads the conditions of a suite or a part. What its table does not mention is that of `inherited`.
 pub(super) fn read(table: &Table<'_>, inherited: Conditions) -> Result<Conditions, Invalid> {
     let network = table.read("network", network)?;
-    let sync_time = table.read("sync_time", |item| {
+    let sync_time = sweep::single(table, "sync_time", |item| {
         item.duration(Duration::ZERO..=MAX_SYNC_TIME)
     })?;
     let client_rtt = table.read("client_rtt", round_trip)?;

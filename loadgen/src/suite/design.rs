@@ -1,5 +1,7 @@
-//! The configurations of a suite: every system with every replica count and every workload, and then
-//! those of the suite's parts.
+//! The configurations of a suite: every system with every replica count, workload and swept value, and
+//! then those of the suite's parts.
+
+use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
@@ -7,11 +9,14 @@ use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::testbed::conditions::Conditions as ClusterConditions;
 
 use super::bounds::MAX_RUNS;
-use super::{Conditions, Overrides, Suite, SuiteError, System, Targets, Workload, overrides};
+use super::sweep::Combination;
+use super::{
+    Conditions, Overrides, Suite, SuiteError, Sweep, System, Targets, Workload, overrides,
+};
 
 /// Further configurations of a suite, with settings of their own: an `[[also]]` table.
 ///
-/// A trial runs the configurations of the suite and then those of each part. Changes on the machine
+/// A trial runs the configurations of the suite together with those of each part. Changes on the machine
 /// during the suite therefore affect all of them alike.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Part {
@@ -41,6 +46,8 @@ pub struct Part {
     /// Arrivals per second: makes every workload an open loop, as [`Overrides::rate`] does. `None` keeps
     /// the arrival of each workload.
     pub rate: Option<f64>,
+    /// Lists of values that replace the settings above, with those that it inherits from the suite.
+    pub sweep: Sweep,
 }
 
 impl Part {
@@ -67,7 +74,7 @@ impl Part {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Configuration {
     /// Its name, which is unique in the suite: `telegraft-3-write-heavy`, or
-    /// `telegraft-3-write-heavy-fifo` in the part `fifo`.
+    /// `telegraft-3-write-heavy-fifo` in the part `fifo`. Swept values end it: `-clients-8`.
     pub name: String,
     /// The system.
     pub system: System,
@@ -77,6 +84,10 @@ pub struct Configuration {
     pub workload: Workload,
     /// The number of trials that include it. These are the first ones of the suite.
     pub trials: u32,
+    /// The time before measuring begins.
+    pub warmup: Duration,
+    /// The measured time of each run.
+    pub duration: Duration,
     /// Whether the replicas sync writes to disk.
     pub durability: Durability,
     /// The mailbox of the replicas.
@@ -108,14 +119,15 @@ pub(crate) fn configuration_name(
 }
 
 impl Suite {
-    /// Returns its configurations in the order in which every trial runs them: first those of the suite,
-    /// then those of each part.
+    /// Returns its configurations: first those of the suite, then those of each part.
     ///
     /// # Errors
     /// There are too many runs, or an error of [`Part::workloads_as_run`].
     pub fn configurations(&self) -> Result<Vec<Configuration>, SuiteError> {
         let product = Product {
+            suite: self,
             part: None,
+            sweep: &self.sweep,
             systems: &self.systems,
             replicas: &self.replicas,
             trials: self.trials,
@@ -125,10 +137,17 @@ impl Suite {
         };
         let mut configurations = product.configurations(&self.workloads)?;
         for part in &self.also {
-            configurations.extend(part.configurations()?);
+            configurations.extend(part.configurations(self)?);
+        }
+        if let Some(short) = self.short {
+            short.apply(&mut configurations);
         }
         let trials = configurations.iter().map(|each| u64::from(each.trials));
-        let runs: u64 = trials.sum();
+        self.check_runs(trials.sum())?;
+        Ok(configurations)
+    }
+
+    fn check_runs(&self, runs: u64) -> Result<(), SuiteError> {
         if runs > MAX_RUNS {
             return Err(SuiteError::Override(format!(
                 "suite {} has {runs} runs, and a result directory is meant for {MAX_RUNS} at most: run \
@@ -136,15 +155,29 @@ impl Suite {
                 self.name
             )));
         }
-        Ok(configurations)
+        Ok(())
+    }
+
+    /// Describes what the suite and its parts sweep: `clients over 1, 8, 64`.
+    pub(crate) fn sweeps(&self) -> Vec<String> {
+        let of_parts = self.also.iter().flat_map(|part| part.sweep.descriptions());
+        let mut sweeps: Vec<String> = self.sweep.descriptions().collect();
+        for sweep in of_parts {
+            if !sweeps.contains(&sweep) {
+                sweeps.push(sweep);
+            }
+        }
+        sweeps
     }
 }
 
 impl Part {
     /// Returns the configurations that it adds to a suite.
-    pub(super) fn configurations(&self) -> Result<Vec<Configuration>, SuiteError> {
+    pub(super) fn configurations(&self, suite: &Suite) -> Result<Vec<Configuration>, SuiteError> {
         let product = Product {
+            suite,
             part: Some(&self.name),
+            sweep: &self.sweep,
             systems: &self.systems,
             replicas: &self.replicas,
             trials: self.trials,
@@ -158,20 +191,43 @@ impl Part {
 
 /// Returns the runs of `configurations` trial by trial: the first run of each, then the second, and so
 /// on. The number is that of the trial.
+///
+/// The configurations of one workload are compared, so they run next to each other. Their order changes: every second
+/// trial runs them backwards, which cancels a steady change of the machine's speed, and each pair of trials begins with
+/// the next one, so that none always follows another workload.
 pub fn in_turn(configurations: &[Configuration]) -> impl Iterator<Item = (u32, &Configuration)> {
+    let mut workloads: Vec<Vec<&Configuration>> = Vec::new();
+    for each in configurations {
+        let is_same =
+            |group: &&mut Vec<&Configuration>| group[0].workload.name == each.workload.name;
+        match workloads.iter_mut().find(is_same) {
+            Some(group) => group.push(each),
+            None => workloads.push(vec![each]),
+        }
+    }
     let trials = configurations.iter().map(|each| each.trials).max();
-    (1..=trials.unwrap_or(0)).flat_map(move |trial| {
-        let included = configurations
-            .iter()
-            .filter(move |each| trial <= each.trials);
-        included.map(move |each| (trial, each))
-    })
+    let mut runs = Vec::new();
+    for trial in 1..=trials.unwrap_or(0) {
+        for group in &workloads {
+            let mut order = group.clone();
+            order.retain(|each| trial <= each.trials);
+            let first = (trial as usize - 1) / 2 % order.len().max(1);
+            order.rotate_left(first);
+            if trial.is_multiple_of(2) {
+                order.reverse();
+            }
+            runs.extend(order.into_iter().map(|each| (trial, each)));
+        }
+    }
+    runs.into_iter()
 }
 
 /// The settings of a suite or a part, whose configurations are all combinations of its systems, replica
-/// counts and workloads.
+/// counts, workloads and swept values.
 struct Product<'a> {
+    suite: &'a Suite,
     part: Option<&'a str>,
+    sweep: &'a Sweep,
     systems: &'a [System],
     replicas: &'a [usize],
     trials: u32,
@@ -182,14 +238,11 @@ struct Product<'a> {
 
 impl Product<'_> {
     fn configurations(&self, workloads: &[Workload]) -> Result<Vec<Configuration>, SuiteError> {
-        let mut others = self.systems.iter().filter(|system| system.is_other());
-        if self.conditions.cluster != ClusterConditions::default()
-            && let Some(other) = others.next()
-        {
-            return Err(SuiteError::Override(format!(
-                "only Telegraft can have a slower network or disk than the machine: leave {other} out, or these \
-                 conditions"
-            )));
+        if self.sweep.size() > 1 {
+            // Long lists could fill the memory before their runs are counted.
+            let others = (workloads.len() * self.replicas.len()) as u64;
+            self.suite
+                .check_runs(self.sweep.size().saturating_mul(others))?;
         }
         let mut configurations = Vec::new();
         for workload in workloads {
@@ -202,18 +255,45 @@ impl Product<'_> {
                     System::Null if workload.faults.is_empty() => &[0],
                     System::Null => &[],
                 };
-                configurations.extend(counts.iter().map(|replicas| Configuration {
-                    name: configuration_name(*system, *replicas, &workload.name, self.part),
-                    system: *system,
-                    replicas: *replicas,
-                    workload: workload.clone(),
-                    trials: self.trials,
-                    durability: self.durability,
-                    mailbox: self.mailbox,
-                    conditions: self.conditions,
-                }));
+                let combinations = self.sweep.combinations(*system);
+                for replicas in counts {
+                    for combination in &combinations {
+                        let one = self.configuration(workload, *system, *replicas, combination);
+                        configurations.push(one?);
+                    }
+                }
             }
         }
         Ok(configurations)
+    }
+
+    fn configuration(
+        &self,
+        workload: &Workload,
+        system: System,
+        replicas: usize,
+        Combination { changes, suffix }: &Combination,
+    ) -> Result<Configuration, SuiteError> {
+        let conditions = changes.conditions.applied_to(self.conditions);
+        if system.is_other() && conditions.cluster != ClusterConditions::default() {
+            return Err(SuiteError::Override(format!(
+                "only Telegraft can have a slower network or disk than the machine: leave {system} out, or these \
+                 conditions"
+            )));
+        }
+        let mut workload = workload.clone();
+        overrides::apply_to_workloads(std::slice::from_mut(&mut workload), changes)?;
+        Ok(Configuration {
+            name: configuration_name(system, replicas, &workload.name, self.part) + suffix,
+            system,
+            replicas,
+            workload,
+            trials: self.trials,
+            warmup: self.suite.warmup,
+            duration: self.suite.duration,
+            durability: changes.durability.unwrap_or(self.durability),
+            mailbox: changes.mailbox.unwrap_or(self.mailbox),
+            conditions,
+        })
     }
 }

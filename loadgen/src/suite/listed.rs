@@ -102,7 +102,7 @@ fn find_workload(
 }
 
 /// Reads a list without duplicates.
-fn distinct<T: PartialEq>(
+pub(super) fn distinct<T: PartialEq>(
     item: &Item<'_>,
     example: &str,
     read: impl Fn(&Item<'_>) -> Result<T, Invalid>,

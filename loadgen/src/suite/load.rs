@@ -12,7 +12,8 @@ use super::listed::{INLINE, from_command_line, inline, listed, replicas, systems
 use super::names::check_plain;
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
-    Conditions, Overrides, Suite, SuiteError, System, Workload, conditions, overrides, parts, read,
+    Conditions, Overrides, Short, Suite, SuiteError, Sweep, System, Workload, conditions,
+    overrides, parts, read, short, sweep,
 };
 
 /// The keys of a suite's file that are not tables.
@@ -34,7 +35,9 @@ const KEYS: [&str; 15] = [
     "client_rtt",
 ];
 /// The tables of a suite's file.
-const TABLES: [&str; 2] = [INLINE, parts::KEY];
+const TABLES: [&str; 3] = [INLINE, parts::KEY, short::KEY];
+/// Further keys of a suite's file, which replace settings of its workloads or its network.
+const SWEPT_ONLY: [&str; 5] = ["clients", "rate", "message_bytes", "rtt", "consistency"];
 
 /// The default time before measuring begins.
 const WARMUP: Duration = Duration::from_secs(1);
@@ -102,6 +105,10 @@ pub fn load_with_note(
 /// The error with its file and line. For a suite of several workloads it lists them.
 pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, SuiteError> {
     overrides::check(overrides)?;
+    if overrides.sweep != Sweep::default() {
+        let message = "one workload is wanted here: only a suite can sweep a setting";
+        return Err(SuiteError::Override(message.to_owned()));
+    }
     let mut workload = match &overrides.trace {
         Some(file) => overrides::trace(file)?,
         None => only_workload(name)?,
@@ -154,8 +161,10 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
 fn distinctive_keys(table: &Table<'_>) -> (usize, usize) {
     let of_suite =
         |key: &str| TABLES.contains(&key) || KEYS.contains(&key) && !read::KEYS.contains(&key);
-    let of_workload =
-        |key: &str| key == "clients" || read::KEYS.contains(&key) && !KEYS.contains(&key);
+    let is_swept = |key: &str| table.get("workloads").is_some() && SWEPT_ONLY.contains(&key);
+    let of_workload = |key: &str| {
+        !is_swept(key) && (key == "clients" || read::KEYS.contains(&key) && !KEYS.contains(&key))
+    };
     let count = |has: &dyn Fn(&str) -> bool| table.keys().filter(|(key, _)| has(key)).count();
     (count(&of_suite), count(&of_workload))
 }
@@ -233,6 +242,8 @@ fn suite_of(workload: Workload) -> Suite {
         durability: Durability::default(),
         mailbox: Mailbox::default(),
         conditions: Conditions::default(),
+        sweep: Sweep::default(),
+        short: None,
         also: Vec::new(),
     }
 }
@@ -265,7 +276,7 @@ fn suite(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Lo
 
 /// Reads all of a suite's file except its workloads and parts.
 fn settings(source: &Source, table: &Table<'_>) -> Result<Suite, Invalid> {
-    let known: Vec<&str> = KEYS.into_iter().chain(TABLES).collect();
+    let known: Vec<&str> = KEYS.into_iter().chain(SWEPT_ONLY).chain(TABLES).collect();
     table.only(&known)?;
     let name = match table.get("name") {
         Some(item) => {
@@ -292,8 +303,8 @@ fn settings(source: &Source, table: &Table<'_>) -> Result<Suite, Invalid> {
         item.duration(MIN_DURATION..=MAX_DURATION)
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
-    let durability = table.read("durability", |item| item.name("durability"))?;
-    let mailbox = table.read("mailbox", |item| item.name("mailbox"))?;
+    let durability = sweep::single(table, "durability", |item| item.name("durability"))?;
+    let mailbox = sweep::single(table, "mailbox", |item| item.name("mailbox"))?;
     Ok(Suite {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
@@ -309,6 +320,12 @@ fn settings(source: &Source, table: &Table<'_>) -> Result<Suite, Invalid> {
         durability: durability.unwrap_or_default(),
         mailbox: mailbox.unwrap_or_default(),
         conditions: conditions::read(table, Conditions::default())?,
+        sweep: Sweep::read(
+            table,
+            &Sweep::default(),
+            &["durability", "mailbox", "sync_time"],
+        )?,
+        short: table.read(short::KEY, Short::read)?,
         also: Vec::new(),
     })
 }

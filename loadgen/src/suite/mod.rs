@@ -20,8 +20,10 @@ mod outline;
 mod overrides;
 mod parts;
 mod read;
+mod short;
 mod sizes;
 mod source;
+mod sweep;
 mod text;
 mod workload;
 mod write;
@@ -47,6 +49,8 @@ pub use load::{load, load_alone, load_with_note, load_workload};
 pub use names::UnknownName;
 pub(crate) use names::nearest;
 pub use outline::outline;
+pub use short::Short;
+pub use sweep::{Setting, Sweep};
 pub(crate) use text::printable;
 pub use workload::{
     Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, Operations, Polling, Popularity,
@@ -158,6 +162,8 @@ pub struct Overrides {
     /// Arrivals per second. Makes every workload an open loop with this rate. One that is open already
     /// keeps its spacing and connections. A closed loop gets as many connections as it had clients.
     pub rate: Option<f64>,
+    /// The size of every message, in bytes.
+    pub message_bytes: Option<usize>,
     /// A recording to replay as the only workload, which gets its file's name. The path is relative to
     /// the working directory.
     pub trace: Option<PathBuf>,
@@ -181,12 +187,14 @@ pub struct Overrides {
     pub targets: Option<Targets>,
     /// The network and the disks.
     pub conditions: ConditionOverrides,
+    /// Lists of values. They replace the single values above, and only [`load`] takes them.
+    pub sweep: Sweep,
 }
 
 impl Overrides {
     /// Returns the command line options that replace the suite's own combinations of systems, replica
-    /// counts and workloads. With one of them, the suite's [`Part`]s are left out.
-    fn product_options(&self) -> Vec<&'static str> {
+    /// counts, workloads and swept settings. With one of them, the suite's [`Part`]s are left out.
+    fn product_options(&self) -> Vec<String> {
         let options = [
             ("--systems", self.systems.is_some()),
             ("--replicas", self.replicas.is_some()),
@@ -194,13 +202,18 @@ impl Overrides {
             ("--replay", self.trace.is_some()),
         ];
         let given = options.into_iter().filter(|(_, is_given)| *is_given);
-        given.map(|(option, _)| option).collect()
+        let swept = self
+            .sweep
+            .lists()
+            .map(|list| list[0].key().replace('_', "-"));
+        let given = given.map(|(option, _)| option.to_owned());
+        given.chain(swept.map(|name| format!("--{name}"))).collect()
     }
 }
 
 /// A suite with its workloads and with the overrides applied.
 ///
-/// It runs every workload on every system with every replica count, and then each [`Part`].
+/// It runs every workload on every system with every replica count and swept value, and also each [`Part`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Suite {
     /// Its name: by default that of its file without the ending.
@@ -227,6 +240,10 @@ pub struct Suite {
     pub mailbox: Mailbox,
     /// The network and the disks.
     pub conditions: Conditions,
+    /// Lists of values that replace the settings above, or those of the workloads.
+    pub sweep: Sweep,
+    /// Other trials and lengths for the workloads that suit short runs.
+    pub short: Option<Short>,
     /// Further runs with settings of their own, from `[[also]]`.
     pub also: Vec<Part>,
 }

@@ -1,11 +1,13 @@
 //! The list of a suite's runs, for people who want to know how long it takes.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use super::{Suite, SuiteError, printable};
 use crate::values::rounded_duration_text;
 
-/// Lists the configurations of a suite in the order of their runs, and the total time under load.
+/// Lists the configurations of a suite with their trials, and the total time under load.
 ///
 /// # Errors
 /// As for [`Suite::configurations`].
@@ -16,9 +18,14 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         let description = printable(suite.description.trim_end());
         text += &format!("  {}.\n", description.trim_end_matches('.'));
     }
+    for sweep in suite.sweeps() {
+        text += &format!("  It sweeps {sweep}.\n");
+    }
     text += "\nIn turn, trial by trial\n";
     let widths = configurations.iter().map(|each| each.name.len());
     let width = widths.max().unwrap_or(0);
+    // The number of runs with each warm-up and duration.
+    let mut runs: BTreeMap<(Duration, Duration), u32> = BTreeMap::new();
     for each in &configurations {
         let times = match each.trials {
             1 => "once".to_owned(),
@@ -26,19 +33,23 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         };
         writeln!(text, "  {:<width$}  {times}", each.name)
             .expect("writing to a string cannot fail");
+        *runs.entry((each.warmup, each.duration)).or_default() += each.trials;
     }
-    let runs: u32 = configurations.iter().map(|each| each.trials).sum();
-    let each = suite.warmup + suite.duration;
-    let load = each.saturating_mul(runs);
+    let mut load = Duration::ZERO;
+    let mut kinds = Vec::new();
+    for ((warmup, duration), runs) in runs {
+        load += (warmup + duration) * runs;
+        let s = if runs == 1 { "" } else { "s" };
+        let [warmup, duration] = [warmup, duration].map(rounded_duration_text);
+        kinds.push(format!("{runs} run{s} of {warmup} + {duration}"));
+    }
     let load = match load.as_secs() {
         seconds if seconds >= 120 => format!("{} min", seconds.div_ceil(60)),
         _ => rounded_duration_text(load),
     };
-    let s = if runs == 1 { "" } else { "s" };
     text += &format!(
-        "\n{runs} run{s} of {} + {}: {load} of load, and a second or two around each.\n",
-        rounded_duration_text(suite.warmup),
-        rounded_duration_text(suite.duration)
+        "\n{}: {load} of load,\nand the start and the audit of a cluster for each.\n",
+        kinds.join(" and "),
     );
     Ok(text)
 }

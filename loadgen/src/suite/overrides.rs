@@ -9,14 +9,14 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::bounds::{
-    BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MIN_DURATION, MIN_RATE, REPLICAS,
-    SPEED, TRIALS,
+    BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MESSAGE_BYTES, MIN_DURATION, MIN_RATE,
+    REPLICAS, SPEED, TRIALS,
 };
 use super::conditions::BANDWIDTH;
 use super::names::check_plain;
 use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
 use super::workload::{Arrival, Operations, Population, Sizes, Spacing, Stage, Workload};
-use super::{Overrides, Suite, SuiteError, Targets, names};
+use super::{Overrides, Suite, SuiteError, Sweep, Targets, names};
 use crate::trace::Selection;
 use crate::values::duration_text;
 
@@ -28,6 +28,16 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     }
     if overrides.trace.is_some() && overrides.rate.is_some() {
         return Err(SuiteError::Override(TRACE_HAS_NO_RATE.to_owned()));
+    }
+    for list in overrides.sweep.lists() {
+        let what = format!("values of --{}", list[0].key().replace('_', "-"));
+        distinct(&what, Some(list))?;
+        for value in list {
+            let mut one = overrides.clone();
+            one.sweep = Sweep::default();
+            value.set_in(&mut one);
+            check(&one)?;
+        }
     }
     distinct("systems", overrides.systems.as_deref())?;
     distinct("replicas", overrides.replicas.as_deref())?;
@@ -41,6 +51,8 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     let warmups = Duration::ZERO..=MAX_DURATION;
     within("the warm-up", overrides.warmup, warmups, text)?;
     within("clients", overrides.clients, CONNECTIONS, usize::to_string)?;
+    let bytes = overrides.message_bytes;
+    within("bytes of a message", bytes, MESSAGE_BYTES, usize::to_string)?;
     let rates = MIN_RATE..=MAX_RATE;
     within("operations a second", overrides.rate, rates, f64::to_string)?;
     within(
@@ -131,6 +143,14 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     set(&mut suite.durability, &overrides.durability);
     set(&mut suite.mailbox, &overrides.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
+    suite.sweep.apply(overrides);
+    // Lengths from the user are those of all runs.
+    if overrides.duration.is_some() || overrides.warmup.is_some() {
+        suite.short = None;
+    }
+    if let Some(short) = &mut suite.short {
+        set(&mut short.trials, &overrides.trials);
+    }
     if let Some(file) = &overrides.trace {
         suite.workloads = vec![trace(file)?];
     }
@@ -143,6 +163,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         set(&mut part.durability, &overrides.durability);
         set(&mut part.mailbox, &overrides.mailbox);
         part.conditions = overrides.conditions.applied_to(part.conditions);
+        part.sweep.apply(overrides);
         // The part's workloads have these overrides now. Its own settings must not replace them again.
         clear_if(&mut part.consistency, overrides.consistency.is_some());
         clear_if(&mut part.targets, overrides.targets.is_some());
@@ -199,6 +220,15 @@ fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), Suite
         set(&mut workload.targets, &overrides.targets);
         if let Some(rate) = overrides.rate {
             open_loop(workload, rate)?;
+        }
+        if let Some(bytes) = overrides.message_bytes {
+            if matches!(workload.arrival, Arrival::Trace { .. }) {
+                return Err(SuiteError::Override(format!(
+                    "workload {}: a recording has its own sizes of messages",
+                    workload.name
+                )));
+            }
+            workload.message_bytes = Sizes::Fixed(bytes);
         }
         match &mut workload.arrival {
             Arrival::Closed { clients, .. } => set(clients, &overrides.clients),

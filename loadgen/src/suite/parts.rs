@@ -8,12 +8,12 @@ use super::document::{Invalid, Item, Table};
 use super::listed::{listed, replicas, systems, trials};
 use super::names::check_plain;
 use super::source::Source;
-use super::{Suite, SuiteError, Workload, conditions};
+use super::{Suite, SuiteError, Sweep, Workload, conditions, sweep};
 
 /// The key of the parts in a suite's file.
 pub(super) const KEY: &str = "also";
 
-const KEYS: [&str; 14] = [
+const KEYS: [&str; 16] = [
     "name",
     "systems",
     "replicas",
@@ -25,9 +25,21 @@ const KEYS: [&str; 14] = [
     "targets",
     "clients",
     "rate",
+    "message_bytes",
     "network",
+    "rtt",
     "sync_time",
     "client_rtt",
+];
+
+/// The settings whose single values are fields of a [`Part`].
+const SINGLE: [&str; 6] = [
+    "durability",
+    "mailbox",
+    "sync_time",
+    "consistency",
+    "clients",
+    "rate",
 ];
 
 const EXAMPLE: &str = "[[also]] with name = \"fifo\" and mailbox = \"fifo\"";
@@ -106,7 +118,7 @@ impl Reader<'_> {
         }
         let offset_of = |key| table.get(key).map_or(table.offset, |item| item.offset);
         let configurations = part
-            .configurations()
+            .configurations(self.suite)
             .map_err(|error| source.error_at(offset_of("rate"), error.to_string()))?;
         for configuration in configurations {
             if self.configurations.contains(&configuration.name) {
@@ -136,8 +148,8 @@ impl Reader<'_> {
         let suite = self.suite;
         let systems = table.read("systems", systems)?;
         let replicas = table.read("replicas", replicas)?;
-        let durability = table.read("durability", |item| item.name("durability"))?;
-        let mailbox = table.read("mailbox", |item| item.name("mailbox"))?;
+        let durability = sweep::single(table, "durability", |item| item.name("durability"))?;
+        let mailbox = sweep::single(table, "mailbox", |item| item.name("mailbox"))?;
         Ok(Part {
             name: name.to_owned(),
             systems: systems.unwrap_or_else(|| suite.systems.clone()),
@@ -147,12 +159,15 @@ impl Reader<'_> {
             durability: durability.unwrap_or(suite.durability),
             mailbox: mailbox.unwrap_or(suite.mailbox),
             conditions: conditions::read(table, suite.conditions)?,
-            consistency: table.read("consistency", |item| item.name("consistency"))?,
+            sweep: Sweep::read(table, &suite.sweep, &SINGLE)?,
+            consistency: sweep::single(table, "consistency", |item| item.name("consistency"))?,
             targets: table.read("targets", |item| item.name("targets"))?,
-            clients: table.read("clients", |item| {
+            clients: sweep::single(table, "clients", |item| {
                 item.count(CONNECTIONS, " clients or connections")
             })?,
-            rate: table.read("rate", |item| item.number(MIN_RATE..=MAX_RATE, " a second"))?,
+            rate: sweep::single(table, "rate", |item| {
+                item.number(MIN_RATE..=MAX_RATE, " a second")
+            })?,
         })
     }
 }

@@ -7,7 +7,7 @@ use super::workload::{
     Arrival, ArrivalModel, Fault, FaultAction, Operations, Polling, Popularity, Population, Sizes,
     Slo, Stage, Think, Workload,
 };
-use super::{Conditions, Part, Suite, System};
+use super::{Conditions, Part, Setting, Suite, Sweep, System};
 use crate::plan::Kind;
 use crate::trace::Selection;
 use crate::values::{duration_text, size_text};
@@ -30,11 +30,25 @@ pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
         Ok(seed) => out.key("seed", seed),
         Err(_) => out.key("seed", quoted(suite.seed)),
     }
-    out.key("durability", quoted(suite.durability));
-    out.key("mailbox", quoted(suite.mailbox));
-    out.conditions(suite.conditions, Conditions::default());
+    let usual = [
+        Setting::Durability(suite.durability),
+        Setting::Mailbox(suite.mailbox),
+    ];
+    out.settings(&suite.sweep, usual);
+    out.conditions(
+        suite.conditions,
+        &suite.sweep,
+        Conditions::default(),
+        &Sweep::default(),
+    );
+    if let Some(short) = suite.short {
+        out.table("short");
+        out.key("trials", short.trials);
+        out.key("warmup", time(short.warmup));
+        out.key("duration", time(short.duration));
+    }
     for part in &suite.also {
-        out.part(part, suite.conditions);
+        out.part(part, suite);
     }
     let mut written: Vec<&Workload> = Vec::new();
     let of_parts = suite.also.iter().flat_map(|part| &part.workloads);
@@ -96,10 +110,31 @@ impl Out {
         self.key("workloads", list(workloads));
     }
 
-    /// Writes the conditions that differ from the inherited ones.
-    fn conditions(&mut self, conditions: Conditions, inherited: Conditions) {
+    /// Writes the lists of a sweep, and the single values of the settings that have no list.
+    fn settings(&mut self, sweep: &Sweep, singles: impl IntoIterator<Item = Setting>) {
+        let text = |value: &Setting| match value {
+            Setting::Clients(_) | Setting::Rate(_) => value.text(),
+            _ => quoted(value.text()),
+        };
+        for single in singles.into_iter().filter(|one| !sweep.has(one.key())) {
+            self.key(single.key(), text(&single));
+        }
+        for values in sweep.lists() {
+            self.key(values[0].key(), list(values.iter().map(text)));
+        }
+    }
+
+    /// Writes the conditions that differ from the inherited ones, or that replace an inherited list.
+    fn conditions(
+        &mut self,
+        conditions: Conditions,
+        sweep: &Sweep,
+        inherited: Conditions,
+        inherited_sweep: &Sweep,
+    ) {
+        let replaces_list = |key| inherited_sweep.has(key) && !sweep.has(key);
         let network = conditions.cluster.network;
-        if network != inherited.cluster.network {
+        if network != inherited.cluster.network || replaces_list("rtt") {
             let mut parts = vec![
                 format!("rtt = {}", time(network.round_trip)),
                 format!("jitter = {}", time(network.jitter)),
@@ -109,7 +144,8 @@ impl Out {
             }
             self.key("network", format_args!("{{ {} }}", parts.join(", ")));
         }
-        if conditions.cluster.sync_time != inherited.cluster.sync_time {
+        let differs = conditions.cluster.sync_time != inherited.cluster.sync_time;
+        if differs && !sweep.has("sync_time") || replaces_list("sync_time") {
             self.key("sync_time", time(conditions.cluster.sync_time));
         }
         if conditions.client_rtt != inherited.client_rtt {
@@ -117,25 +153,22 @@ impl Out {
         }
     }
 
-    fn part(&mut self, part: &Part, inherited: Conditions) {
+    fn part(&mut self, part: &Part, suite: &Suite) {
         self.line("\n[[also]]");
         self.key("name", quoted(&part.name));
         self.product(&part.systems, &part.replicas, &part.workloads);
         self.key("trials", part.trials);
-        self.key("durability", quoted(part.durability));
-        self.key("mailbox", quoted(part.mailbox));
-        self.conditions(part.conditions, inherited);
-        if let Some(consistency) = part.consistency {
-            self.key("consistency", quoted(consistency));
-        }
+        let singles = [
+            Some(Setting::Durability(part.durability)),
+            Some(Setting::Mailbox(part.mailbox)),
+            part.consistency.map(Setting::Consistency),
+            part.clients.map(Setting::Clients),
+            part.rate.map(Setting::Rate),
+        ];
+        self.settings(&part.sweep, singles.into_iter().flatten());
+        self.conditions(part.conditions, &part.sweep, suite.conditions, &suite.sweep);
         if let Some(targets) = part.targets {
             self.key("targets", quoted(targets));
-        }
-        if let Some(clients) = part.clients {
-            self.key("clients", clients);
-        }
-        if let Some(rate) = part.rate {
-            self.key("rate", rate);
         }
     }
 

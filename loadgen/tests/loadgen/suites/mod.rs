@@ -6,6 +6,8 @@ mod mutations;
 mod overrides;
 mod parts;
 mod round_trip;
+mod short;
+mod sweeps;
 mod systems;
 
 use std::fs;
@@ -128,56 +130,52 @@ fn the_default_suite_takes_less_than_three_minutes() {
     assert_eq!(names, ["write-heavy", "read-heavy", "chat"]);
     assert_eq!(suite.systems, [System::Telegraft, System::Null]);
     assert_eq!(suite.replicas, [1, 3, 5]);
-    // The null system has no replicas, so it runs once.
-    let runs = (suite.replicas.len() + 1) * names.len() * suite.trials as usize;
+    let (runs, time) = runs_and_time(&suite);
     // `workloads/README.md` states this number.
-    assert_eq!(runs, 36);
-    let load = (suite.warmup + suite.duration) * u32::try_from(runs).unwrap();
-    assert!(
-        load <= Duration::from_secs(120),
-        "{load:?}, and the time between the runs"
-    );
+    assert_eq!(runs, 156);
+    assert!(time <= Duration::from_secs(170), "{time:?}");
+}
+
+/// Returns the number of a suite's runs, and their usual time.
+fn runs_and_time(suite: &Suite) -> (u32, Duration) {
+    const AROUND_A_RUN: Duration = Duration::from_millis(300);
+    let configurations = suite.configurations().unwrap();
+    let times = configurations.iter();
+    let times = times.map(|each| (each.warmup + each.duration + AROUND_A_RUN) * each.trials);
+    let runs = configurations.iter().map(|each| each.trials);
+    (runs.sum(), times.sum())
 }
 
 #[test]
-fn the_full_suite_takes_less_than_forty_minutes() {
+fn the_full_suite_takes_less_than_half_an_hour() {
     let suite = suite::load("full", &Overrides::default()).unwrap();
     let configurations = suite.configurations().unwrap();
-    let runs: u32 = configurations.iter().map(|each| each.trials).sum();
-    // `workloads/README.md` states these numbers.
-    assert_eq!((runs, suite.trials), (133, 5));
-    let each = suite.warmup + suite.duration + Duration::from_millis(1500);
-    let whole = each * runs;
-    assert!(whole < Duration::from_secs(38 * 60), "{whole:?}");
+    let (runs, time) = runs_and_time(&suite);
+    // `workloads/README.md` states this number.
+    assert_eq!(runs, 418);
+    assert!(time < Duration::from_secs(30 * 60), "{time:?}");
     // Configurations that are compared differ in one setting only.
     let named = |name: &str| {
         let found = configurations.iter().find(|each| each.name == name);
         found.unwrap_or_else(|| panic!("no {name}"))
     };
-    let fifo = named("telegraft-3-busy-chat-fifo");
+    let fifo = named("telegraft-3-busy-chat-open-mailbox-fifo");
     assert_eq!(
         suite::Configuration {
             name: fifo.name.clone(),
             mailbox: Mailbox::Fifo,
-            ..named("telegraft-3-busy-chat-lanes").clone()
+            ..named("telegraft-3-busy-chat-open-mailbox-lanes").clone()
         },
         *fifo
     );
-    let lease = named("telegraft-3-read-only-lease");
+    let lease = named("telegraft-3-read-only-reads-consistency-lease");
     assert_eq!(lease.workload.consistency, Consistency::Lease);
     assert_eq!(lease.workload.targets, Targets::Leader);
     let local = named("telegraft-3-read-only-local");
     assert_eq!(local.workload.consistency, Consistency::Local);
     assert_eq!(local.workload.targets, Targets::Any);
-    for (name, rate) in [
-        ("2k", 2e3),
-        ("6k", 6e3),
-        ("10k", 1e4),
-        ("14k", 14e3),
-        ("16k", 16e3),
-        ("18k", 18e3),
-    ] {
-        let offered = named(&format!("telegraft-3-offered-rate-{name}"));
+    for rate in [2e3, 6e3, 1e4, 14e3, 16e3, 18e3] {
+        let offered = named(&format!("telegraft-3-offered-curve-rate-{rate}"));
         assert_eq!(offered.workload.arrival.peak(), Some(rate));
     }
     assert_eq!(

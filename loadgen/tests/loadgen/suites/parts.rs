@@ -1,6 +1,5 @@
 //! The parts of a suite: `[[also]]`.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -74,42 +73,25 @@ fn named<'a>(configurations: &'a [Configuration], name: &str) -> &'a Configurati
 }
 
 #[test]
-fn every_trial_runs_the_suite_and_then_its_parts() {
+fn the_configurations_of_a_workload_run_side_by_side_in_a_changing_order() {
     let (suite, _) = read(PARTS, &Overrides::default());
-    let product = [
-        "telegraft-1-small",
-        "telegraft-3-small",
-        "null-small",
-        "telegraft-1-send-only",
-        "telegraft-3-send-only",
-        "null-send-only",
-    ];
-    let otherwise = [
-        "telegraft-5-read-only",
-        "telegraft-7-read-only",
-        "null-read-only",
-        // The null system has no replica to kill, so it does not run this workload.
-        "telegraft-5-kill",
-        "telegraft-7-kill",
-    ];
-    let mut expected = Vec::new();
-    for trial in 1..=3 {
-        let mut add = |names: &[&str], part: &str| {
-            let ids = names.iter().map(|name| format!("{name}{part}-t{trial}"));
-            expected.extend(ids);
-        };
-        if trial <= 2 {
-            add(&product, "");
-            add(&["telegraft-3-small"], "-fifo");
-        }
-        if trial == 1 {
-            add(&product, "-again");
-        }
-        add(&otherwise, "-otherwise");
-    }
-    assert_eq!(ids(&suite), expected);
-    let unique: BTreeSet<&String> = expected.iter().collect();
-    assert_eq!(unique.len(), expected.len());
+    let expected = "
+        telegraft-1-small-t1 telegraft-3-small-t1 null-small-t1 telegraft-3-small-fifo-t1
+        telegraft-1-small-again-t1 telegraft-3-small-again-t1 null-small-again-t1
+        telegraft-1-send-only-t1 telegraft-3-send-only-t1 null-send-only-t1
+        telegraft-1-send-only-again-t1 telegraft-3-send-only-again-t1 null-send-only-again-t1
+        telegraft-5-read-only-otherwise-t1 telegraft-7-read-only-otherwise-t1 null-read-only-otherwise-t1
+        telegraft-5-kill-otherwise-t1 telegraft-7-kill-otherwise-t1
+
+        telegraft-3-small-fifo-t2 null-small-t2 telegraft-3-small-t2 telegraft-1-small-t2
+        null-send-only-t2 telegraft-3-send-only-t2 telegraft-1-send-only-t2
+        null-read-only-otherwise-t2 telegraft-7-read-only-otherwise-t2 telegraft-5-read-only-otherwise-t2
+        telegraft-7-kill-otherwise-t2 telegraft-5-kill-otherwise-t2
+
+        telegraft-7-read-only-otherwise-t3 null-read-only-otherwise-t3 telegraft-5-read-only-otherwise-t3
+        telegraft-7-kill-otherwise-t3 telegraft-5-kill-otherwise-t3";
+    // The null system has no replica to kill, so it does not run that workload.
+    assert_eq!(ids(&suite), Vec::from_iter(expected.split_whitespace()));
 }
 
 #[test]

@@ -1,0 +1,75 @@
+//! Which workloads get the short trials of a suite.
+
+use std::time::Duration;
+
+use telegraft_loadgen::suite::{self, Overrides, Setting};
+
+use super::{SUITE, WORKLOAD, directory, load_in, replaced};
+
+const SHORT: &str = "trials = 3\nduration = \"5s\"\n[short]\ntrials = 20\nwarmup = \"100ms\"\nduration = \"400ms\"\n";
+
+/// Returns the trials and the measured milliseconds of each configuration.
+fn lengths(workload: &str, overrides: &Overrides) -> Vec<(u32, u128)> {
+    let dir = directory(&format!("{SUITE}{SHORT}"), workload);
+    let suite = load_in(dir.path(), overrides).unwrap();
+    let configurations = suite.configurations().unwrap().into_iter();
+    let lengths = configurations.map(|each| (each.trials, each.duration.as_millis()));
+    lengths.collect()
+}
+
+fn with(settings: &[Setting]) -> Overrides {
+    let mut overrides = Overrides::default();
+    overrides.sweep.add(settings.iter().copied());
+    overrides
+}
+
+#[test]
+fn only_closed_loops_that_are_steady_at_once_get_short_trials() {
+    let none = Overrides::default();
+    assert_eq!(lengths(WORKLOAD, &none), [(20, 400)]);
+    for (from, to) in [
+        ("clients = 8", "clients = 8\nthink = \"1ms\""),
+        ("clients = 8", "clients = 257"),
+        ("\"closed\"\nclients = 8", "\"open\"\nrate = 100"),
+        ("rooms = 4", "rooms = 4\nprefill = 10000"),
+        (
+            "[operations.read]",
+            "[[faults]]\nat = \"1s\"\naction = \"kill\"\nto = \"leader\"",
+        ),
+    ] {
+        let workload = replaced(WORKLOAD, from, to);
+        assert_eq!(lengths(&workload, &none), [(3, 5_000)], "{to}");
+    }
+}
+
+#[test]
+fn one_slow_configuration_gives_its_whole_workload_long_trials() {
+    let rtt = |ms| Setting::Rtt(Duration::from_millis(ms));
+    assert_eq!(lengths(WORKLOAD, &with(&[rtt(0), rtt(10)])), [(20, 400); 2]);
+    assert_eq!(
+        lengths(WORKLOAD, &with(&[rtt(0), rtt(11)])),
+        [(3, 5_000); 2]
+    );
+}
+
+#[test]
+fn lengths_from_the_user_replace_the_short_trials() {
+    let mut overrides = Overrides {
+        trials: Some(7),
+        ..Overrides::default()
+    };
+    assert_eq!(lengths(WORKLOAD, &overrides), [(7, 400)]);
+    overrides.trials = None;
+    overrides.duration = Some(Duration::from_secs(30));
+    assert_eq!(lengths(WORKLOAD, &overrides), [(3, 30_000)]);
+}
+
+#[test]
+fn the_open_loop_of_the_default_suite_has_few_long_trials() {
+    let suite = suite::load("default", &Overrides::default()).unwrap();
+    for each in suite.configurations().unwrap() {
+        let is_long = each.duration > Duration::from_secs(1);
+        assert_eq!(is_long, each.workload.name == "chat", "{}", each.name);
+        assert_eq!(is_long, each.trials == 3, "{}", each.name);
+    }
+}

@@ -1,0 +1,148 @@
+//! Lists of values for a setting, in files and in overrides.
+
+use std::fs;
+use std::time::Duration;
+
+use telegraft_cluster::log::Durability;
+use telegraft_loadgen::suite::{self, Overrides, Setting, Sizes, Suite, SuiteError};
+
+use super::{SUITE, WORKLOAD, directory, load_in};
+
+const SWEPT: &str = r#"
+systems = ["telegraft", "null"]
+workloads = ["small"]
+clients = [1, 8]
+rtt = ["0ms", "5ms"]
+sync_time = ["1ms"]
+message_bytes = "4KiB"
+
+[[also]]
+name = "alone"
+systems = ["telegraft"]
+clients = 1
+network = {}
+sync_time = "0ms"
+durability = ["fsync", "none"]
+
+[[also]]
+name = "open"
+systems = ["null"]
+rate = [0.5, "2k"]
+"#;
+
+fn load(text: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
+    load_in(directory(text, WORKLOAD).path(), overrides)
+}
+
+fn names(suite: &Suite) -> Vec<String> {
+    let configurations = suite.configurations().unwrap().into_iter();
+    configurations.map(|each| each.name).collect()
+}
+
+fn sweeping(settings: impl IntoIterator<Item = Setting>) -> Overrides {
+    let mut overrides = Overrides::default();
+    overrides.sweep.add(settings);
+    overrides
+}
+
+#[test]
+fn lists_multiply_and_parts_inherit_those_that_they_do_not_replace() {
+    let suite = load(SWEPT, &Overrides::default()).unwrap();
+    assert_eq!(
+        names(&suite),
+        [
+            "telegraft-3-small-clients-1-rtt-0s",
+            "telegraft-3-small-clients-1-rtt-5ms",
+            "telegraft-3-small-clients-8-rtt-0s",
+            "telegraft-3-small-clients-8-rtt-5ms",
+            // The null system has no peers.
+            "null-small-clients-1",
+            "null-small-clients-8",
+            "telegraft-3-small-alone-durability-fsync",
+            "telegraft-3-small-alone-durability-none",
+            "null-small-open-clients-1-rate-0.5",
+            "null-small-open-clients-1-rate-2000",
+            "null-small-open-clients-8-rate-0.5",
+            "null-small-open-clients-8-rate-2000",
+        ]
+    );
+    let all = suite.configurations().unwrap();
+    let settings = |nth: usize| {
+        let (workload, cluster) = (&all[nth].workload, all[nth].conditions.cluster);
+        assert_eq!(workload.message_bytes, Sizes::Fixed(4096));
+        let delays = [cluster.network.round_trip, cluster.sync_time].map(|it| it.as_millis());
+        (workload.connections(), delays, all[nth].durability)
+    };
+    assert_eq!(settings(0), (1, [0, 1], Durability::Fsync));
+    assert_eq!(settings(3), (8, [5, 1], Durability::Fsync));
+    assert_eq!(settings(7), (1, [0, 0], Durability::None));
+    assert_eq!(all[11].workload.arrival.peak(), Some(2000.0));
+    assert_eq!(all[11].workload.connections(), 8);
+}
+
+#[test]
+fn a_written_suite_has_the_same_sweeps() {
+    let mut single = Overrides::default();
+    Setting::Rtt(Duration::from_millis(2)).set_in(&mut single);
+    let sizes = sweeping([64, 1024].map(Setting::MessageBytes));
+    for overrides in [Overrides::default(), single, sizes] {
+        let suite = load(SWEPT, &overrides).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let (path, text) = (
+            dir.path().join("suite.toml"),
+            suite::resolved_text(&suite, "0badcafe"),
+        );
+        fs::write(&path, &text).unwrap();
+        let reloaded = suite::load(path.to_str().unwrap(), &Overrides::default());
+        assert_eq!(reloaded.expect(&text), suite, "{text}");
+    }
+}
+
+#[test]
+fn an_option_replaces_the_list_of_its_setting() {
+    let mut single = Overrides::default();
+    Setting::Clients(3).set_in(&mut single);
+    let suite = load(SWEPT, &single).unwrap();
+    let all = suite.configurations().unwrap();
+    assert_eq!(all.len(), 7);
+    assert!(all.iter().all(|each| each.workload.connections() == 3));
+
+    // A list is a new set of combinations, so the parts are left out.
+    let suite = load(SWEPT, &sweeping([2, 4].map(Setting::Clients))).unwrap();
+    assert_eq!(names(&suite)[0], "telegraft-3-small-clients-2-rtt-0s");
+    assert_eq!(names(&suite).len(), 6);
+}
+
+#[test]
+fn wrong_lists_are_refused_with_their_place() {
+    for (line, error) in [
+        ("clients = [1, 8, 1]", "all.toml:5: this is listed twice"),
+        (
+            "rtt = [\"1ms\", \"1s\"]",
+            "all.toml:5: rtt = \"1s\": it is out",
+        ),
+        ("mailbox = [\"lanes\", \"fifi\"]", "did you mean \"fifo\""),
+        ("clients = []", "not an empty list"),
+    ] {
+        let found = load(&format!("{SUITE}{line}"), &Overrides::default());
+        let found = found.unwrap_err().to_string();
+        assert!(found.contains(error), "{found}");
+    }
+    for (settings, error) in [
+        ([4, 4].map(Setting::Clients), "--clients is named twice"),
+        ([64, 8].map(Setting::MessageBytes), "8 is out of bounds"),
+    ] {
+        let found = load(SUITE, &sweeping(settings)).unwrap_err().to_string();
+        assert!(found.contains(error), "{found}");
+    }
+}
+
+#[test]
+fn a_huge_product_is_refused_before_it_is_built() {
+    let clients = (1..=900).map(Setting::Clients);
+    let sizes = (101..=1000).map(Setting::MessageBytes);
+    let rates = (1..=900).map(|rate| Setting::Rate(rate.into()));
+    let suite = load(SUITE, &sweeping(clients.chain(sizes).chain(rates))).unwrap();
+    let error = suite.configurations().unwrap_err().to_string();
+    assert!(error.contains("729000000 runs"), "{error}");
+}
