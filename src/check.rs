@@ -34,8 +34,11 @@ Examples:
   Check it with other checkers, such as elle-cli or adya:
     telegraft check results/faults --export elle > elle.json
 
-A history may have 8 GiB, and 1 GiB with --export. The check takes about half as
-much memory as the file is long, and an export twice as much.
+A history may have 8 GiB. The check takes about half as much memory.
+
+An export grows with the square of the history, because each read repeats its
+whole room. Its reads may take 4 GiB, which is about three minutes of a stress
+run, and its history 1 GiB.
 
 Exit codes:
   0    the cluster kept every promise

@@ -26,7 +26,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::error::HistoryError;
-use crate::limits::{MAX_LINE_BYTES, MAX_WHOLE_BYTES};
+use crate::limits::{MAX_EXPORTED_LIST_BYTES, MAX_LINE_BYTES, MAX_WHOLE_BYTES};
 use crate::line::{Event, Line, is_torn, parse_whole_line};
 use crate::op::{Completion, EventType, Op};
 use crate::source::Source;
@@ -63,10 +63,20 @@ pub enum ExportError {
     /// The history cannot be read.
     #[error(transparent)]
     History(#[from] HistoryError),
-    /// The export cannot be written.
+    /// The export cannot be written, or would be too large.
     #[error("cannot write the export: {0}")]
     Write(io::Error),
 }
+
+/// The lists of an export's reads would take this many bytes.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "its reads would take {} GiB, and the limit is {} GiB. Each read repeats all messages of its \
+     room, so half the history takes a quarter: export a shorter run, or the history's first lines",
+    .0.div_ceil(1 << 30),
+    MAX_EXPORTED_LIST_BYTES >> 30
+)]
+struct TooLarge(u64);
 
 /// Exports the history in a file; see [`elle`]. A torn last line and empty lines are ignored.
 pub fn elle_file(path: &Path, out: impl Write) -> Result<Exported, ExportError> {
@@ -121,8 +131,9 @@ fn read_lines(path: &Path) -> Result<(Vec<Line>, bool), HistoryError> {
 /// Each operation becomes a process of its own: the order within a process follows from real time
 /// anyway. A send that is open at the end has an unknown outcome.
 ///
-/// The whole history is kept in memory, and each read is written with its whole list: a long room
-/// that is read often makes a long file.
+/// The whole history is kept in memory, and each read is written with its whole list. If the lists
+/// would take more than [`MAX_EXPORTED_LIST_BYTES`], nothing is written, and the error is of the
+/// kind [`io::ErrorKind::FileTooLarge`].
 pub fn elle(lines: impl IntoIterator<Item = Line>, out: impl Write) -> io::Result<Exported> {
     write_elle(lines, false, out)
 }
@@ -130,10 +141,10 @@ pub fn elle(lines: impl IntoIterator<Item = Line>, out: impl Write) -> io::Resul
 fn write_elle(
     lines: impl IntoIterator<Item = Line>,
     drops: bool,
-    out: impl Write,
+    mut out: impl Write,
 ) -> io::Result<Exported> {
     let operations = operations(lines);
-    let mut moments: Vec<(u64, bool, usize)> = Vec::new();
+    let mut moments: Vec<Moment> = Vec::new();
     for (number, operation) in operations.iter().enumerate() {
         moments.push((operation.invoked_ns, false, number));
         if let Some(end) = &operation.end {
@@ -141,32 +152,22 @@ fn write_elle(
         }
     }
     moments.sort_unstable();
-    let mut export = Export {
-        out,
-        drops,
-        written: 0,
-        rooms: HashMap::new(),
-        is_invoked: vec![false; operations.len()],
-        exported: Exported::default(),
-    };
-    export.out.write_all(b"[")?;
-    let last_ns = moments.last().map_or(0, |(time_ns, ..)| *time_ns);
-    for (_, completes, number) in moments {
-        let operation = &operations[number];
-        match &operation.end {
-            Some(end) if completes => export.complete(number, operation, end)?,
-            _ => export.invoke(number, operation)?,
-        }
+    let mut measured = Export::<io::Sink>::new(None, drops, operations.len());
+    measured.put_all(&operations, &moments)?;
+    if measured.list_bytes > MAX_EXPORTED_LIST_BYTES {
+        let error = TooLarge(measured.list_bytes);
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
     }
-    for (number, operation) in operations.iter().enumerate() {
-        if let (Op::Send { room, id }, None) = (&operation.op, &operation.end) {
-            let append = json!(["append", room, id]);
-            export.put(EventType::Info, number, operation.line, last_ns, &append)?;
-        }
-    }
-    export.out.write_all(b"\n]\n")?;
-    Ok(export.exported)
+    drop(measured);
+    out.write_all(b"[")?;
+    let exported =
+        Export::new(Some(&mut out), drops, operations.len()).put_all(&operations, &moments)?;
+    out.write_all(b"\n]\n")?;
+    Ok(exported)
 }
+
+/// A time, whether an operation completes or begins at it, and the index of the operation.
+type Moment = (u64, bool, usize);
 
 /// An operation with its outcome.
 struct Operation {
@@ -223,6 +224,8 @@ fn operations(lines: impl IntoIterator<Item = Line>) -> Vec<Operation> {
 struct Room {
     /// The messages from the first on, without a gap.
     list: Vec<String>,
+    /// For each message of `list`, the bytes that the list takes in JSON up to and including it.
+    ends: Vec<u64>,
     /// The messages above a gap.
     above: HashMap<u64, String>,
 }
@@ -234,13 +237,28 @@ impl Room {
             self.above.entry(seq).or_insert_with(|| id.to_owned());
         }
         while let Some(id) = self.above.remove(&(self.list.len() as u64 + 1)) {
+            self.ends
+                .push(self.bytes(self.list.len()) + json_bytes(&id));
             self.list.push(id);
         }
     }
+
+    /// Returns the bytes that the first `count` messages take in JSON.
+    fn bytes(&self, count: usize) -> u64 {
+        self.ends[..count].last().copied().unwrap_or(0)
+    }
+}
+
+/// Returns the bytes of an id in a JSON array, with its comma.
+fn json_bytes(id: &str) -> u64 {
+    json!(id).to_string().len() as u64 + 1
 }
 
 struct Export<W> {
-    out: W,
+    /// `None` in the pass that only measures the lists.
+    out: Option<W>,
+    /// The bytes of all lists that reads have shown.
+    list_bytes: u64,
     /// Whether the cluster drops old messages.
     drops: bool,
     /// The number of operations written.
@@ -252,6 +270,36 @@ struct Export<W> {
 }
 
 impl<W: Write> Export<W> {
+    fn new(out: Option<W>, drops: bool, operations: usize) -> Self {
+        Export {
+            out,
+            list_bytes: 0,
+            drops,
+            written: 0,
+            rooms: HashMap::new(),
+            is_invoked: vec![false; operations],
+            exported: Exported::default(),
+        }
+    }
+
+    fn put_all(&mut self, operations: &[Operation], moments: &[Moment]) -> io::Result<Exported> {
+        for &(_, completes, number) in moments {
+            let operation = &operations[number];
+            match &operation.end {
+                Some(end) if completes => self.complete(number, operation, end)?,
+                _ => self.invoke(number, operation)?,
+            }
+        }
+        let last_ns = moments.last().map_or(0, |(time_ns, ..)| *time_ns);
+        for (number, operation) in operations.iter().enumerate() {
+            if let (Op::Send { room, id }, None) = (&operation.op, &operation.end) {
+                let append = json!(["append", room, id]);
+                self.put(EventType::Info, number, operation.line, last_ns, &append)?;
+            }
+        }
+        Ok(self.exported)
+    }
+
     fn invoke(&mut self, number: usize, operation: &Operation) -> io::Result<()> {
         let request = match &operation.op {
             Op::Send { room, id } => {
@@ -306,9 +354,12 @@ impl<W: Write> Export<W> {
                 let known = self.rooms.entry(*room).or_default();
                 let whole =
                     (values.len() < *limit as usize && self.is_invoked[number]).then(|| {
-                        let before = known.list.iter().take(*after as usize);
+                        let before = &known.list[..*after as usize];
                         let page = values.iter().map(|(_, id)| id);
-                        json!(["r", room, before.chain(page).collect::<Vec<_>>()])
+                        let page_bytes: u64 = page.clone().map(|id| json_bytes(id)).sum();
+                        self.list_bytes += known.bytes(before.len()) + page_bytes;
+                        let list = || before.iter().chain(page).collect::<Vec<_>>();
+                        json!(["r", room, self.out.is_some().then(list)])
                     });
                 for (seq, id) in values {
                     known.add(*seq, id);
@@ -343,6 +394,9 @@ impl<W: Write> Export<W> {
         time_ns: u64,
         transaction: &Value,
     ) -> io::Result<()> {
+        let Some(out) = &mut self.out else {
+            return Ok(());
+        };
         let operation = json!({
             "index": self.written,
             "type": kind.name(),
@@ -354,6 +408,6 @@ impl<W: Write> Export<W> {
         });
         let separator = if self.written == 0 { "" } else { "," };
         self.written += 1;
-        write!(self.out, "{separator}\n{operation}")
+        write!(out, "{separator}\n{operation}")
     }
 }

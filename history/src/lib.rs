@@ -215,7 +215,7 @@ mod writer;
 pub use check::{check, check_bytes, check_file};
 pub use error::{Conflict, HistoryError, JsonError, LineError};
 pub use fault::{ENDS, Fault, RESTARTS};
-pub use limits::{MAX_HISTORY_BYTES, MAX_LINE_BYTES, MAX_WHOLE_BYTES};
+pub use limits::{MAX_EXPORTED_LIST_BYTES, MAX_HISTORY_BYTES, MAX_LINE_BYTES, MAX_WHOLE_BYTES};
 pub use line::{Event, Line, parse_line};
 pub use memory::History;
 pub use op::{Completion, Consistency, EventType, Kind, Op};

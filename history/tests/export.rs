@@ -11,7 +11,7 @@ use std::fs;
 use ops::{page, read, send, sent};
 use serde_json::{Value, json};
 use telegraft_history::export::elle_file;
-use telegraft_history::{Completion, Consistency, History};
+use telegraft_history::{Completion, Consistency, History, MAX_EXPORTED_LIST_BYTES, Op};
 
 /// Returns a history with sends of every outcome, and reads with and without an answer.
 fn history() -> History {
@@ -82,4 +82,36 @@ fn an_empty_history_is_an_empty_array() {
         serde_json::from_slice::<Vec<Value>>(&out).unwrap(),
         [Value::Null; 0]
     );
+}
+
+/// A history of a few megabytes can ask for gigabytes.
+#[test]
+fn an_export_that_would_be_too_large_is_refused_before_it_begins() {
+    const ID_BYTES: u64 = 1 << 20;
+    let mut history = History::new();
+    let long = send(&"x".repeat(ID_BYTES as usize));
+    history.invoke(1, 1, &long);
+    history.complete(2, 1, &long, &sent(1, 5));
+    let poll = Op::Read {
+        room: 1,
+        after: 1,
+        limit: 100,
+        consistency: Consistency::Linearizable,
+        replica: 1,
+        min_index: 0,
+    };
+    for nth in 0..MAX_EXPORTED_LIST_BYTES / ID_BYTES {
+        history.invoke(3 + 2 * nth, 1, &poll);
+        history.complete(4 + 2 * nth, 1, &poll, &page(&[], 5));
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
+    fs::write(&path, history.as_bytes()).unwrap();
+    let mut out = [0; 16];
+    let error = elle_file(&path, &mut out[..]).unwrap_err().to_string();
+    assert!(
+        error.contains("would take 5 GiB, and the limit is 4 GiB"),
+        "{error}"
+    );
+    assert_eq!(out, [0; 16]);
 }
