@@ -52,7 +52,7 @@ Exit codes:
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// Time under load and faults, such as 30s or 10m.
+    /// Time under load and faults, such as 30s or 10m; at most 12h.
     #[arg(long, value_name = "TIME", help_heading = heading::RUNS)]
     #[arg(default_value = "1m", value_parser = parse_duration)]
     duration: Duration,
@@ -70,11 +70,11 @@ pub(crate) struct Args {
     /// Print the schedule of the faults, without running it.
     #[arg(long, help_heading = heading::RUNS)]
     explain: bool,
-    /// Clients, each with one operation at a time.
+    /// Clients, each with one operation at a time; at most 10000.
     #[arg(long, value_name = "N", help_heading = heading::LOAD)]
     #[arg(default_value = "30", value_parser = args::count)]
     clients: usize,
-    /// Rooms that the clients write to.
+    /// Rooms that the clients write to; at most 1000.
     #[arg(long, value_name = "N", help_heading = heading::LOAD)]
     #[arg(default_value = "8", value_parser = args::count)]
     rooms: usize,

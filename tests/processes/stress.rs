@@ -220,6 +220,22 @@ async fn a_seed_always_gives_the_same_schedule() {
 }
 
 #[tokio::test]
+async fn a_run_whose_history_may_be_too_large_to_check_has_a_warning() {
+    for (duration, warns) in [("3h", false), ("12h", true)] {
+        let arguments = [
+            "stress",
+            "--explain",
+            "--faults",
+            "kill",
+            "--duration",
+            duration,
+        ];
+        let ended = run(&arguments).await.exits_with(0);
+        assert_eq!(ended.stdout.contains("only 8 GiB can be checked"), warns);
+    }
+}
+
+#[tokio::test]
 async fn impossible_arguments_are_refused_before_anything_starts() {
     let dir = TempDir::new().expect("a directory");
     for (more, reason) in [
@@ -227,6 +243,11 @@ async fn impossible_arguments_are_refused_before_anything_starts() {
         (["--duration", "3s"], "it takes "),
         (["--faults", "flood"], "possible values: kill, pause"),
         (["--replicas", "0"], "from 1 to 99"),
+        (["--clients", "1000000"], "at most 10000 clients"),
+        (
+            ["--rooms", "1001"],
+            "--rooms 1001: a stress run has at most 1000 rooms",
+        ),
     ] {
         let faults = ["--faults", "kill,pause,partition"];
         let faults: &[&str] = if more[0] == "--faults" { &[] } else { &faults };

@@ -4,10 +4,14 @@ use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::Path;
 
-use super::SCHEMA_VERSION;
 use super::error::{Problem, Reason, ResultsError, newer};
 use super::table::{Row, Rows};
+use super::{RunRow, SCHEMA_VERSION};
 use crate::sheet::{self, Cause, Failure, Wrong};
+
+/// The largest `runs.csv`, in bytes. Reports keep all its rows in memory. The largest suite writes
+/// 60,000 rows of about 430 bytes, a tenth of this.
+const MAX_RUNS_BYTES: u64 = 256 << 20;
 
 /// The most problems of one file that are listed.
 const MAX_PROBLEMS: usize = 20;
@@ -139,15 +143,43 @@ fn parse<T: Row>(row: &sheet::Row<'_>) -> Result<T, Fault> {
     Ok(row)
 }
 
-/// Opens a regular file. Reading a pipe or a device could block forever.
+/// Opens a regular file of an allowed size. Reading a pipe or a device could block forever.
 fn open(file: &str, path: &Path) -> Result<File, ResultsError> {
     let failed = |error: std::io::Error| match error.kind() {
         ErrorKind::NotFound => ResultsError::unreadable(file, None, "there is no such file"),
         _ => ResultsError::io("read", path)(error),
     };
-    if !fs::metadata(path).map_err(failed)?.is_file() {
+    let metadata = fs::metadata(path).map_err(failed)?;
+    if !metadata.is_file() {
         let reason = "it is no regular file";
         return Err(ResultsError::unreadable(file, None, reason));
     }
+    if file == RunRow::FILE && metadata.len() > MAX_RUNS_BYTES {
+        let reason = format!(
+            "it is larger than {} MiB: split its runs among several result directories",
+            MAX_RUNS_BYTES >> 20
+        );
+        return Err(ResultsError::unreadable(file, None, reason));
+    }
     File::open(path).map_err(failed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_runs_csv_that_is_too_large_is_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        // The file is sparse and takes no space on the disk.
+        let file = File::create(directory.path().join(RunRow::FILE)).unwrap();
+        file.set_len(MAX_RUNS_BYTES + 1).unwrap();
+        let error = read::<RunRow>(directory.path()).unwrap_err().to_string();
+        assert!(
+            error.starts_with("runs.csv: it is larger than 256 MiB"),
+            "{error}"
+        );
+        let limit = format!("{} MiB", MAX_RUNS_BYTES >> 20);
+        assert!(include_str!("../../../docs/limits.md").contains(&limit));
+    }
 }

@@ -74,6 +74,16 @@ pub enum UsageError {
     /// There are no replicas, no clients or no rooms.
     #[error("replicas, clients and rooms are at least one each")]
     Zero,
+    /// There are more replicas, clients or rooms than allowed.
+    #[error("--{what} {count}: a stress run has at most {most} {what}")]
+    TooMany {
+        /// What is counted, which is also the name of its option.
+        what: &'static str,
+        /// The number that was asked for.
+        count: usize,
+        /// The limit.
+        most: usize,
+    },
 }
 
 /// Why a kind of fault is not possible.

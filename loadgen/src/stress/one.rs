@@ -32,7 +32,7 @@ pub(super) async fn run(plan: Plan, place: Place, stop: Stop) -> Result<Outcome,
         None => LogStorage::Fsync,
     };
     let progress = Progress::new(plan.job.quiet, plan.job.duration);
-    for line in &plan.skipped {
+    for line in &plan.notes() {
         progress.note(line);
     }
     progress.stage(&format!("starting {} replicas", plan.job.replicas));

@@ -6,12 +6,25 @@ use rand::TryRng as _;
 use rand::rngs::SysRng;
 use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
 use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Mailbox};
+use telegraft_history::MAX_HISTORY_BYTES;
 
 use super::client::BALLAST_BYTES;
 use super::fault::FaultKind;
 use super::schedule::{Request, Schedule, possible};
 use super::{Impossible, Job, MoreOptions, StressError, UsageError};
 use crate::values::duration_text;
+
+/// The longest run: half a day.
+const MAX_DURATION: Duration = Duration::from_secs(12 * 60 * 60);
+/// The most clients. Each has its own connections, and one process can open about ten thousand.
+const MAX_CLIENTS: usize = 10_000;
+/// The most rooms. A room has as many members as there are rooms, and each of these million
+/// memberships costs a write before the load begins.
+const MAX_ROOMS: usize = 1_000;
+/// The most replicas, which all run on this machine.
+const MAX_REPLICAS: usize = 99;
+/// What one client adds to the history in a second if faults seldom stop it, in bytes (measured).
+const HISTORY_PER_CLIENT: u64 = 25_000;
 
 /// The size of the replicas' log segments, in bytes. Small segments are sealed often, and their replica
 /// soon notices a full disk.
@@ -155,13 +168,29 @@ impl Plan {
         command
     }
 
+    /// Returns what the user should know before the run begins.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut notes = self.skipped.clone();
+        let bytes = HISTORY_PER_CLIENT * self.job.clients as u64 * self.job.duration.as_secs();
+        if bytes > MAX_HISTORY_BYTES {
+            notes.push(format!(
+                "the history may grow to {} GiB, and only {} GiB can be checked: use fewer clients \
+                 or a shorter run",
+                bytes.div_ceil(1 << 30),
+                MAX_HISTORY_BYTES >> 30
+            ));
+        }
+        notes
+    }
+
     /// Describes the plan for the user.
     pub(super) fn text(&self) -> String {
         let mut text = format!("{}\n\n", self.command());
-        for line in &self.skipped {
+        let notes = self.notes();
+        for line in &notes {
             text.push_str(&format!("{line}\n"));
         }
-        if !self.skipped.is_empty() {
+        if !notes.is_empty() {
             text.push('\n');
         }
         text.push_str(&format!("{}\n", self.schedule));
@@ -187,13 +216,20 @@ fn check_possible(kind: FaultKind, job: &Job) -> Result<(), Impossible> {
 
 /// Checks the job's numbers against their bounds.
 pub(super) fn check(job: &Job) -> Result<(), UsageError> {
-    /// Half a day. The history is checked in memory, so it must not be too long.
-    const LONGEST: Duration = Duration::from_secs(12 * 60 * 60);
-    if job.duration > LONGEST {
-        return Err(UsageError::TooLong(LONGEST));
+    if job.duration > MAX_DURATION {
+        return Err(UsageError::TooLong(MAX_DURATION));
     }
-    if job.clients == 0 || job.rooms == 0 || job.replicas == 0 {
-        return Err(UsageError::Zero);
+    for (what, count, most) in [
+        ("replicas", job.replicas, MAX_REPLICAS),
+        ("clients", job.clients, MAX_CLIENTS),
+        ("rooms", job.rooms, MAX_ROOMS),
+    ] {
+        if count == 0 {
+            return Err(UsageError::Zero);
+        }
+        if count > most {
+            return Err(UsageError::TooMany { what, count, most });
+        }
     }
     Ok(())
 }
