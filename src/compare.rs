@@ -44,8 +44,8 @@ docs/compare.md explains the columns, the tests, the JSON and the use in CI.";
 /// Two directories: compares the second with the first. Three or more: shows the trend in order of
 /// time. Only equal configurations are compared; the output names all others.
 ///
-/// Instead of a directory, you can give files with the text output of YCSB, hey or etcd's benchmark,
-/// one file for each run.
+/// Instead of a directory, you can give files with the text output of YCSB, hey, oha or etcd's
+/// benchmark. Each run in them is a trial; see docs/other-tools.md.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLE, max_term_width = 80)]
 pub(crate) struct Args {

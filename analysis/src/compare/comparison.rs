@@ -3,6 +3,7 @@
 use telegraft_loadgen::results::Problem;
 
 use super::disturbed::Disturbed;
+use super::foreign::Output;
 use super::pairs::Pair;
 use super::regressions::Regressions;
 use super::rows::Row;
@@ -47,6 +48,8 @@ pub struct Comparison {
     pub(super) invalid: Vec<Invalid>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
+    /// The figures that the output of another tool lacks.
+    pub(super) gaps: Vec<String>,
     /// Other differences between the sides.
     pub(super) differs: Vec<String>,
     /// Problems with the files that were read, each with the letter of its side.
@@ -92,6 +95,7 @@ impl Comparison {
             unpaired: Vec::new(),
             invalid: Vec::new(),
             warnings: Vec::new(),
+            gaps: Vec::new(),
             differs: Vec::new(),
             problems: Vec::new(),
             trend: None,
@@ -113,6 +117,11 @@ impl Comparison {
             configuration,
         };
         self.unpaired.extend(names.into_iter().map(of));
+    }
+
+    pub(super) fn take_warnings(&mut self, output: Output) {
+        self.warnings.extend(output.warnings);
+        self.gaps.extend(output.gaps);
     }
 
     pub(super) fn take_problems(&mut self, side: &'static str, data: Data) {

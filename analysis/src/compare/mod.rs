@@ -49,7 +49,7 @@ pub use setting::Setting;
 pub use trend::{MOST_SIDES, trend};
 
 /// Compares `b` with `a`. Each side is a list of result directories (or of directories that contain
-/// some), or of files with the output of YCSB, `hey` or etcd's `benchmark`, one per trial. `noise`
+/// some), or of files with the output of YCSB, `hey`, `oha` or etcd's `benchmark`. `noise`
 /// is the threshold of [`crate::stats::judge`].
 ///
 /// # Errors
@@ -117,7 +117,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
     for (letter, side) in letters.into_iter().zip([a, b]) {
         match side {
             Side::Results(data) => comparison.take_problems(letter, data),
-            Side::Foreign(output) => comparison.warnings.extend(output.warnings),
+            Side::Foreign(output) => comparison.take_warnings(output),
         }
     }
     Ok(comparison)

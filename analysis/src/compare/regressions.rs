@@ -1,7 +1,8 @@
 //! Finds regressions: changes for the worse that are larger than a limit.
 //!
 //! A check that passes because it had no data would be worse than none. So everything that the first
-//! side measured must be judged; see [`Regressions::not_judged`].
+//! side measured must be judged, and the output of other tools must be complete; see
+//! [`Regressions::not_judged`].
 
 use std::collections::HashSet;
 
@@ -21,7 +22,8 @@ pub struct Regressions {
     pub limit: f64,
     /// A line for each regression: what became how much slower.
     pub found: Vec<String>,
-    /// A line for everything that the first side has, but that could not be judged, with the reason.
+    /// A line for everything that the first side has, but that could not be judged, with the reason,
+    /// and for each figure that another tool's output lacks.
     pub not_judged: Vec<String>,
     /// The number of rows that were judged.
     pub judged: usize,
@@ -87,17 +89,28 @@ impl Comparison {
                         .push(format!("{place}, {op} {measure}: {what}{chance}"));
                     found.rows.push(at);
                 }
-            } else if has_baseline(row) {
+            } else if self.must_be_judged(row) {
                 found.not_judged.push(self.why_not_judged(row));
             } else {
                 found.without_baseline += 1;
             }
         }
         found.not_judged.extend(self.vanished());
+        found.not_judged.extend(self.gaps.iter().cloned());
         // The rows of a configuration often have the same reason.
         let mut known = HashSet::new();
         found.not_judged.retain(|why| known.insert(why.clone()));
         self.regressions.insert(found)
+    }
+
+    /// Whether the check is incomplete if this row cannot be judged.
+    ///
+    /// A workload that kills its leader may have no known p99 in any run. Other tools inject no
+    /// faults, and round short latencies to 0, so a value of theirs that is unknown or 0 may hide a
+    /// regression.
+    fn must_be_judged(&self, row: &Row) -> bool {
+        let first = &row.sides[0];
+        first.typical.is_some() || self.foreign && first.count() > 0
     }
 
     /// Returns why a row has no interval.
@@ -112,9 +125,12 @@ impl Comparison {
                 )
             }
             Outcome::Untestable(Untestable::Missing(_)) => {
-                let mut others = self.rows.iter().filter(|other| other.pair == row.pair);
-                if others.all(|other| other.sides[1].count() == 0) {
+                let in_b = |other: &&Row| other.pair == row.pair && other.sides[1].count() > 0;
+                let mut in_b = self.rows.iter().filter(in_b).peekable();
+                if in_b.peek().is_none() {
                     format!("{place}: no valid trials in {b}")
+                } else if self.foreign || in_b.any(|other| other.op == row.op) {
+                    format!("{place}, {} {}: not in {b}", row.op, row.metric.shown())
                 } else {
                     format!("{place}: no `{}` operations in {b}", row.op)
                 }
@@ -148,9 +164,4 @@ impl Comparison {
         }
         lines
     }
-}
-
-/// Whether the first side has a value.
-fn has_baseline(row: &Row) -> bool {
-    row.sides[0].typical.is_some()
 }

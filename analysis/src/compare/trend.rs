@@ -140,7 +140,7 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     for (one, letter) in measured.into_iter().zip(LETTERS) {
         match one.side {
             Side::Results(data) => comparison.take_problems(letter, data),
-            Side::Foreign(output) => comparison.warnings.extend(output.warnings),
+            Side::Foreign(output) => comparison.take_warnings(output),
         }
     }
     Ok(comparison)

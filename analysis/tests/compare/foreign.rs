@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use telegraft_analysis::compare::{self, Comparison};
+use telegraft_analysis::compare::{self, Comparison, Judgement};
 use telegraft_analysis::stats::NOISE;
 use tempfile::TempDir;
 
@@ -125,6 +125,7 @@ fn copies_of_a_file_count_once() {
         file(&dir, "crlf.txt", &text.replace('\n', "\r\n")),
         file(&dir, "cr.txt", &text.replace('\n', "\r")),
         file(&dir, "marked.txt", &format!("\u{feff}{text}")),
+        file(&dir, "pasted.txt", &text.replace(' ', "\u{a0}")),
         utf16,
     ];
     let other = ycsb(&dir, "other.txt", 1_190.0, 900);
@@ -163,5 +164,108 @@ fn failures_are_reported() {
     }
     let text = words(&comparison);
     let warning = "⚠ bad: 100 % of the operations (insert) failed";
+    assert!(text.contains(warning), "{text}");
+}
+
+/// Checks two files for regressions. Each has three runs, which a function makes from their numbers.
+fn check(before: &dyn Fn(u32) -> String, after: &dyn Fn(u32) -> String) -> (Judgement, String) {
+    let dir = tempfile::tempdir().unwrap();
+    let before = file(&dir, "before", &[1, 2, 3].map(before).concat());
+    let after = file(&dir, "after", &[4, 5, 6].map(after).concat());
+    let mut comparison = compared(&[before], &[after]);
+    let found = comparison.find_regressions(0.05);
+    let lines = [found.found.clone(), found.not_judged.clone()].concat();
+    (found.judgement(), lines.join("\n"))
+}
+
+/// Returns runs of hey that last a minute and have more than a million responses.
+fn hey(rate: u32, p99_s: &'static str) -> impl Fn(u32) -> String {
+    move |run| {
+        format!(
+            "Summary:\n  Total:\t60.0000 secs\n  Requests/sec:\t{}.0\n  99% in {p99_s} secs\n\
+             Status code distribution:\n  [200]\t1000000 responses\n",
+            rate + run
+        )
+    }
+}
+
+#[test]
+fn a_halved_rate_of_hey_is_a_regression() {
+    let before = hey(40_000, "0.0030");
+    assert_eq!(check(&before, &before).0, Judgement::Passed);
+    let (judgement, lines) = check(&before, &hey(20_000, "0.0030"));
+    assert_eq!(judgement, Judgement::Regressed);
+    assert!(lines.starts_with("hey, all ops/s"), "{lines}");
+}
+
+#[test]
+fn a_longer_p99_of_oha_is_a_regression() {
+    let oha = |p99_ms: u32| {
+        move |run: u32| {
+            format!(
+                "\x1b[1m\x1b[4mSummary:\x1b[0m\n\x1b[38;5;10m  Success rate:\t100.00%\x1b[39m\n  \
+                 Total:\t5.000{run} sec\n  Requests/sec:\t1000.0\n\
+                 \x1b[38;5;10m  99.00% in {p99_ms}.000{run} ms\x1b[39m\n\
+                 Status code distribution:\n  [200] 5000 responses\n"
+            )
+        }
+    };
+    let (judgement, lines) = check(&oha(2), &oha(200));
+    assert_eq!(judgement, Judgement::Regressed);
+    assert!(lines.starts_with("oha, all p99 ms"), "{lines}");
+}
+
+/// Returns runs of YCSB whose throughput covers about 1,000 operations.
+fn reads(lines: &'static str) -> impl Fn(u32) -> String {
+    move |run| {
+        format!("[OVERALL], RunTime(ms), 1000\n[OVERALL], Throughput(ops/sec), 100{run}\n{lines}")
+    }
+}
+
+#[test]
+fn a_check_never_passes_because_a_figure_is_missing() {
+    let whole = reads("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
+    assert_eq!(check(&whole, &whole).0, Judgement::Passed);
+    let no_p99 = reads("[READ], 95thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
+    let half = reads("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 500\n");
+    let failing = reads(
+        "[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 980\n[READ], Return=ERROR, 20\n",
+    );
+    let zero = reads("[READ], 99thPercentileLatency(ms), 0\n[READ], Return=OK, 1000\n");
+    for (before, after, expected) in [
+        (&no_p99, &no_p99, "before (run 1): it has no p99 of `read`"),
+        (&no_p99, &whole, "before (run 1): it has no p99 of `read`"),
+        (&whole, &no_p99, "YCSB, read p99 ms: not in B"),
+        (&half, &half, "it lists only 500 of its 1,001 operations"),
+        (&reads(""), &reads(""), "it has no p99 of `all`"),
+        (&failing, &failing, "read p99 ms: >timeout in 3 of 3 of A"),
+        (&zero, &whole, "read p99 ms: 0 in a trial of A"),
+    ] {
+        let (judgement, lines) = check(before, after);
+        assert_eq!(judgement, Judgement::Incomplete, "{expected}: {lines}");
+        assert!(lines.contains(expected), "{expected}: {lines}");
+    }
+}
+
+#[test]
+fn a_trial_that_lacks_an_operation_of_the_others_is_named() {
+    let dir = tempfile::tempdir().unwrap();
+    let trial = |number: u32| ycsb(&dir, &number.to_string(), f64::from(1000 + number), 800);
+    let cut = file(&dir, "cut", "[OVERALL], Throughput(ops/sec), 1000\n");
+    let after = [trial(4), trial(5), trial(6), cut];
+    let mut comparison = compared(&[1, 2, 3].map(trial), &after);
+    let expected = ["cut: it has no `insert` operations, which other trials have"];
+    assert_eq!(comparison.find_regressions(0.05).not_judged, expected);
+}
+
+#[test]
+fn a_run_that_a_file_repeats_counts_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let runs = [1, 2, 1].map(hey(40_000, "0.0030")).concat();
+    let other = hey(40_000, "0.0030")(3);
+    let comparison = compared(&[file(&dir, "runs", &runs)], &[file(&dir, "other", &other)]);
+    assert_eq!(row(&comparison, "hey", "ok_per_s")["a"]["trials"], 2);
+    let text = words(&comparison);
+    let warning = "runs (run 3) has the same content as runs (run 1)";
     assert!(text.contains(warning), "{text}");
 }

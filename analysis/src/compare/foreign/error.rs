@@ -1,8 +1,11 @@
 //! Errors in a tool's output.
 
+use super::run::Tool;
+use crate::number::plain;
+
 /// What `compare` can read, for error messages.
-const READ: &str = "compare reads result directories, and the text output of YCSB, hey and etcd's \
-     benchmark";
+const READ: &str = "compare reads result directories, and the text output of YCSB, hey, oha and \
+     etcd's benchmark";
 
 /// An error in a tool's output.
 #[derive(Debug, thiserror::Error)]
@@ -16,16 +19,38 @@ pub(super) struct Unreadable {
 /// Why a tool's output cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Reason {
-    #[error("no throughput and no percentile was found: {READ}")]
-    NoResults,
-    #[error("{0:?} is in no summary of hey or etcd's benchmark: {READ}")]
+    #[error("it has no results in a known format: {READ}")]
+    UnknownFormat,
+    #[error("it looks like {0}, which is not supported: {READ}")]
+    Unsupported(&'static str),
+    #[error("no supported tool prints a total time such as {0:?}: {READ}")]
     UnknownTotal(String),
-    #[error("the file ends in the middle of this line: it is cut off")]
+    #[error("this is output of {found}, but the results before it are from {expected}")]
+    OtherTool { found: Tool, expected: Tool },
+    #[error("this line has no line break, so it may be cut off: add one if it is complete")]
     CutOffLine,
-    #[error("the output of hey ends before its status codes: it is cut off")]
-    NoStatusCodes,
-    #[error("a second run begins here: save each in a file of its own, which is one trial")]
-    SecondRun,
+    #[error("this summary of {0} has no status codes: it is cut off")]
+    NoStatusCodes(Tool),
+    #[error(
+        "the rate and the time of this summary amount to {} requests, but it lists {} responses \
+         and errors: it is cut off or edited",
+        plain(stated.round()), plain(*listed)
+    )]
+    WrongCount { stated: f64, listed: f64 },
+    #[error(
+        "the success rate of this summary does not match its responses and errors: it is cut off \
+         or edited"
+    )]
+    WrongSuccessRate,
+    #[error("this figure appears twice in one run: outputs are mixed, or a run's start is missing")]
+    Repeated,
+    #[error(
+        "this run has another mix of operations than the one in line {0}, so they are not trials \
+         of one workload: save each workload in a file of its own"
+    )]
+    OtherWorkload(u64),
+    #[error("a file may have at most {most} {of}")]
+    TooMany { most: usize, of: &'static str },
     #[error("{0:?} is no number{hint}", hint = comma_hint(.0))]
     NoNumber(String),
     #[error("{0:?} is no latency{hint}", hint = comma_hint(.0))]

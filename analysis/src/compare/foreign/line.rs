@@ -34,6 +34,14 @@ impl Line<'_> {
         }
     }
 
+    /// Stores a figure of this line. A run has each figure once.
+    pub(super) fn set<T>(&self, slot: &mut Option<T>, figure: T) -> Result<(), Unreadable> {
+        match slot.replace(figure) {
+            None => Ok(()),
+            Some(_) => Err(Reason::Repeated.at(self.number)),
+        }
+    }
+
     pub(super) fn cut_off(&self) -> Unreadable {
         Reason::CutOffLine.at(self.number)
     }

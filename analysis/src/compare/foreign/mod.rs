@@ -1,141 +1,165 @@
-//! Reads the output of other load generators: YCSB, etcd's `benchmark` and `hey`.
+//! Reads the output of other load generators: YCSB, etcd's `benchmark`, `hey` and `oha`.
 //!
-//! Each file is one trial. Failed operations do not count towards throughput, and count as slower
-//! than all others.
+//! Each run is one trial. Failed operations do not count towards throughput, and count as slower
+//! than all others. The readers check a run's counts against its rate: they refuse what the tool
+//! cannot have printed, and warn about what is missing.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `text.rs`, `line.rs` | encodings, lines and numbers |
+//! | `file.rs`, `unsupported.rs` | which tool wrote a file |
+//! | `ycsb/`, `summary/` | the readers |
+//! | `run.rs`, `operation.rs` | what the readers return |
+//! | `error.rs`, `warning.rs` | the messages |
 
 mod error;
+mod file;
 mod line;
 mod operation;
+mod run;
 mod summary;
 mod text;
+mod unsupported;
+mod warning;
 mod ycsb;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use error::{Reason, Unreadable};
-use operation::{Operation, Tool};
+use operation::Operation;
+use run::{Content, Run, Tool};
 pub(super) use text::unreadable;
+use warning::{Gap, Warning};
 
 use super::pairs::Configuration;
 use super::trial::Trial;
 use crate::AnalysisError;
 use crate::data::ALL;
-use crate::number::plain;
 
 /// The warning if both sides come from one tool.
 pub(super) const SAME_TOOL: &str = "the tool's output does not say when and with which options it \
      ran: other options, or a change of the machine in between (drift), look like a change of the \
      system";
 
-/// The output of one tool. Each file is a trial.
+/// The output of one tool. Each run in it is a trial.
+#[derive(Default)]
 pub(super) struct Output {
     /// The files' names.
     pub(super) name: String,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
-    tool: Tool,
-    files: Vec<File>,
-}
-
-struct File {
-    name: String,
-    text: String,
-    operations: Vec<Operation>,
-}
-
-impl Tool {
-    fn name(self) -> &'static str {
-        match self {
-            Tool::Ycsb => "YCSB",
-            Tool::EtcdBenchmark => "etcd benchmark",
-            Tool::Hey => "hey",
-        }
-    }
+    /// Those of the warnings that name a missing figure.
+    pub(super) gaps: Vec<String>,
+    /// The trials, each with its name in messages. There is at least one.
+    trials: Vec<(String, Run)>,
 }
 
 impl Output {
     pub(super) fn read(paths: &[&PathBuf]) -> Result<Output, AnalysisError> {
-        let mut output: Option<Output> = None;
+        let mut output = Output::default();
         for path in paths {
-            let text = text::read(path)?;
-            let (tool, operations) =
-                parse(&text).map_err(|error| unreadable(path, error.line, &error.to_string()))?;
             let name = Path::file_name(path).unwrap_or(path.as_os_str());
-            let file = File {
-                name: name.to_string_lossy().into_owned(),
-                text,
-                operations,
-            };
-            let output = output.get_or_insert_with(|| Output::of(tool));
-            if output.tool != tool {
-                let reason = format!("it is of {}, and others are not", tool.name());
-                return Err(unreadable(path, None, &reason));
+            file::parse(&text::read(path)?)
+                .and_then(|content| output.add_file(&name.to_string_lossy(), content))
+                .map_err(|error| unreadable(path, error.line, &error.to_string()))?;
+        }
+        output.warn_about_lacking_operations();
+        Ok(output)
+    }
+
+    fn add_file(&mut self, name: &str, content: Content) -> Result<(), Unreadable> {
+        let (before, several) = (self.trials.len(), content.runs.len() > 1);
+        for (number, run) in (1..).zip(content.runs) {
+            if let Some(expected) = self.tool().filter(|tool| *tool != run.tool) {
+                let found = run.tool;
+                return Err(Reason::OtherTool { found, expected }.at(run.line));
             }
-            output.add(file);
-        }
-        Ok(output.expect("a side has a file at least"))
-    }
-
-    fn of(tool: Tool) -> Output {
-        Output {
-            name: String::new(),
-            warnings: Vec::new(),
-            tool,
-            files: Vec::new(),
-        }
-    }
-
-    /// Adds a trial. Two runs never produce exactly the same output, so a file with the same text
-    /// is a copy and does not count again.
-    fn add(&mut self, file: File) {
-        if let Some(same) = self.files.iter().find(|other| other.text == file.text) {
-            let warning = if same.name == file.name {
-                format!("{} is given more than once: it counts once", file.name)
+            if several {
+                self.add_trial(format!("{name} (run {number})"), run);
             } else {
-                format!(
-                    "{} has the same content as {}: they count once",
-                    file.name, same.name
-                )
+                self.add_trial(name.to_owned(), run);
+            }
+        }
+        if self.trials.len() > before {
+            if !self.name.is_empty() {
+                self.name += ", ";
+            }
+            self.name += name;
+            for warning in &content.warnings {
+                self.warn(name, warning);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a trial, unless it is a copy of an earlier one.
+    fn add_trial(&mut self, name: String, run: Run) {
+        if let Some(same) = self.name_of(&run) {
+            let warning = if same == name {
+                format!("{name} is given more than once: it counts once")
+            } else {
+                format!("{name} has the same content as {same}: they count once")
             };
             if !self.warnings.contains(&warning) {
                 self.warnings.push(warning);
             }
             return;
         }
-        let failing = file.operations.iter().filter(|of| of.failed > 0.0);
+        let failing = run.operations.iter().filter(|of| of.failed > 0.0);
         // If there are several operations, each has its own warning and their total needs none.
-        let is_total = |of: &Operation| of.name.ends_with(ALL.as_str());
-        let reported = failing.filter(|of| file.operations.len() == 1 || !is_total(of));
-        for operation in reported {
-            self.warnings.push(format!(
-                "{}: {} % of the operations ({}) failed; they are not in ok/s, and count as slower \
-                 than every other",
-                file.name,
-                plain(operation.failed * 100.0),
-                operation.name,
-            ));
+        let is_total = |of: &Operation| of.name.rsplit(' ').next() == Some(ALL.as_str());
+        for operation in failing.filter(|of| run.operations.len() == 1 || !is_total(of)) {
+            let (op, share) = (operation.name.clone(), operation.failed);
+            self.warn(&name, &Warning::Failures { op, share });
         }
-        if !self.name.is_empty() {
-            self.name += ", ";
+        for warning in &run.warnings {
+            self.warn(&name, warning);
         }
-        self.name += &file.name;
-        self.files.push(file);
+        self.trials.push((name, run));
+    }
+
+    fn warn_about_lacking_operations(&mut self) {
+        let operations = self.trials.iter().flat_map(|(_, run)| &run.operations);
+        let all: BTreeSet<&String> = operations.map(|op| &op.name).collect();
+        let mut lacking = Vec::new();
+        for (name, run) in &self.trials {
+            let absent = all.iter().find(|op| run.operation(op).is_none());
+            lacking.extend(absent.map(|op| (name.clone(), Gap::Operation((*op).clone()))));
+        }
+        for (name, gap) in lacking {
+            self.warn(&name, &gap.into());
+        }
+    }
+
+    fn warn(&mut self, name: &str, warning: &Warning) {
+        let text = format!("{name}: {warning}");
+        if matches!(warning, Warning::Gap(_)) {
+            self.gaps.push(text.clone());
+        }
+        self.warnings.push(text);
+    }
+
+    fn tool(&self) -> Option<Tool> {
+        self.trials.first().map(|(_, run)| run.tool)
+    }
+
+    /// Returns the name of the trial of which `run` is a copy.
+    fn name_of(&self, run: &Run) -> Option<&str> {
+        let same = self.trials.iter().find(|(_, of)| of.text == run.text);
+        same.map(|(name, _)| name.as_str())
     }
 
     /// Whether both outputs come from the same tool.
     pub(super) fn is_like(&self, other: &Output) -> bool {
-        self.tool == other.tool
+        self.tool() == other.tool()
     }
 
-    /// Warns about files that are on both sides.
+    /// Warns about trials that are on both sides.
     pub(super) fn shared_with(&self, other: &Output) -> Option<String> {
-        let on_both = |file: &&File| other.files.iter().any(|of| of.text == file.text);
-        let shared: Vec<&str> = self
-            .files
-            .iter()
-            .filter(on_both)
-            .map(|file| &*file.name)
-            .collect();
+        let trials = self.trials.iter();
+        let on_both = trials.filter(|(_, run)| other.name_of(run).is_some());
+        let shared: Vec<&str> = on_both.map(|(name, _)| name.as_str()).collect();
         (!shared.is_empty()).then(|| {
             format!(
                 "on both sides is the content of {}: what is compared with itself does not differ",
@@ -145,30 +169,15 @@ impl Output {
     }
 
     pub(super) fn configuration(&self) -> Configuration {
-        let name = self.tool.name();
-        let trial = |file: &File| -> Trial {
-            file.operations
+        let name = self.tool().expect("a side has a trial").to_string();
+        let trial = |(_, run): &(String, Run)| -> Trial {
+            run.operations
                 .iter()
                 .flat_map(Operation::readings)
                 .collect()
         };
-        Configuration::foreign(name, name, self.files.iter().map(trial).collect())
+        Configuration::foreign(&name, &name, self.trials.iter().map(trial).collect())
     }
-}
-
-fn parse(text: &str) -> Result<(Tool, Vec<Operation>), Unreadable> {
-    let (tool, operations) = if ycsb::is_ycsb(text) {
-        (Tool::Ycsb, ycsb::parse(text)?)
-    } else {
-        summary::parse(text)?
-    };
-    if operations
-        .iter()
-        .all(|operation| operation.readings().is_empty())
-    {
-        return Err(Reason::NoResults.into());
-    }
-    Ok((tool, operations))
 }
 
 #[cfg(test)]

@@ -1,14 +1,6 @@
-//! Results in the form that all tools share.
+//! The results of one kind of operation, in the form that all tools share.
 
 use crate::compare::trial::{Metric, Reading, Value};
-
-/// A tool whose output can be compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Tool {
-    Ycsb,
-    EtcdBenchmark,
-    Hey,
-}
 
 /// The results of one kind of operation.
 #[derive(Clone, Debug, PartialEq)]
@@ -18,6 +10,8 @@ pub(super) struct Operation {
     pub(super) ok_per_s: Option<f64>,
     /// The fraction that failed.
     pub(super) failed: f64,
+    /// The number of operations in the run's mix; 0 if other operations include them.
+    pub(super) mix_count: f64,
     /// Latency percentiles of successful operations.
     pub(super) p50: Option<Latency>,
     pub(super) p99: Option<Latency>,
@@ -54,9 +48,9 @@ impl Operation {
 /// A latency in the precision in which a tool prints it.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Latency {
-    us: f64,
+    pub(super) us: f64,
     /// The unit of the last printed digit.
-    step_us: f64,
+    pub(super) step_us: f64,
 }
 
 impl Latency {
@@ -66,14 +60,19 @@ impl Latency {
             "ns" => 1e-3,
             "us" | "µs" => 1.0,
             "ms" => 1e3,
-            "secs" => 1e6,
+            "sec" | "secs" => 1e6,
+            // oha chooses a unit that suits the slowest response, even these multiples.
+            "10 sec" => 10e6,
+            "min" => 60e6,
+            "10 min" => 600e6,
+            "hr" => 3600e6,
             _ => return None,
         };
         let value: f64 = number.parse().ok()?;
         let (digits, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
         let decimals = digits.split_once('.').map_or(0, |(_, behind)| behind.len());
-        let exponent = exponent.parse::<i32>().ok()? - i32::try_from(decimals).ok()?;
-        value.is_finite().then_some(Latency {
+        let exponent = i32::from(exponent.parse::<i16>().ok()?) - i32::try_from(decimals).ok()?;
+        (value.is_finite() && value >= 0.0).then_some(Latency {
             us: value * factor,
             step_us: 10_f64.powi(exponent) * factor,
         })

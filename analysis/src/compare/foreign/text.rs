@@ -13,8 +13,8 @@ use crate::AnalysisError;
 /// of output.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// Reads a file in UTF-8, or in the encoding of its byte-order mark, and converts line ends to line
-/// feeds.
+/// Reads a file in UTF-8, or in the encoding of its byte-order mark, converts line ends to line
+/// feeds, and removes colours.
 pub(super) fn read(path: &Path) -> Result<String, AnalysisError> {
     let failed = |source| ResultsError::Io {
         action: "read",
@@ -30,13 +30,26 @@ pub(super) fn read(path: &Path) -> Result<String, AnalysisError> {
         let reason = format!("it has more than {} MiB: it is no summary", MAX_BYTES >> 20);
         return Err(unreadable(path, None, &reason));
     }
-    let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
+    let text = without_colours(&String::from_utf8_lossy(&bytes)).replace("\r\n", "\n");
+    // Text that is copied from a web page has no-break spaces.
+    let text = text.replace('\u{a0}', " ");
     // Progress bars return to the start of their line with a carriage return.
     Ok(if text.contains('\n') {
         text
     } else {
         text.replace('\r', "\n")
     })
+}
+
+/// Removes a terminal's control sequences (ECMA-48, 5.4), with which oha colours its summary.
+fn without_colours(text: &str) -> String {
+    let mut parts = text.split("\x1b[");
+    let first = parts.next().unwrap_or_default();
+    let others = parts.map(|part| {
+        let end = part.trim_start_matches(|c| matches!(c, ' '..='?'));
+        end.strip_prefix(|c| matches!(c, '@'..='~')).unwrap_or(end)
+    });
+    std::iter::once(first).chain(others).collect()
 }
 
 /// Returns the error for a file that cannot be compared.

@@ -1,0 +1,97 @@
+//! The runs in a file, in the form that all tools share.
+
+use super::error::{Reason, Unreadable};
+use super::operation::Operation;
+use super::warning::Warning;
+
+/// The most runs in one file, which is the most trials of a suite.
+pub(super) const MAX_RUNS: usize = 1_000;
+
+/// The most by which an operation's share of all operations differs between trials of one workload.
+/// It is four standard deviations for runs of 200 operations.
+const MAX_MIX_DIFFERENCE: f64 = 0.2;
+
+/// A tool whose output can be compared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub(super) enum Tool {
+    #[strum(to_string = "YCSB")]
+    Ycsb,
+    #[strum(to_string = "etcd benchmark")]
+    EtcdBenchmark,
+    #[strum(to_string = "hey")]
+    Hey,
+    #[strum(to_string = "oha")]
+    Oha,
+}
+
+/// The content of a file.
+#[derive(Debug, Default)]
+pub(super) struct Content {
+    pub(super) runs: Vec<Run>,
+    /// Warnings that belong to no single run.
+    pub(super) warnings: Vec<Warning>,
+}
+
+/// One run of a tool, which is one trial.
+#[derive(Debug)]
+pub(super) struct Run {
+    pub(super) tool: Tool,
+    /// The line where the run begins.
+    pub(super) line: u64,
+    /// The lines with its figures. Two runs never have the same ones, so they reveal copies.
+    pub(super) text: String,
+    pub(super) operations: Vec<Operation>,
+    pub(super) warnings: Vec<Warning>,
+}
+
+impl Run {
+    /// Adds another part of the same trial.
+    pub(super) fn append(&mut self, part: Run) {
+        self.text += &part.text;
+        self.operations.extend(part.operations);
+        self.warnings.extend(part.warnings);
+    }
+
+    /// Checks that this run can be another trial of the workload of `first`.
+    pub(super) fn check_like(&self, first: &Run) -> Result<(), Unreadable> {
+        if self.tool != first.tool {
+            let (found, expected) = (self.tool, first.tool);
+            return Err(Reason::OtherTool { found, expected }.at(self.line));
+        }
+        let is_in_first = |op: &Operation| {
+            first.operation(&op.name).is_some_and(|other| {
+                (self.share_of(op) - first.share_of(other)).abs() <= MAX_MIX_DIFFERENCE
+            })
+        };
+        if self.operations.len() == first.operations.len()
+            && self.operations.iter().all(is_in_first)
+        {
+            Ok(())
+        } else {
+            Err(Reason::OtherWorkload(first.line).at(self.line))
+        }
+    }
+
+    pub(super) fn operation(&self, name: &str) -> Option<&Operation> {
+        self.operations.iter().find(|op| op.name == name)
+    }
+
+    fn share_of(&self, op: &Operation) -> f64 {
+        let all: f64 = self.operations.iter().map(|op| op.mix_count).sum();
+        op.mix_count / all.max(1.0)
+    }
+}
+
+/// Checks that a file with `count` items may have another one, which begins in `line`.
+pub(super) fn check_room(
+    count: usize,
+    most: usize,
+    of: &'static str,
+    line: u64,
+) -> Result<(), Unreadable> {
+    if count < most {
+        Ok(())
+    } else {
+        Err(Reason::TooMany { most, of }.at(line))
+    }
+}

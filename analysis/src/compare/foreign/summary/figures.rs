@@ -1,0 +1,209 @@
+//! Collects the figures of one summary as they are printed.
+
+use crate::compare::foreign::error::{Reason, Unreadable};
+use crate::compare::foreign::line::{Line, number};
+use crate::compare::foreign::operation::Latency;
+
+/// HTTP statuses from this one on are failures. [`number`] returns floating-point numbers.
+const FIRST_FAILED_STATUS: f64 = 400.0;
+
+/// oha's error for the requests that it abandons when its time (`-z`) is over.
+const DEADLINE: &str = "aborted due to deadline";
+
+const RATE: &str = "Requests/sec:";
+
+/// One summary.
+#[derive(Default)]
+pub(super) struct Summary {
+    /// The operation.
+    pub(super) name: &'static str,
+    /// The line where the summary begins.
+    pub(super) line: u64,
+    /// The lines with figures.
+    pub(super) text: String,
+    /// Whether the line `Summary:` was read.
+    pub(super) has_heading: bool,
+    /// Whether a line was read that only oha prints.
+    pub(super) is_oha: bool,
+    /// The number of operations that the title states.
+    pub(super) title_count: Option<f64>,
+    /// The time of the whole run as printed, and its line.
+    pub(super) total: Option<(String, u64)>,
+    pub(super) requests_per_s: Option<f64>,
+    /// The fraction of oha's requests that got a response of any status.
+    pub(super) success_rate: Option<f64>,
+    pub(super) p50: Option<Latency>,
+    pub(super) p99: Option<Latency>,
+    /// `None` without a list of status codes.
+    pub(super) responses: Option<Responses>,
+    /// The number of requests without a response, except for those that were `abandoned`.
+    pub(super) errors: f64,
+    /// The number of requests that were open when oha's time was over.
+    pub(super) abandoned: f64,
+    section: Section,
+}
+
+/// The numbers of HTTP responses.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Responses {
+    pub(super) succeeded: f64,
+    pub(super) failed: f64,
+}
+
+/// The section of a summary, which gives its lines their meaning.
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Section {
+    #[default]
+    Numbers,
+    /// The percentiles of some statuses only, which oha adds with `--stats-success-breakdown`.
+    Breakdown,
+    /// `[200] 35 responses`: an HTTP status, and the number of its responses.
+    Responses,
+    /// `[12] connection refused`: the number of errors, and their text.
+    Errors,
+}
+
+/// Whether a line seems to hold a rate, a percentile or a count of responses.
+pub(super) fn is_figure(line: &str) -> bool {
+    let is_percentile = line.contains("% in ") && line.trim_end_matches('.').ends_with(" secs");
+    let is_count = line.contains(']') && line.ends_with(" responses");
+    line.contains(RATE) || is_percentile || is_count
+}
+
+/// Parses a time with its unit, such as `0.0251 secs.`
+pub(super) fn time(text: &str) -> Option<Latency> {
+    let (number, unit) = text.trim_end_matches('.').split_once(char::is_whitespace)?;
+    Latency::of(number, unit.trim())
+}
+
+impl Summary {
+    pub(super) fn new(name: &'static str, line: u64) -> Summary {
+        Summary {
+            name,
+            line,
+            ..Summary::default()
+        }
+    }
+
+    /// Whether the summary holds results. A title may come without any.
+    pub(super) fn has_figures(&self) -> bool {
+        self.requests_per_s.is_some()
+            || self.p99.is_some()
+            || self.responses.is_some()
+            || self.errors > 0.0
+    }
+
+    /// Reads a line. Returns whether it holds a figure of this summary.
+    pub(super) fn take(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
+        let taken = if let Some((count, rest)) = bracketed(line.text) {
+            self.take_count(count, rest, line)?
+        } else if let Some((label, value)) = line.text.split_once(':') {
+            self.take_labelled(label, value.trim(), line)?
+        } else {
+            self.take_percentile(line)?
+        };
+        if taken {
+            self.text.extend(line.text.split_whitespace());
+        }
+        Ok(taken)
+    }
+
+    fn take_labelled(
+        &mut self,
+        label: &str,
+        value: &str,
+        line: &Line<'_>,
+    ) -> Result<bool, Unreadable> {
+        match label {
+            "Summary" => self.has_heading = true,
+            "Total" if self.section == Section::Numbers => {
+                line.set(&mut self.total, (value.to_owned(), line.number))?;
+            }
+            "Requests/sec" => line.set(&mut self.requests_per_s, line.value(value)?)?,
+            "Total Read Ops" | "Total Write Ops" => self.title_count = Some(line.value(value)?),
+            "Success rate" => {
+                self.is_oha = true;
+                self.success_rate = match value.strip_suffix('%') {
+                    _ if value.starts_with("NaN") => None,
+                    Some(percent) => Some(number(percent, line.number)? / 100.0),
+                    // Early versions print a fraction.
+                    None => Some(line.value(value)?),
+                };
+            }
+            "Response time distribution" => self.is_oha = true,
+            _ if label.starts_with("Response time distribution (") => {
+                self.section = Section::Breakdown;
+            }
+            "Status code distribution" => {
+                line.set(&mut self.responses, Responses::default())?;
+                self.section = Section::Responses;
+            }
+            "Error distribution" => self.section = Section::Errors,
+            // These are not compared, but tell runs from copies.
+            "Slowest" | "Fastest" | "Average" => {}
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Reads a line such as `[200] 35 responses`, or `[12] connection refused`.
+    fn take_count(&mut self, first: &str, rest: &str, line: &Line<'_>) -> Result<bool, Unreadable> {
+        let first = number(first, line.number)?;
+        match (self.section, &mut self.responses) {
+            (Section::Responses, Some(responses)) => {
+                let count = match rest.strip_suffix("responses") {
+                    Some(count) => number(count, line.number)?,
+                    None if line.whole => return Ok(false),
+                    None => return Err(line.cut_off()),
+                };
+                if first < FIRST_FAILED_STATUS {
+                    responses.succeeded += count;
+                } else {
+                    responses.failed += count;
+                }
+            }
+            (Section::Errors, _) if rest == DEADLINE => self.abandoned += first,
+            (Section::Errors, _) if !line.whole && DEADLINE.starts_with(rest) => {
+                return Err(line.cut_off());
+            }
+            (Section::Errors, _) => self.errors += first,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Reads a line such as `99% in 0.0251 secs`.
+    fn take_percentile(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
+        let Some((percent, rest)) = line.text.split_once('%') else {
+            return Ok(false);
+        };
+        // Some versions of hey print the percent sign twice.
+        let rest = rest.trim_start_matches('%').trim_start();
+        let (Ok(percent), Some(latency)) =
+            (percent.trim().parse::<f64>(), rest.strip_prefix("in "))
+        else {
+            return Ok(false);
+        };
+        let latency = latency.trim();
+        // oha prints NaN if there was no response.
+        if self.section == Section::Breakdown || self.is_oha && latency.starts_with("NaN") {
+            return Ok(true);
+        }
+        let slot = match percent {
+            50.0 => &mut self.p50,
+            99.0 => &mut self.p99,
+            _ => return Ok(true),
+        };
+        let unreadable = || Reason::NoLatency(latency.to_owned()).at(line.number);
+        line.set(slot, time(latency).ok_or_else(unreadable)?)?;
+        Ok(true)
+    }
+}
+
+/// Splits a line that begins with a whole number in brackets. Lines of a log, such as
+/// `[INFO] done`, have none.
+fn bracketed(line: &str) -> Option<(&str, &str)> {
+    let (inside, rest) = line.strip_prefix('[')?.split_once(']')?;
+    let is_count = |c: char| c.is_ascii_digit() || c == ',';
+    (!inside.is_empty() && inside.chars().all(is_count)).then_some((inside, rest.trim()))
+}

@@ -1,0 +1,77 @@
+//! Reads the summaries of etcd's `benchmark`, `hey` and `oha`, which have nearly the same format.
+//!
+//! All print lines such as `Requests/sec: 812.3` and `99% in 0.0251 secs`. A run of `benchmark`
+//! may print several summaries, each after a title that names its operation.
+
+mod figures;
+mod outcome;
+
+use figures::{Summary, is_figure};
+
+use super::error::Unreadable;
+use super::line::Line;
+use super::run::{Content, MAX_RUNS, check_room};
+use super::warning::Gap;
+use crate::data::ALL;
+
+/// Titles that `benchmark` prints before the summary of one of several operations, and the names of
+/// these operations.
+const TITLES: [(&str, &str); 8] = [
+    ("Total Read Ops:", "read"),
+    ("Total Write Ops:", "write"),
+    ("Put summary:", "put"),
+    ("Range reads summary", "range"),
+    ("Get during watch summary:", "get"),
+    ("Watch creation summary:", "watch"),
+    ("Watch events summary:", "event"),
+    ("Watch events received summary:", "event"),
+];
+
+/// Returns the runs; there are none if the text has no summary.
+pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
+    let mut summaries: Vec<Summary> = Vec::new();
+    let mut stray = None;
+    for line in lines {
+        if let Some(name) = begins(line.text, summaries.last()) {
+            check_room(summaries.len(), MAX_RUNS, "summaries", line.number)?;
+            summaries.push(Summary::new(name, line.number));
+        }
+        let taken = match summaries.last_mut() {
+            Some(summary) => summary.take(&line)?,
+            None => false,
+        };
+        if !taken && is_figure(line.text) {
+            stray.get_or_insert(line.number);
+        }
+    }
+
+    let mut content = Content::default();
+    let stray = stray.map(|line| Gap::StrayFigure(line).into());
+    content.warnings.extend(stray);
+    for summary in summaries.into_iter().filter(Summary::has_figures) {
+        let name = summary.name;
+        let part = outcome::of(summary)?;
+        // A run ends where one of its operations comes again.
+        match content.runs.last_mut() {
+            Some(run) if run.tool == part.tool && run.operation(name).is_none() => run.append(part),
+            _ => content.runs.push(part),
+        }
+    }
+    Ok(content)
+}
+
+/// Returns the operation of the summary that begins with this line, if one does.
+///
+/// A title begins a summary. Without a title, the line `Summary:` does. If every operation failed,
+/// `benchmark` prints only the list of errors.
+fn begins(line: &str, last: Option<&Summary>) -> Option<&'static str> {
+    if let Some((_, name)) = TITLES.iter().find(|(title, _)| line.starts_with(title)) {
+        return Some(name);
+    }
+    let begins = match line {
+        "Summary:" => last.is_none_or(|last| last.has_heading || last.name == ALL.as_str()),
+        "Error distribution:" => last.is_none_or(|last| last.errors > 0.0),
+        _ => false,
+    };
+    begins.then_some(ALL.as_str())
+}

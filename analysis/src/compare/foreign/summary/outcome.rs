@@ -1,0 +1,159 @@
+//! Derives the rate of successes and the share of failures from a summary's figures.
+
+use super::figures::{Responses, Summary, time};
+use crate::compare::foreign::error::{Reason, Unreadable};
+use crate::compare::foreign::operation::{Latency, Operation, share};
+use crate::compare::foreign::run::{Run, Tool};
+use crate::compare::foreign::warning::{Gap, Warning, agree};
+
+/// hey keeps the statuses and latencies of this many responses (`maxRes` in its `report.go`).
+const HEY_KEEPS: f64 = 1_000_000.0;
+
+/// oha rounds its success rate to this step.
+const SUCCESS_RATE_STEP: f64 = 1e-4;
+
+const US_PER_S: f64 = 1e6;
+
+struct Outcome {
+    ok_per_s: Option<f64>,
+    /// The fraction that failed.
+    failed: f64,
+    warning: Option<Warning>,
+}
+
+/// Returns a run with the summary's operation.
+pub(super) fn of(summary: Summary) -> Result<Run, Unreadable> {
+    let (tool, total) = tool_and_time(&summary)?;
+    let outcome = match (tool, summary.responses) {
+        (Tool::EtcdBenchmark, _) => of_etcd(&summary, total),
+        (_, Some(responses)) => of_http(&summary, tool, total, responses)?,
+        (_, None) => return Err(Reason::NoStatusCodes(tool).at(summary.line)),
+    };
+    let name = summary.name.to_owned();
+    let mut warnings = Vec::from_iter(outcome.warning);
+    if outcome.ok_per_s.is_none() {
+        warnings.push(Gap::Throughput.into());
+    }
+    if summary.p99.is_none() {
+        let hint = match tool {
+            Tool::Hey => " (hey needs 100 responses for it)",
+            _ => "",
+        };
+        let op = name.clone();
+        warnings.push(Gap::P99 { op, hint }.into());
+    }
+    Ok(Run {
+        tool,
+        line: summary.line,
+        text: summary.text,
+        operations: vec![Operation {
+            name,
+            ok_per_s: outcome.ok_per_s,
+            failed: outcome.failed,
+            mix_count: summary.title_count.unwrap_or(0.0),
+            p50: summary.p50,
+            p99: summary.p99,
+        }],
+        warnings,
+    })
+}
+
+/// Returns the tool and the time of the whole run.
+///
+/// `benchmark` ends that time with a full stop, omits it if every operation failed, and prints no
+/// status codes. Only oha uses other units than `secs`.
+fn tool_and_time(summary: &Summary) -> Result<(Tool, Option<Latency>), Unreadable> {
+    let total = summary.total.as_ref();
+    let tool = if summary.is_oha {
+        Tool::Oha
+    } else if summary.responses.is_some() || total.is_some_and(|(text, _)| !text.ends_with('.')) {
+        Tool::Hey
+    } else {
+        Tool::EtcdBenchmark
+    };
+    let Some((text, line)) = total else {
+        return Ok((tool, None));
+    };
+    match time(text) {
+        Some(time) if tool == Tool::Oha || text.contains("secs") => Ok((tool, Some(time))),
+        _ => Err(Reason::UnknownTotal(text.clone()).at(*line)),
+    }
+}
+
+/// The rate that `benchmark` prints counts successful operations only. If there are none, it prints
+/// only the errors.
+fn of_etcd(summary: &Summary, total: Option<Latency>) -> Outcome {
+    let all_failed = !summary.has_heading && summary.errors > 0.0;
+    let ok_per_s = summary.requests_per_s.or(all_failed.then_some(0.0));
+    let succeeded = ok_per_s.unwrap_or(0.0) * total.map_or(0.0, |total| total.us / US_PER_S);
+    let listed = (succeeded + summary.errors).round();
+    let stated = summary.title_count;
+    Outcome {
+        ok_per_s,
+        failed: share(summary.errors, succeeded),
+        warning: stated.and_then(|stated| Warning::of_counts(stated, listed)),
+    }
+}
+
+/// The rate that hey and oha print counts responses of every status, and errors. Versions of hey
+/// before December 2017 leave the errors out.
+fn of_http(
+    summary: &Summary,
+    tool: Tool,
+    total: Option<Latency>,
+    responses: Responses,
+) -> Result<Outcome, Unreadable> {
+    let listed = responses.succeeded + responses.failed;
+    let unanswered = summary.errors + summary.abandoned;
+    check_success_rate(summary, listed)?;
+    let (Some(rate), Some(total)) = (summary.requests_per_s, total) else {
+        let seconds = total.map(|total| total.us / US_PER_S);
+        return Ok(Outcome {
+            ok_per_s: seconds
+                .filter(|seconds| *seconds > 0.0)
+                .map(|seconds| responses.succeeded / seconds),
+            failed: share(responses.failed + summary.errors, responses.succeeded),
+            warning: None,
+        });
+    };
+    let stated = rate * total.us / US_PER_S;
+    // The rounding of the printed time changes `stated` by at most this many requests.
+    let rounding = 1.0 + rate * total.step_us / US_PER_S;
+    let is_sample = tool == Tool::Hey && (listed - HEY_KEEPS).abs() < 0.5;
+    let answered = if is_sample && stated - unanswered > listed + rounding {
+        stated - unanswered
+    } else {
+        listed
+    };
+    let with_errors = answered + unanswered;
+    let requests = if tool == Tool::Hey && stated - answered < with_errors - stated {
+        answered
+    } else {
+        with_errors
+    };
+    if !agree(stated, requests) && (stated - requests).abs() > rounding {
+        let listed = listed + unanswered;
+        return Err(Reason::WrongCount { stated, listed }.at(summary.line));
+    }
+    let succeeded = answered * (1.0 - share(responses.failed, responses.succeeded));
+    Ok(Outcome {
+        ok_per_s: Some(rate * succeeded / requests.max(1.0)),
+        failed: share(answered - succeeded + summary.errors, succeeded),
+        warning: (tool == Tool::Hey && answered > HEY_KEEPS)
+            .then_some(Warning::FirstMillion(answered)),
+    })
+}
+
+/// Checks that the listed errors explain oha's success rate.
+fn check_success_rate(summary: &Summary, responses: f64) -> Result<(), Unreadable> {
+    let Some(stated) = summary.success_rate else {
+        return Ok(());
+    };
+    let explains = |errors| (1.0 - share(errors, responses) - stated).abs() <= SUCCESS_RATE_STEP;
+    // Early versions count abandoned requests as errors.
+    if explains(summary.errors) || explains(summary.errors + summary.abandoned) {
+        Ok(())
+    } else {
+        Err(Reason::WrongSuccessRate.at(summary.line))
+    }
+}

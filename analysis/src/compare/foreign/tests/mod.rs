@@ -1,0 +1,189 @@
+//! Sample outputs of the tools, and what is parsed from them.
+
+mod summary;
+mod ycsb;
+
+use super::file::parse;
+use super::run::{Run, Tool};
+use crate::compare::trial::{Metric, Reading, Value};
+
+/// Each value with its operation; `None` for unknown percentiles.
+type Values = Vec<(String, Metric, Option<f64>)>;
+
+/// Returns the tool and the values of a file with one run.
+fn read(text: &str) -> (Tool, Values) {
+    let runs = parse(text).unwrap().runs;
+    assert_eq!(runs.len(), 1);
+    (runs[0].tool, values(&runs[0]))
+}
+
+/// Returns the values of each run.
+fn trials(text: &str) -> Vec<Values> {
+    parse(text).unwrap().runs.iter().map(values).collect()
+}
+
+fn values(run: &Run) -> Values {
+    let readings = run.operations.iter().flat_map(|op| op.readings());
+    let number = |reading: Reading| {
+        let value = match reading.value {
+            // Removes the rounding error of a sum of fractions.
+            Value::Known(value) => Some((value * 1e6).round() / 1e6),
+            Value::BeyondTimeout => None,
+        };
+        (reading.op, reading.metric, value)
+    };
+    readings.map(number).collect()
+}
+
+/// Returns the warnings about a file and its runs, one in each line.
+fn warnings(text: &str) -> String {
+    let content = parse(text).unwrap();
+    let of_runs = content.runs.iter().flat_map(|run| &run.warnings);
+    let all = content.warnings.iter().chain(of_runs);
+    all.map(ToString::to_string).collect::<Vec<_>>().join("\n")
+}
+
+fn of(op: &str, metric: Metric, value: impl Into<Option<f64>>) -> (String, Metric, Option<f64>) {
+    (op.to_owned(), metric, value.into())
+}
+
+/// Returns the line and the reason of the error.
+fn refused(text: &str) -> (Option<u64>, String) {
+    let error = parse(text).unwrap_err();
+    (error.line, error.to_string())
+}
+
+/// A cut-off file may yield fewer values or an error, but never a different value. If it lacks a
+/// p99, it has a warning.
+#[test]
+fn cut_off_output_is_never_misread() {
+    for text in [ycsb::YCSB, summary::ETCD, summary::HEY, summary::OHA] {
+        let whole = read(text).1;
+        for at in 0..text.len() {
+            let cut = &text[..at];
+            if parse(cut).is_err() {
+                continue;
+            }
+            let found = read(cut).1;
+            for (op, metric, value) in &found {
+                let same = |other: &(String, Metric, Option<f64>)| {
+                    let near = match (*value, other.2) {
+                        (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
+                        (value, other) => value == other,
+                    };
+                    (op, metric) == (&other.0, &other.1) && near
+                };
+                assert!(whole.iter().any(same), "{op} {metric:?} {value:?}: {cut}");
+            }
+            let lacks_p99 = |value| !found.contains(value) && value.1 == Metric::P99;
+            assert!(
+                !whole.iter().any(lacks_p99) || !warnings(cut).is_empty(),
+                "{cut}"
+            );
+        }
+    }
+}
+
+#[test]
+fn rejects_malformed_numbers_with_their_line() {
+    for (text, line, why) in [
+        (
+            "x\n[OVERALL], Throughput(ops/sec), fast\n",
+            2,
+            "\"fast\" is no number",
+        ),
+        (
+            "[OVERALL], Throughput(ops/sec), 1,001.5\n",
+            1,
+            "\"1,001.5\" is no number: write it without commas",
+        ),
+        (
+            "[READ], 99thPercentileLatency(us), 1,001\n",
+            1,
+            "without commas",
+        ),
+        ("Summary:\n  Requests/sec:\t8,100.45\n", 2, "without commas"),
+        ("Summary:\n  99% in NaN secs.\n", 2, "is no latency"),
+        (
+            "Summary:\n  Total:\t10.0 sec\n  Requests/sec:\t12\n",
+            2,
+            "no supported tool prints a total time such as \"10.0 sec\"",
+        ),
+    ] {
+        let (found, reason) = refused(text);
+        assert_eq!(found, Some(line), "{text}: {reason}");
+        assert!(reason.contains(why), "{text}: {reason}");
+    }
+}
+
+#[test]
+fn unsupported_output_is_named() {
+    let wrk = "Running 5s test\n  99%  3.00ms\nRequests/sec:  8100.45\nTransfer/sec:  1.2MB\n";
+    for (text, expected) in [
+        (
+            wrk,
+            "it looks like the output of wrk, which is not supported",
+        ),
+        (
+            "  http_req_duration....: avg=2ms p(95)=3ms\n",
+            "the output of k6",
+        ),
+        (
+            "Requests  [total, rate, throughput]  50, 10.2, 10.1\n",
+            "the output of vegeta",
+        ),
+        (
+            "summary =  100 in 00:00:05 =  20.0/s Avg:  3\n",
+            "the output of JMeter",
+        ),
+        ("{\"summary\": {\"successRate\": 1.0}}\n", "oha's JSON"),
+        ("Hello", "it has no results in a known format"),
+    ] {
+        let (line, why) = refused(text);
+        assert_eq!(line, None);
+        assert!(why.contains(expected), "{why}");
+        assert!(
+            why.ends_with("YCSB, hey, oha and etcd's benchmark"),
+            "{why}"
+        );
+    }
+    let found = warnings(&format!("{wrk}{}", summary::HEY));
+    assert!(
+        found.contains("line 3 has a figure that belongs to no run"),
+        "{found}"
+    );
+    assert!(
+        found.contains("the output of wrk, which is left out"),
+        "{found}"
+    );
+    let (_, why) = refused(&format!("{}{wrk}", summary::HEY));
+    assert!(why.contains("appears twice"), "{why}");
+}
+
+#[test]
+fn a_file_has_the_runs_of_one_tool() {
+    for (first, second, expected) in [
+        (
+            summary::HEY,
+            ycsb::YCSB,
+            "of YCSB, but the results before it are from hey",
+        ),
+        (
+            summary::HEY,
+            summary::OHA,
+            "of oha, but the results before it are from hey",
+        ),
+    ] {
+        let (_, why) = refused(&format!("{first}{second}"));
+        assert!(why.contains(expected), "{why}");
+    }
+}
+
+#[test]
+fn the_number_of_runs_in_a_file_is_limited() {
+    for text in [ycsb::YCSB, summary::HEY] {
+        assert_eq!(trials(&text.repeat(1_000)).len(), 1_000);
+        let (_, why) = refused(&text.repeat(1_001));
+        assert!(why.contains("at most 1000"), "{why}");
+    }
+}

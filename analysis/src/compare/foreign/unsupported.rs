@@ -1,0 +1,25 @@
+//! Recognises output that `compare` does not read, so that messages can name it.
+
+/// Texts that only one kind of output has, and its name.
+const MARKS: [(&str, &str); 14] = [
+    ("Transfer/sec:", "the output of wrk"),
+    ("http_req_duration", "the output of k6"),
+    ("iteration_duration", "the output of k6"),
+    ("[total, rate", "the output of vegeta"),
+    ("\"latencies\":", "the output of vegeta"),
+    ("summary = ", "the output of JMeter"),
+    ("timeStamp,elapsed,", "the output of JMeter"),
+    ("<testResults", "the output of JMeter"),
+    ("Label,# Samples,", "the output of JMeter"),
+    ("- Takes(s):", "the output of go-ycsb"),
+    ("\"RunTime(ms)\"", "YCSB's JSON"),
+    ("\"successRate\"", "oha's JSON"),
+    ("request-start,DNS", "oha's CSV"),
+    ("response-time,DNS", "hey's CSV"),
+];
+
+/// Returns the name of the unsupported output in `text`, if it has any.
+pub(super) fn find(text: &str) -> Option<&'static str> {
+    let found = MARKS.iter().find(|(mark, _)| text.contains(mark));
+    found.map(|(_, name)| *name)
+}

@@ -1,0 +1,72 @@
+//! Reads the text output of YCSB: lines such as `[READ], 99thPercentileLatency(us), 812`.
+//!
+//! Each start of the client prints one phase: a load of the records, or a run of the workload.
+
+mod phase;
+mod section;
+
+use phase::Phase;
+
+use super::error::Unreadable;
+use super::line::Line;
+use super::run::{Content, MAX_RUNS, check_room};
+use super::warning::{Gap, Warning};
+
+/// Parts of the lines whose figures are compared.
+const FIGURES: [&str; 3] = ["Throughput(ops/sec)", "PercentileLatency(", "Return="];
+
+/// Returns the runs; there are none if YCSB did not write the text.
+pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
+    let mut phases: Vec<Phase<'_>> = Vec::new();
+    let mut stray = None;
+    for line in lines {
+        let Some((section, name, value)) = fields(line.text) else {
+            if FIGURES.iter().any(|figure| line.text.contains(figure)) {
+                stray.get_or_insert(line.number);
+            }
+            continue;
+        };
+        if phases
+            .last()
+            .is_none_or(|phase| phase.ends_before(section, name))
+        {
+            check_room(phases.len(), MAX_RUNS, "runs", line.number)?;
+            phases.push(Phase::new(line.number));
+        }
+        let phase = phases.last_mut().expect("one was just begun");
+        phase.take(section, name, value, &line)?;
+    }
+    phases.retain(Phase::has_figures);
+    let mut content = trials(phases);
+    let stray = stray.map(|line| Gap::StrayFigure(line).into());
+    content.warnings.extend(stray);
+    Ok(content)
+}
+
+/// Makes a trial of each run of the workload, together with its load if each has one. Without such
+/// runs, the loads are the trials.
+fn trials(phases: Vec<Phase<'_>>) -> Content {
+    let (loads, runs): (Vec<_>, Vec<_>) = phases.into_iter().partition(Phase::only_inserts);
+    let mut content = Content::default();
+    if loads.len() == runs.len() {
+        for (load, run) in loads.iter().zip(&runs) {
+            let mut trial = load.to_run("load ");
+            trial.append(run.to_run(""));
+            content.runs.push(trial);
+        }
+        return content;
+    }
+    if !loads.is_empty() && !runs.is_empty() {
+        content.warnings.push(Warning::LoadsLeftOut);
+    }
+    let phases = if runs.is_empty() { loads } else { runs };
+    content.runs = phases.iter().map(|phase| phase.to_run("")).collect();
+    content
+}
+
+/// Splits a line into section, name and value.
+fn fields(line: &str) -> Option<(&str, &str, &str)> {
+    let (section, rest) = line.strip_prefix('[')?.split_once("],")?;
+    let (name, value) = rest.split_once(',')?;
+    Some((section.trim(), name.trim(), value.trim()))
+}

@@ -1,0 +1,288 @@
+//! Turns the sections of one phase into operations.
+//!
+//! The total throughput includes failed operations, which the lines `Return=` count. Many sections
+//! repeat the operations of others, and must not be counted again:
+//!
+//! | section | contents |
+//! |---|---|
+//! | `READ-FAILED`, `READ-NOT_FOUND` | the latencies of failed reads |
+//! | `Intended-READ` | the reads again, timed from when they were due |
+//! | `HdrREAD` with `BucketREAD` or `RawREAD` | the same reads in two measurement types |
+//! | `READ-MODIFY-WRITE` | pairs of a read and an update, whether or not these failed |
+//! | `VERIFY` | the client's check of each read's values |
+
+use super::section::Section;
+use crate::compare::foreign::error::Unreadable;
+use crate::compare::foreign::line::Line;
+use crate::compare::foreign::operation::{Operation, share};
+use crate::compare::foreign::run::{Run, Tool, check_room};
+use crate::compare::foreign::warning::{Gap, Warning, agree};
+use crate::data::ALL;
+
+const OVERALL: &str = "OVERALL";
+const READ: &str = "READ";
+const UPDATE: &str = "UPDATE";
+const READ_MODIFY_WRITE: &str = "READ-MODIFY-WRITE";
+const VERIFY: &str = "VERIFY";
+const INTENDED: &str = "Intended-";
+
+/// Sections about the client's own work. Those after `VERIFY` come from `measurement.trackjvm`, and
+/// print memory and threads as if they were latencies.
+const OF_CLIENT: [&str; 7] = [
+    "CLEANUP",
+    VERIFY,
+    "THREAD_COUNT",
+    "USED_MEM_MB",
+    "SYS_LOAD_AVG",
+    "GCS",
+    "GCS_TIME",
+];
+
+/// The most sections of a phase. With all options, YCSB prints about a hundred.
+const MAX_SECTIONS: usize = 1_000;
+
+/// The output of one start of the client.
+#[derive(Default)]
+pub(super) struct Phase<'a> {
+    /// The line where the phase begins.
+    line: u64,
+    /// Its lines.
+    text: String,
+    runtime_ms: Option<f64>,
+    ops_per_s: Option<f64>,
+    sections: Vec<Section<'a>>,
+}
+
+/// Numbers of operations.
+#[derive(Clone, Copy, Default)]
+struct Counts {
+    all: f64,
+    failed: f64,
+}
+
+impl Counts {
+    fn failed_share(self) -> f64 {
+        share(self.failed, self.all - self.failed)
+    }
+}
+
+impl<'a> Phase<'a> {
+    pub(super) fn new(line: u64) -> Self {
+        Phase {
+            line,
+            ..Phase::default()
+        }
+    }
+
+    /// Whether a line with this section and name begins the next phase.
+    pub(super) fn ends_before(&self, section: &str, name: &str) -> bool {
+        let repeats = match name {
+            "RunTime(ms)" => self.runtime_ms.is_some(),
+            "Throughput(ops/sec)" => self.ops_per_s.is_some(),
+            _ => return false,
+        };
+        section == OVERALL && (repeats || self.sections.iter().any(Section::is_measured))
+    }
+
+    pub(super) fn take(
+        &mut self,
+        section: &'a str,
+        name: &'a str,
+        value: &str,
+        line: &Line<'_>,
+    ) -> Result<(), Unreadable> {
+        self.text.extend([section, name, value]);
+        match (section, name) {
+            (OVERALL, "RunTime(ms)") => self.runtime_ms = Some(line.value(value)?),
+            (OVERALL, "Throughput(ops/sec)") => self.ops_per_s = Some(line.value(value)?),
+            (OVERALL, _) => {}
+            _ if self.repeats_hdr(section) => {}
+            _ => {
+                let section = section.strip_prefix("Hdr").unwrap_or(section);
+                let count = self.sections.len();
+                let at = self.sections.iter().position(|of| of.name == section);
+                if at.is_none() {
+                    check_room(count, MAX_SECTIONS, "sections in a run", line.number)?;
+                    self.sections.push(Section::new(section));
+                }
+                self.sections[at.unwrap_or(count)].take(name, value, line)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a section is the second of two measurement types. The first is more precise, or as
+    /// precise, and has the statuses.
+    fn repeats_hdr(&self, section: &str) -> bool {
+        let name = section
+            .strip_prefix("Bucket")
+            .or(section.strip_prefix("Raw"));
+        name.is_some_and(|name| self.section(name).is_some())
+    }
+
+    pub(super) fn has_figures(&self) -> bool {
+        self.ops_per_s.is_some() || self.compared().next().is_some()
+    }
+
+    pub(super) fn only_inserts(&self) -> bool {
+        let mut requests = self.requests().peekable();
+        requests.peek().is_some() && requests.all(|section| section.name == "INSERT")
+    }
+
+    fn section(&self, name: &str) -> Option<&Section<'a>> {
+        self.sections.iter().find(|section| section.name == name)
+    }
+
+    /// The sections whose latencies are compared.
+    fn compared(&self) -> impl Iterator<Item = &Section<'a>> {
+        self.sections.iter().filter(|section| {
+            let name = without_intended(section.name);
+            let of_failures = name.rsplit_once('-').is_some_and(|(op, status)| {
+                status == "FAILED" || self.section(op).is_some_and(|of| of.has_status(status))
+            });
+            section.is_measured() && !OF_CLIENT.contains(&name) && !of_failures
+        })
+    }
+
+    /// The sections that count requests to the database. YCSB gives each request a status, unless
+    /// somebody has removed these lines.
+    fn requests(&self) -> impl Iterator<Item = &Section<'a>> {
+        let has_statuses = self.compared().any(Section::has_statuses);
+        self.compared().filter(move |section| {
+            let repeats = section.name.starts_with(INTENDED) || section.name == READ_MODIFY_WRITE;
+            section.has_statuses() || !has_statuses && !repeats
+        })
+    }
+
+    /// Returns the counts of a kind of request.
+    fn counts(&self, name: &str) -> Counts {
+        let operations = |name: &str| self.section(name).and_then(|of| of.operations);
+        let [succeeded, failed] = match self.section(name) {
+            Some(section) if section.has_statuses() => {
+                [true, false].map(|succeeded| section.with_status(succeeded))
+            }
+            _ => [name, &format!("{name}-FAILED")].map(|name| operations(name).unwrap_or(0.0)),
+        };
+        // A read that returns wrong values has failed, and a failed read fails its check.
+        let checks = self.section(VERIFY).filter(|_| name == READ);
+        let wrong = checks.map_or(0.0, |checks| checks.with_status(false));
+        let all = succeeded + failed;
+        let failed = failed.max(wrong).min(all);
+        Counts { all, failed }
+    }
+
+    /// Returns the counts of read-modify-writes. YCSB does not say which of them failed, so each
+    /// failure of a part counts as one.
+    fn composites(&self) -> Counts {
+        let all = self.counts(READ_MODIFY_WRITE).all;
+        let failed = all * self.composites_failed_share();
+        Counts { all, failed }
+    }
+
+    fn composites_failed_share(&self) -> f64 {
+        let parts = [READ, UPDATE].map(|part| self.counts(part).failed_share());
+        (parts[0] + parts[1]).min(1.0)
+    }
+
+    /// Returns the counts of the operations that the throughput covers: a read-modify-write is one.
+    fn total(&self) -> Counts {
+        let is_part = |name| [READ, UPDATE].contains(&name);
+        let is_request = self.requests().any(|of| of.name == READ_MODIFY_WRITE);
+        let composites = if is_request {
+            Counts::default()
+        } else {
+            self.composites()
+        };
+        self.requests().fold(composites, |total, section| {
+            let counts = self.counts(section.name);
+            let parts = if is_part(section.name) {
+                composites.all
+            } else {
+                0.0
+            };
+            let alone = (counts.all - parts).max(0.0);
+            Counts {
+                all: total.all + alone,
+                failed: total.failed + alone * counts.failed_share(),
+            }
+        })
+    }
+
+    /// Returns the phase's results, with `prefix` before the names of its operations.
+    pub(super) fn to_run(&self, prefix: &str) -> Run {
+        let total = self.total();
+        let requests: Vec<&str> = self.requests().map(|section| section.name).collect();
+        let (mut operations, mut warnings) = (Vec::new(), Vec::new());
+        for section in self.compared() {
+            let failed = match without_intended(section.name) {
+                name if requests.contains(&name) => self.counts(name).failed_share(),
+                READ_MODIFY_WRITE => self.composites_failed_share(),
+                // The parts of other sections without statuses are unknown.
+                _ => total.failed_share(),
+            };
+            let name = format!("{prefix}{}", section.name.to_lowercase());
+            let [p50, p99] = section.percentiles();
+            if p99.is_none() {
+                let (op, hint) = (name.clone(), section.p99_hint());
+                warnings.push(Gap::P99 { op, hint }.into());
+            }
+            let in_mix = prefix.is_empty() && requests.contains(&section.name);
+            let counts = in_mix.then(|| self.counts(section.name));
+            operations.push(Operation {
+                name,
+                ok_per_s: None,
+                failed,
+                mix_count: counts.unwrap_or_default().all,
+                p50,
+                p99,
+            });
+        }
+        let name = format!("{prefix}{ALL}");
+        // YCSB prints the time first, so a throughput without it is an extract and not cut off.
+        if operations.is_empty() && self.runtime_ms.is_some() {
+            let op = name.clone();
+            warnings.push(Gap::P99 { op, hint: "" }.into());
+        }
+        let (ok_per_s, warning) = self.ok_per_s(total);
+        warnings.extend(warning);
+        operations.push(Operation {
+            name,
+            ok_per_s,
+            failed: total.failed_share(),
+            mix_count: 0.0,
+            p50: None,
+            p99: None,
+        });
+        Run {
+            tool: Tool::Ycsb,
+            line: self.line,
+            text: self.text.clone(),
+            operations,
+            warnings,
+        }
+    }
+
+    /// Returns the rate of successful operations, and what is doubtful about it.
+    fn ok_per_s(&self, total: Counts) -> (Option<f64>, Option<Warning>) {
+        let Some(ops_per_s) = self.ops_per_s else {
+            return (None, Some(Gap::Throughput.into()));
+        };
+        let without_failures = Some(ops_per_s * (1.0 - total.failed_share()));
+        if total.all < 1.0 && ops_per_s > 0.0 {
+            return (without_failures, Some(Warning::NoCounts));
+        }
+        let Some(stated) = self.runtime_ms.map(|ms| ops_per_s * ms / 1_000.0) else {
+            return (without_failures, None);
+        };
+        let succeeded = total.all - total.failed;
+        // A load retries a failed insert or stops, and its throughput covers only the successes.
+        if self.only_inserts() && agree(stated, succeeded) && stated < total.all - 0.5 {
+            return (Some(ops_per_s), None);
+        }
+        (without_failures, Warning::of_counts(stated, total.all))
+    }
+}
+
+fn without_intended(section: &str) -> &str {
+    section.strip_prefix(INTENDED).unwrap_or(section)
+}

@@ -1,0 +1,126 @@
+//! Collects the figures of one section, such as `[READ]`, for every `measurementtype`.
+
+use crate::compare::foreign::error::{Reason, Unreadable};
+use crate::compare::foreign::line::{Line, number};
+use crate::compare::foreign::operation::Latency;
+
+/// The statuses of successful operations; early versions have numbers.
+const SUCCEEDED: [&str; 3] = ["OK", "BATCHED_OK", "0"];
+
+/// One millisecond in microseconds.
+const MS: f64 = 1_000.0;
+
+/// The figures of one section.
+#[derive(Default)]
+pub(super) struct Section<'a> {
+    pub(super) name: &'a str,
+    /// The number of recorded latencies. Since version 0.6 it excludes failures.
+    pub(super) operations: Option<f64>,
+    /// The number of operations by status.
+    statuses: Vec<(&'a str, f64)>,
+    /// Whether latencies are rounded to milliseconds although they are printed in another unit.
+    in_ms: bool,
+    p50: Option<Latency>,
+    p99: Option<Latency>,
+}
+
+impl<'a> Section<'a> {
+    pub(super) fn new(name: &'a str) -> Self {
+        Section {
+            name,
+            ..Section::default()
+        }
+    }
+
+    pub(super) fn take(
+        &mut self,
+        name: &'a str,
+        value: &str,
+        line: &Line<'_>,
+    ) -> Result<(), Unreadable> {
+        if matches!(name, "Operations" | "Total Operations") {
+            line.set(&mut self.operations, line.value(value)?)?;
+        } else if name == "LatencyVariance(us)" {
+            // Only the histogram with buckets of one millisecond prints this line.
+            self.in_ms = true;
+        } else if let Some(status) = name.strip_prefix("Return=") {
+            if self.has_status(status) {
+                return Err(Reason::Repeated.at(line.number));
+            }
+            self.statuses.push((status, number(value, line.number)?));
+            // Without a line break, the file may be cut off. It is complete if the counts add up.
+            if !line.whole && !self.adds_up() {
+                return Err(line.cut_off());
+            }
+        } else if let Some((percent, unit)) = percentile(name) {
+            let slot = match percent {
+                50.0 => &mut self.p50,
+                99.0 => &mut self.p99,
+                _ => return Ok(()),
+            };
+            if !line.whole {
+                return Err(line.cut_off());
+            }
+            let unreadable = || Reason::NoLatency(format!("{value} {unit}")).at(line.number);
+            line.set(slot, Latency::of(value, unit).ok_or_else(unreadable)?)?;
+        }
+        Ok(())
+    }
+
+    /// Whether the section is about operations. Others are about the client's JVM.
+    pub(super) fn is_measured(&self) -> bool {
+        self.operations.is_some() || self.has_statuses() || self.p99.is_some() || self.p50.is_some()
+    }
+
+    pub(super) fn has_statuses(&self) -> bool {
+        !self.statuses.is_empty()
+    }
+
+    pub(super) fn has_status(&self, status: &str) -> bool {
+        self.statuses.iter().any(|(known, _)| *known == status)
+    }
+
+    /// Returns how many operations have a status of success, or of failure.
+    pub(super) fn with_status(&self, succeeded: bool) -> f64 {
+        let statuses = self.statuses.iter();
+        let statuses = statuses.filter(|(status, _)| SUCCEEDED.contains(status) == succeeded);
+        statuses.map(|(_, count)| count).sum()
+    }
+
+    /// Returns the p50 and the p99.
+    pub(super) fn percentiles(&self) -> [Option<Latency>; 2] {
+        let step_us = if self.in_ms { MS } else { 0.0 };
+        [self.p50, self.p99].map(|latency| latency.map(|latency| latency.in_steps_of(step_us)))
+    }
+
+    /// Says how to get the p99 that the section lacks.
+    pub(super) fn p99_hint(&self) -> &'static str {
+        match self.operations {
+            Some(0.0) => "",
+            _ if self.in_ms => " (it is above the last bucket: raise histogram.buckets)",
+            _ => " (measurementtype=hdrhistogram prints it by default)",
+        }
+    }
+
+    /// Whether the statuses count as many operations as there are latencies.
+    #[allow(clippy::float_cmp, reason = "counts are whole numbers")]
+    fn adds_up(&self) -> bool {
+        let succeeded = self.with_status(true);
+        let all = succeeded + self.with_status(false);
+        self.operations
+            .is_none_or(|operations| operations == succeeded || operations == all)
+    }
+}
+
+/// Returns the percentage and the unit of a name such as `99thPercentileLatency(us)`, or of `p99`,
+/// which `measurementtype=raw` prints.
+fn percentile(name: &str) -> Option<(f64, &str)> {
+    let (percent, unit) = match name.split_once("PercentileLatency(") {
+        Some((ordinal, unit)) => (
+            ordinal.trim_end_matches(char::is_alphabetic),
+            unit.trim_end_matches(')'),
+        ),
+        None => (name.strip_prefix('p')?, "us"),
+    };
+    Some((percent.parse().ok()?, unit))
+}
