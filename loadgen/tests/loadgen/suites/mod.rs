@@ -132,7 +132,7 @@ fn the_default_suite_takes_less_than_three_minutes() {
     assert_eq!(suite.replicas, [1, 3, 5]);
     let (runs, time) = runs_and_time(&suite);
     // `workloads/README.md` states this number.
-    assert_eq!(runs, 156);
+    assert_eq!(runs, 172);
     assert!(time <= Duration::from_secs(170), "{time:?}");
 }
 
