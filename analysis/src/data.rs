@@ -1,6 +1,7 @@
 //! Everything that was read of one result directory or several.
 
 use telegraft_loadgen::results::{Environment, ProbeRow, Problem, ResultsError};
+use telegraft_loadgen::suite::Workload;
 
 use crate::AnalysisError;
 use crate::stress::Stress;
@@ -31,6 +32,8 @@ pub(crate) struct Source {
     pub(crate) name: String,
     /// The text of `suite.toml`.
     pub(crate) suite: Option<String>,
+    /// The workloads in `suite.toml`; none if it cannot be loaded.
+    pub(crate) workloads: Vec<Workload>,
     /// The machine and the build.
     pub(crate) environment: Option<Environment>,
     /// The number of runs, or of shares of runs.

@@ -65,6 +65,7 @@ impl Data {
         }
         let source = Source {
             name,
+            workloads: read.workloads(),
             suite: read.suite.take(),
             environment: read.environment.take(),
             runs: read.runs.len(),

@@ -13,6 +13,7 @@ use telegraft_loadgen::results::{
     ClusterRow, Environment, EventRow, IntervalRow, ProbeRow, Problem, ResultDir, ResultsError,
     Row, RunRow, Shard, StageRow,
 };
+use telegraft_loadgen::suite::{self, Overrides, Workload};
 
 use crate::circumstances;
 use crate::run::Run;
@@ -153,6 +154,19 @@ impl Directory {
             }
         }
         data
+    }
+
+    /// Returns the workloads that `suite.toml` describes, without the changes of `[[also]]` tables. A report
+    /// can do without them, so a file that cannot be loaded is no problem.
+    pub(crate) fn workloads(&self) -> Vec<Workload> {
+        let path = self.dir.path().join("suite.toml");
+        let is_resolved = |text: &String| text.contains("\n[workload.");
+        let path = path.to_str().filter(|_| self.suite.iter().any(is_resolved));
+        let Some(Ok(suite)) = path.map(|path| suite::load(path, &Overrides::default())) else {
+            return Vec::new();
+        };
+        let of_parts = suite.also.into_iter().flat_map(|part| part.workloads);
+        suite.workloads.into_iter().chain(of_parts).collect()
     }
 
     /// Lists the runs that a resumed suite measured on another machine or with another build.

@@ -11,6 +11,7 @@
 mod fixtures;
 mod shards;
 mod stress;
+mod sweeps;
 
 use std::fs;
 use std::path::{Path, PathBuf};

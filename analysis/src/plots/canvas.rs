@@ -11,7 +11,7 @@ use plotters_backend::{FontFamily, FontStyle};
 
 use super::backend::{Drawing, Element, Recorder, TENTHS};
 use super::style::{Paint, Role, Shape};
-use super::text::SIZE;
+use super::text::{LINE_HEIGHT, SIZE, float};
 
 /// The width of a plot, in pixels. Text of [`SIZE`] stays readable if the plot is scaled down to
 /// 390.
@@ -84,6 +84,14 @@ impl Canvas {
     /// Draws text that is vertically centred at `at`.
     pub(super) fn text(&self, at: (f64, f64), text: &str, side: Side) {
         self.styled(at, text, side, Role::Ink, FontStyle::Normal);
+    }
+
+    /// Draws lines of text below each other. The first begins at `(x, y)`.
+    pub(super) fn lines(&self, (x, y): (f64, f64), lines: &[String], font: FontStyle) {
+        for (nth, text) in lines.iter().enumerate() {
+            let at = (x, y + float(nth) * LINE_HEIGHT);
+            self.styled(at, text, Side::Right, Role::Ink, font);
+        }
     }
 
     /// Draws text with a colour and a font style.

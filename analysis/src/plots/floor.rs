@@ -61,7 +61,7 @@ pub(crate) fn draw(input: &Floor) -> Plot {
         let y = Scale::log(values.into_iter());
         let frame = Frame::column(&[&y], top, bottom, left, left + WIDTH / 2.0);
         let panel = Panel::new(&canvas, frame, Scale::log(floors()), y);
-        panel.axes(Some("network and disk alone (ms)"), name);
+        panel.axes(Some("network and disk (ms)"), name);
         panel
     };
     let medians = points().filter_map(|point| point.p50_ms.and_then(sane));

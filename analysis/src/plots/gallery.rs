@@ -7,8 +7,8 @@ use super::floor::{self, Floor};
 use super::lag::{self, Lag};
 use super::offered::{self, Offered};
 use super::percentiles::{self, Percentiles};
-use super::replicas::{self, Ceiling, Estimate, Quantity, Replicas, Value};
 use super::stages::{self, Configuration, Stages};
+use super::sweep::{self, Ceiling, Estimate, Quantity, Sweep, Value};
 use super::text::escape;
 use super::timeline::{self, Timeline};
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
@@ -64,27 +64,29 @@ pub(super) fn percentiles_input() -> Percentiles {
             "percentiles-write-heavy-send",
             "Response times of send, write-heavy",
         ),
-        series: series
-            .into_iter()
-            .map(
-                |(label, colour, scale_ms, tail, smallest_rest, beyond_timeout)| {
-                    percentiles::Series {
-                        label: label.to_owned(),
-                        colour,
-                        points: quantiles(scale_ms, tail, smallest_rest),
-                        beyond_timeout,
-                    }
-                },
-            )
-            .collect(),
+        panels: vec![
+            series
+                .into_iter()
+                .map(
+                    |(label, colour, scale_ms, tail, smallest_rest, beyond_timeout)| {
+                        percentiles::Series {
+                            label: label.to_owned(),
+                            colour,
+                            points: quantiles(scale_ms, tail, smallest_rest),
+                            beyond_timeout,
+                        }
+                    },
+                )
+                .collect(),
+        ],
     }
 }
 
 /// Returns the point of a configuration with three trials.
-fn replica_point(replicas: u32, trials: [f64; 3], spread: f64) -> replicas::Point {
+fn replica_point(replicas: usize, trials: [f64; 3], spread: f64) -> sweep::Point {
     let value = trials.iter().sum::<f64>() / 3.0;
-    replicas::Point {
-        replicas,
+    sweep::Point {
+        place: replicas / 2,
         value: Value::Known(Estimate {
             value,
             interval: Some((value - spread, value + spread)),
@@ -100,18 +102,25 @@ fn workloads(names: &[&str]) -> Vec<(String, Colour)> {
         .collect()
 }
 
-pub(super) fn replicas_input() -> Replicas {
+pub(super) fn replicas_input() -> Sweep {
     let ceiling = |label: &str, value| Ceiling {
         label: label.to_owned(),
-        value,
+        value: Estimate {
+            value,
+            interval: None,
+        },
     };
-    Replicas {
+    Sweep {
         heading: heading("replicas", "Throughput by number of replicas"),
         what: "Operations per second".to_owned(),
+        axis: "replicas".to_owned(),
+        places: ["1", "3", "5"].map(str::to_owned).to_vec(),
+        bars: false,
         series: workloads(&["write-heavy", "read-heavy"]),
         quantities: vec![Quantity {
             axis: "throughput (successful operations/s)".to_owned(),
             name: String::new(),
+            title: String::new(),
             points: vec![
                 vec![
                     replica_point(1, [25_400.0, 26_300.0, 25_800.0], 1_300.0),
@@ -133,7 +142,7 @@ pub(super) fn replicas_input() -> Replicas {
 }
 
 /// Two quantities side by side, one of which is unknown at five replicas.
-pub(super) fn latency_replicas_input() -> Replicas {
+pub(super) fn latency_replicas_input() -> Sweep {
     let quantity = |name: &str, factor: f64| {
         let point = |replicas, ms: f64| {
             let mut point = replica_point(replicas, [ms * factor; 3], ms * factor * 0.15);
@@ -144,6 +153,7 @@ pub(super) fn latency_replicas_input() -> Replicas {
         Quantity {
             axis: format!("{name} response time (ms)"),
             name: format!("{name} in ms"),
+            title: String::new(),
             points: vec![
                 points([2.2, 3.3, 4.2]),
                 points([1.7, 2.5, 3.1]),
@@ -154,9 +164,12 @@ pub(super) fn latency_replicas_input() -> Replicas {
     };
     let mut p99 = quantity("p99", 2.4);
     p99.points[2][2].value = Value::BeyondTimeout;
-    Replicas {
+    Sweep {
         heading: heading("latency-replicas", "Response time by number of replicas"),
         what: "Response time".to_owned(),
+        axis: "replicas".to_owned(),
+        places: ["1", "3", "5"].map(str::to_owned).to_vec(),
+        bars: false,
         series: workloads(&["write-heavy", "read-heavy", "chat"]),
         quantities: vec![quantity("p50", 1.0), p99],
     }
@@ -406,8 +419,8 @@ pub(super) fn floor_input() -> Floor {
 pub(super) fn all() -> Vec<Plot> {
     vec![
         percentiles::draw(&percentiles_input()),
-        replicas::draw(&replicas_input()),
-        replicas::draw(&latency_replicas_input()),
+        sweep::draw(&replicas_input()),
+        sweep::draw(&latency_replicas_input()),
         offered::draw(&offered_input(None)),
         offered::draw(&offered_input(Some(20.0))),
         timeline::draw(&timeline_input(60)),
@@ -423,16 +436,15 @@ pub(super) fn all() -> Vec<Plot> {
 /// Plots of extreme inputs.
 pub(super) fn extremes() -> Vec<Plot> {
     let long = "a label that is far longer than anyone would write, ".repeat(8);
+    let series = |nth: u8| percentiles::Series {
+        label: format!("series {nth}"),
+        colour: Colour::Hue(usize::from(nth)),
+        points: quantiles(1.0 + f64::from(nth) / 3.0, 0.5, 1e-2),
+        beyond_timeout: false,
+    };
     let crowd = Percentiles {
-        heading: heading("extreme-crowd", "A thousand lines"),
-        series: (0..1_000_u32)
-            .map(|nth| percentiles::Series {
-                label: format!("series {nth}"),
-                colour: Colour::Hue(usize::try_from(nth).unwrap()),
-                points: quantiles(1.0 + f64::from(nth) / 3.0, 0.5, 1e-4),
-                beyond_timeout: false,
-            })
-            .collect(),
+        heading: heading("extreme-crowd", "Two panels"),
+        panels: vec![(0..6).map(series).collect(), (6..9).map(series).collect()],
     };
     let mut labels = replicas_input();
     labels.heading = heading("extreme-labels", "Long labels, no intervals, huge values");
@@ -475,8 +487,8 @@ pub(super) fn extremes() -> Vec<Plot> {
     vec![
         percentiles::draw(&crowd),
         percentiles::draw(&Percentiles::default()),
-        replicas::draw(&labels),
-        replicas::draw(&Replicas::default()),
+        sweep::draw(&labels),
+        sweep::draw(&Sweep::default()),
         offered::draw(&single),
         offered::draw(&Offered::default()),
         timeline::draw(&marked),

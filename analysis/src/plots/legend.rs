@@ -1,8 +1,10 @@
 //! The legend, which is above the panels so that it covers no data.
 
-use super::canvas::{Canvas, Side, WIDTH, line};
+use plotters_backend::FontStyle;
+
+use super::canvas::{Canvas, WIDTH, line};
 use super::style::{Look, Paint, Role, Shape};
-use super::text::{SIZE, fit, width};
+use super::text::{SIZE, float, width, wrap};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
 pub(super) const MOST_SERIES: usize = 10;
@@ -61,8 +63,8 @@ impl Symbol {
 
 /// The entries, arranged in rows.
 pub(super) struct Legend {
-    /// For each entry: the row, counted from 0, the distance from the left, the symbol and the label.
-    entries: Vec<(f64, f64, Symbol, String)>,
+    /// For each entry: the row, counted from 0, the distance from the left, the symbol and the lines of the label.
+    entries: Vec<(f64, f64, Symbol, Vec<String>)>,
     pub(super) height: f64,
 }
 
@@ -91,13 +93,19 @@ impl Legend {
         let (mut x, mut row) = (MARGIN, 0.0);
         let mut placed = Vec::new();
         for (symbol, label) in entries {
-            let label = fit(&label, SIZE, WIDTH - LINE_WIDTH - LABEL_GAP - 2.0 * MARGIN);
-            let wide = symbol.width() + width(&label, SIZE);
+            let most = WIDTH - LINE_WIDTH - LABEL_GAP - 2.0 * MARGIN;
+            let lines = wrap(&label, most, FontStyle::Normal);
+            let wide = match lines.as_slice() {
+                [] => symbol.width(),
+                [only] => symbol.width() + width(only, SIZE),
+                _ => WIDTH,
+            };
             if x > MARGIN && x + wide > WIDTH - MARGIN {
                 (x, row) = (MARGIN, row + 1.0);
             }
-            placed.push((row, x, symbol, label));
-            x += wide + ENTRY_GAP;
+            let further_rows = float(lines.len().saturating_sub(1));
+            placed.push((row, x, symbol, lines));
+            (x, row) = (x + wide + ENTRY_GAP, row + further_rows);
         }
         let height = if placed.is_empty() {
             0.0
@@ -139,7 +147,7 @@ impl Legend {
                 }
                 Symbol::None => {}
             }
-            canvas.text((label_x, y), label, Side::Right);
+            canvas.lines((label_x, y), label, FontStyle::Normal);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Draws plots as SVG and PDF from plain numbers, without touching files.
 //!
-//! Each plot has its own module with its input: [`percentiles`], [`replicas`], [`offered`],
+//! Each plot has its own module with its input: [`percentiles`], [`sweep`], [`offered`],
 //! [`timeline`], [`faults`], [`stages`],
 //! [`floor`] and [`lag`]. The names of the inputs contain their units.
 //! Unknown values are `None`; numbers that are not finite count as unknown. Every input can be
@@ -30,12 +30,14 @@ pub(crate) mod floor;
 pub(crate) mod lag;
 pub(crate) mod offered;
 pub(crate) mod percentiles;
-pub(crate) mod replicas;
 pub(crate) mod stages;
+pub(crate) mod sweep;
 pub(crate) mod timeline;
 pub(crate) mod trend;
 
 pub(crate) use style::Colour;
+// The plot of a comparison takes its `Estimate` from this path.
+pub(crate) use sweep as replicas;
 
 #[cfg(test)]
 mod gallery;
@@ -47,6 +49,9 @@ pub(crate) const SVG_CLASS: &str = "telegraft-plot";
 
 /// The producer in the properties of the PDF. It identifies the plots of earlier reports.
 pub(crate) const PDF_PRODUCER: &str = "telegraft report";
+
+/// The most lines in a panel that readers can tell apart.
+pub(crate) const MOST_LINES: usize = 6;
 
 /// A drawn plot.
 #[derive(Clone, Debug, Eq, PartialEq)]

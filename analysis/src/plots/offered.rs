@@ -138,7 +138,7 @@ fn entries(input: &Offered, looks: &[Look], beyond: bool, invalid: bool) -> Vec<
         let (solid, shape) = (look.line.dashed(0), look.shape);
         entries.push((
             Symbol::Line(solid, Some(shape)),
-            format!("{} p99", series.label),
+            format!("{}: p99", series.label),
         ));
         entries.push((
             Symbol::Line(solid.dashed(DOTTED), Some(shape)),

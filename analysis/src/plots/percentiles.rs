@@ -2,10 +2,10 @@
 //! that from 99 % to 99.9 %.
 
 use super::canvas::Canvas;
-use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
+use super::legend::{Legend, Symbol, of_series};
 use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
-use super::style::{Shape, looks};
+use super::style::{Look, Shape, looks};
 use super::text::{list, sane, three_digits};
 use super::{Colour, Heading, Plot};
 
@@ -13,8 +13,8 @@ use super::{Colour, Heading, Plot};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Percentiles {
     pub(crate) heading: Heading,
-    /// One line per series. Only the first [`MOST_SERIES`] are drawn.
-    pub(crate) series: Vec<Series>,
+    /// The series of each panel. Panels are below each other, with equal axes and their own legends.
+    pub(crate) panels: Vec<Vec<Series>>,
 }
 
 /// The latencies of one configuration.
@@ -33,33 +33,66 @@ pub(crate) struct Series {
 /// The quantiles with markers.
 const MARKED: [f64; 7] = [0.5, 0.9, 0.99, 0.999, 0.9999, 0.99999, 0.999_999];
 
+/// The distance between two panels, in pixels.
+const GAP: f64 = 16.0;
+
 /// Draws the plot.
 pub(crate) fn draw(input: &Percentiles) -> Plot {
-    let shown = &input.series[..input.series.len().min(MOST_SERIES)];
-    let lines: Vec<Vec<(f64, f64)>> = shown.iter().map(line).collect();
+    let nothing = [Vec::new()];
+    let panels = match &input.panels[..] {
+        [] => &nothing[..],
+        some => some,
+    };
+    let all: Vec<&Series> = panels.iter().flatten().collect();
+    let lines: Vec<Vec<(f64, f64)>> = all.iter().copied().map(line).collect();
     let ends = lines.iter().filter_map(|line| line.last());
     let x = Scale::nines(ends.map(|end| end.0).fold(0.0, f64::max));
     let y = Scale::log(lines.iter().flatten().map(|point| point.1));
-    let looks = looks(shown.iter().map(|series| series.colour));
-    let labels = input.series.iter().map(|series| &*series.label);
-    let mut entries = of_series(labels, &looks);
-    let beyond = shown.iter().any(|series| series.beyond_timeout);
-    if beyond {
+
+    let high = if panels.len() > 1 { 190.0 } else { 270.0 };
+    let legends: Vec<Legend> = panels.iter().map(|series| legend(series)).collect();
+    let height = |legend: &Legend| legend.height + HEAD + 4.0 + high + NAMED_FOOT;
+    let canvas = Canvas::new(legends.iter().map(|it| height(it) + GAP).sum::<f64>() - GAP);
+    let (mut above, mut rest) = (0.0, &lines[..]);
+    for (series, legend) in panels.iter().zip(&legends) {
+        legend.draw(&canvas, above + 2.0);
+        let bottom = above + height(legend) - NAMED_FOOT;
+        let frame = Frame::beside(&[&y], bottom - high, bottom);
+        let own;
+        (own, rest) = rest.split_at(series.len());
+        draw_panel(
+            &Panel::new(&canvas, frame, x.clone(), y.clone()),
+            series,
+            own,
+        );
+        above += height(legend) + GAP;
+    }
+    let beyond = all.iter().any(|series| series.beyond_timeout);
+    input
+        .heading
+        .plot(canvas, alt(&all, &lines), &caption(beyond))
+}
+
+fn looks_of(series: &[Series]) -> Vec<Look> {
+    looks(series.iter().map(|series| series.colour))
+}
+
+fn legend(series: &[Series]) -> Legend {
+    let labels = series.iter().map(|series| &*series.label);
+    let mut entries = of_series(labels, &looks_of(series));
+    if series.iter().any(|series| series.beyond_timeout) {
         entries.push((Symbol::beyond_timeout(), "from here on >timeout".to_owned()));
     }
-    let legend = Legend::new(entries);
+    Legend::new(entries)
+}
 
-    let top = legend.height + HEAD + 4.0;
-    let bottom = top + 270.0;
-    let canvas = Canvas::new(bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
-    let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
+fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
     panel.axes(
         Some("percentile of operations"),
         "response time (ms), logarithmic",
     );
-    for ((line, look), series) in lines.iter().zip(&looks).zip(shown) {
-        panel.curve(&[thin(line, &panel)], look.line, 2.2);
+    for ((line, look), series) in lines.iter().zip(looks_of(series)).zip(series) {
+        panel.curve(&[thin(line, panel)], look.line, 2.2);
         for quantile in MARKED {
             if let Some(ms) = value_at(line, quantile, panel.x()) {
                 let at_point = panel.at(quantile, ms);
@@ -76,6 +109,9 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
     if lines.iter().all(Vec::is_empty) {
         panel.empty();
     }
+}
+
+fn caption(beyond: bool) -> Vec<String> {
     let mut caption = vec![
         "A point tells within how many milliseconds that share of all due operations was answered; \
          each nine of the horizontal axis is as wide as the one before."
@@ -88,8 +124,7 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
                 .to_owned(),
         );
     }
-    let alt = alt(shown, &lines, input.series.len());
-    input.heading.plot(canvas, alt, &caption)
+    caption
 }
 
 /// Returns the points that can be drawn.
@@ -145,11 +180,11 @@ fn at_least(line: &[(f64, f64)], quantile: f64) -> Option<f64> {
         .map(|point| point.1)
 }
 
-fn alt(shown: &[Series], lines: &[Vec<(f64, f64)>], series_count: usize) -> String {
+fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
     if lines.iter().all(Vec::is_empty) {
         return "Response time by percentile: no data.".to_owned();
     }
-    let describe = |(series, line): (&Series, &Vec<(f64, f64)>)| {
+    let describe = |(series, line): (&&Series, &Vec<(f64, f64)>)| {
         let at = |name: &str, quantile| {
             at_least(line, quantile).map(|ms| format!("{name} {} ms", three_digits(ms)))
         };
@@ -170,13 +205,8 @@ fn alt(shown: &[Series], lines: &[Vec<(f64, f64)>], series_count: usize) -> Stri
         format!("{}: {described}{end}", series.label)
     };
     let described: Vec<String> = shown.iter().zip(lines).map(describe).collect();
-    let left_out = if series_count > shown.len() {
-        format!(" {} more are not drawn.", series_count - shown.len())
-    } else {
-        String::new()
-    };
     format!(
-        "Response time by percentile, a line for each of {}. {}.{left_out}",
+        "Response time by percentile, a line for each of {}. {}.",
         shown.len(),
         list(&described, 6)
     )

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint, Ranged};
 
-use super::text::{decimal, sane};
+use super::text::{SIZE, decimal, fit, float, sane};
 
 /// The distribution of values over an axis.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -142,6 +142,20 @@ impl Scale {
             low: low - margin,
             high: high + margin,
             ticks,
+        }
+    }
+
+    /// Creates a scale with a label at each of the values 0, 1, 2 and so on.
+    pub(super) fn named(labels: &[String]) -> Scale {
+        let tick = |(at, label): (usize, &String)| Tick {
+            at: float(at),
+            label: Some(fit(label, SIZE, 200.0)),
+        };
+        Scale {
+            kind: Kind::Linear,
+            low: -0.5,
+            high: float(labels.len().max(1)) - 0.5,
+            ticks: labels.iter().enumerate().map(tick).collect(),
         }
     }
 
@@ -308,6 +322,11 @@ impl Scale {
             Kind::Log | Kind::LogFromZero => ", logarithmic",
             Kind::Linear | Kind::Nines => "",
         }
+    }
+
+    /// Whether a value lies between the ends of the axis.
+    pub(super) fn contains(&self, value: f64) -> bool {
+        (self.low..=self.high).contains(&value)
     }
 
     pub(super) fn high(&self) -> f64 {

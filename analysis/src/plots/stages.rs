@@ -7,18 +7,18 @@
 use plotters_backend::FontStyle;
 
 use super::canvas::{Canvas, Side, WIDTH, line};
-use super::legend::{Legend, Symbol, and_more};
+use super::legend::{Legend, Symbol};
 use super::panel::{Frame, NAMED_FOOT, Panel};
 use super::scale::Scale;
 use super::style::{Paint, Role};
-use super::text::{SIZE, decimal, fit, list, sane, three_digits};
+use super::text::{LINE_HEIGHT, SIZE, decimal, fit, float, list, sane, three_digits, width, wrap};
 use super::{Colour, Heading, Plot};
 
 /// The input.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stages {
     pub(crate) heading: Heading,
-    /// One bar per configuration. Only the first twelve are drawn.
+    /// One bar per configuration.
     pub(crate) configurations: Vec<Configuration>,
 }
 
@@ -37,9 +37,7 @@ pub(crate) struct Configuration {
     pub(crate) log_write_ms: Option<f64>,
 }
 
-const MOST: usize = 12;
-
-/// The height of a configuration: its label, the bar, the thin bar and a gap.
+/// The height of a configuration with a short label: its label, the bar, the thin bar and a gap.
 const LANE: f64 = 74.0;
 
 /// The fills of the stages, which also differ in lightness.
@@ -71,6 +69,16 @@ impl Configuration {
         ]
     }
 
+    /// The lines of the label, which has the numbers on its right.
+    fn label_lines(&self) -> Vec<String> {
+        let room = WIDTH - 40.0 - width(&numbers(self), SIZE);
+        wrap(&self.label, room.max(80.0), FontStyle::Bold)
+    }
+
+    fn height(&self) -> f64 {
+        LANE + float(self.label_lines().len().saturating_sub(1)) * LINE_HEIGHT
+    }
+
     /// The total of the stages that follow each other.
     fn path_ms(&self) -> f64 {
         self.stages()[..3].iter().flatten().sum()
@@ -79,30 +87,28 @@ impl Configuration {
 
 /// Draws the plot.
 pub(crate) fn draw(input: &Stages) -> Plot {
-    let all = &input.configurations;
-    let shown = &all[..all.len().min(MOST)];
+    let shown = &input.configurations;
     let ends = shown.iter().flat_map(|configuration| {
         let [queue, _, _, log_write] = configuration.stages();
         let write_ends = queue.unwrap_or(0.0) + log_write.unwrap_or(0.0);
         [configuration.path_ms(), write_ends]
     });
     let x = Scale::linear(ends, 5);
-    let mut entries: Vec<(Symbol, String)> = fills()
+    let entries: Vec<(Symbol, String)> = fills()
         .into_iter()
         .map(|(name, fill, outline)| (Symbol::Area { fill, outline }, name.to_owned()))
         .collect();
-    entries.extend(and_more(all.len() - shown.len()));
     let legend = Legend::new(entries);
 
     let head = legend.height + 14.0;
     let top = head + 12.0;
-    let lanes = f64::from(u32::try_from(shown.len().max(1)).unwrap_or(1));
+    let lanes: f64 = shown.iter().map(Configuration::height).sum();
     let frame = Frame {
         edge: 0.0,
         left: 8.0,
         right: WIDTH - 30.0,
         top,
-        bottom: top + lanes * LANE,
+        bottom: top + lanes.max(LANE),
     };
     let canvas = Canvas::new(frame.bottom + NAMED_FOOT);
     legend.draw(&canvas, 2.0);
@@ -112,7 +118,7 @@ pub(crate) fn draw(input: &Stages) -> Plot {
     let mut lane = top;
     for configuration in shown {
         draw_lane(&panel, configuration, lane);
-        lane += LANE;
+        lane += configuration.height();
     }
     if shown.is_empty() {
         panel.empty();
@@ -122,7 +128,7 @@ pub(crate) fn draw(input: &Stages) -> Plot {
          write runs while the entry is replicated, and is drawn below the commit that it overlaps."
             .to_owned(),
     ];
-    input.heading.plot(canvas, alt(shown, all.len()), &caption)
+    input.heading.plot(canvas, alt(shown), &caption)
 }
 
 fn draw_lane(panel: &Panel, configuration: &Configuration, top: f64) {
@@ -130,21 +136,14 @@ fn draw_lane(panel: &Panel, configuration: &Configuration, top: f64) {
     let stages = configuration.stages();
     let [_, _, _, log_write] = stages;
     let numbers = fit(&numbers(configuration), SIZE, WIDTH - 130.0);
-    let Frame { left, right, .. } = panel.frame;
-    let row = top + 17.0;
-    let wide = super::text::width(&numbers, SIZE);
-    let label = fit(
-        &configuration.label,
-        SIZE,
-        (right - left - wide - 30.0).max(80.0),
-    );
-    canvas.styled(
-        (left + 6.0, row),
+    let label = configuration.label_lines();
+    canvas.lines(
+        (panel.frame.left + 6.0, top + 17.0),
         &label,
-        Side::Right,
-        Role::Ink,
         FontStyle::Bold,
     );
+    let top = top + configuration.height() - LANE;
+    let row = top + 17.0;
     canvas.styled(
         (WIDTH - 8.0, row),
         &numbers,
@@ -173,7 +172,7 @@ fn draw_lane(panel: &Panel, configuration: &Configuration, top: f64) {
         bar(from, from + ms, top + 55.0, 9.0, 3);
         let label_ms = format!("{} ms", formatted_ms(ms, configuration));
         let place = panel.at(from + ms, 0.0).0 + 6.0;
-        let rightmost = WIDTH - 8.0 - super::text::width(&label_ms, SIZE);
+        let rightmost = WIDTH - 8.0 - width(&label_ms, SIZE);
         canvas.text((place.min(rightmost), top + 60.0), &label_ms, Side::Right);
     }
 }
@@ -210,7 +209,7 @@ fn numbers(configuration: &Configuration) -> String {
     format!("{}{sum}", described.join(" + "))
 }
 
-fn alt(shown: &[Configuration], all: usize) -> String {
+fn alt(shown: &[Configuration]) -> String {
     let describe = |configuration: &Configuration| {
         let names = ["queue", "commit", "apply", "own log write"];
         let stages = configuration.stages();
@@ -229,12 +228,8 @@ fn alt(shown: &[Configuration], all: usize) -> String {
     if described.is_empty() {
         return "Mean time of a write's stages: no data.".to_owned();
     }
-    let left_out = match all - shown.len() {
-        0 => String::new(),
-        more => format!(" {more} more are not drawn."),
-    };
     format!(
-        "Mean time of a write in each stage. {}.{left_out}",
+        "Mean time of a write in each stage. {}.",
         list(&described, 8)
     )
 }

@@ -17,8 +17,8 @@ use super::lag::{self, Lag};
 use super::offered::{self, Offered};
 use super::pdf;
 use super::percentiles::{self, Percentiles};
-use super::replicas::{self, Ceiling, Estimate, Quantity, Replicas, Value};
 use super::stages::{self, Configuration, Stages};
+use super::sweep::{self, Ceiling, Estimate, Quantity, Sweep, Value};
 use super::text::{self, SIZE};
 use super::timeline::{self, Timeline};
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
@@ -155,7 +155,7 @@ fn style_rules_apply_only_to_plots() {
 fn every_series_has_a_line_and_a_label() {
     let input = percentiles_input();
     let plot = percentiles::draw(&input);
-    for (nth, series) in input.series.iter().enumerate() {
+    for (nth, series) in input.panels[0].iter().enumerate() {
         assert!(plot.svg.contains(&series.label));
         // One line in the legend and one in the panel.
         let class = ["r1", "r2", "r3", "null"][nth];
@@ -169,9 +169,6 @@ fn every_series_has_a_line_and_a_label() {
 
 #[test]
 fn omissions_are_mentioned() {
-    let plot = &extremes()[0];
-    assert!(plot.svg.contains("… and 990 more"));
-    assert!(plot.alt.contains("990 more are not drawn"));
     let plot = timeline::draw(&timeline_input(3_600));
     assert!(plot.caption.contains("15 seconds"), "{}", plot.caption);
     assert!(
@@ -185,7 +182,7 @@ fn omissions_are_mentioned() {
 fn empty_plots_say_so() {
     for plot in [
         percentiles::draw(&Percentiles::default()),
-        replicas::draw(&Replicas::default()),
+        sweep::draw(&Sweep::default()),
         offered::draw(&Offered::default()),
         timeline::draw(&Timeline::default()),
         stages::draw(&Stages::default()),
@@ -226,8 +223,8 @@ fn long_runs_show_their_worst_seconds() {
 
 #[test]
 fn intervals_and_trials_are_drawn_and_described() {
-    let plot = replicas::draw(&replicas_input());
-    assert!(plot.caption.contains("95 % intervals") && plot.caption.contains("single trials"));
+    let plot = sweep::draw(&replicas_input());
+    assert!(plot.caption.contains("95 % intervals") && plot.svg.contains("single trials"));
     assert!(
         plot.alt.contains("25,800 [24,500, 27,100] at 1"),
         "{}",
@@ -239,15 +236,32 @@ fn intervals_and_trials_are_drawn_and_described() {
             estimate.interval = None;
         }
     }
-    let bare = replicas::draw(&bare);
+    let bare = sweep::draw(&bare);
     assert!(bare.caption.contains("too few trials"));
     // An interval has a stem and two ends.
     assert_eq!(curves(&plot, "l-s") - curves(&bare, "l-s"), 6 * 3);
 }
 
 #[test]
+fn an_outlying_interval_does_not_set_the_axis() {
+    let mut input = replicas_input();
+    input.quantities[0].points[1][0].value = Value::Known(Estimate {
+        value: 37_000.0,
+        interval: Some((7_000.0, 197_000.0)),
+    });
+    let plot = sweep::draw(&input);
+    check(&plot);
+    assert!(plot.svg.contains(">50,000</text>") && !plot.svg.contains(">100,000</text>"));
+    assert!(
+        plot.caption.contains("goes on beyond the axis"),
+        "{}",
+        plot.caption
+    );
+}
+
+#[test]
 fn quantities_are_side_by_side() {
-    let plot = replicas::draw(&latency_replicas_input());
+    let plot = sweep::draw(&latency_replicas_input());
     for axis in ["p50", "p99"] {
         let axis = format!(">{axis} response time (ms)</text>");
         assert!(plot.svg.contains(&axis), "{}", plot.svg);
@@ -282,7 +296,7 @@ fn lag_has_axes_for_entries_and_time() {
 #[test]
 fn labels_are_escaped() {
     let mut input = percentiles_input();
-    input.series[0].label = "</text><script>alert(1)</script> & \u{1}".to_owned();
+    input.panels[0][0].label = "</text><script>alert(1)</script> & \u{1}".to_owned();
     input.heading.title = "</title><b>".to_owned();
     let plot = percentiles::draw(&input);
     check(&plot);
@@ -293,7 +307,7 @@ fn labels_are_escaped() {
 fn a_pdf_shows_the_text_of_users() {
     let mut input = percentiles_input();
     let labels = ["a (b) \\ c", "open (", ") closed", "≥ 3 × (µs)"];
-    for (series, label) in input.series.iter_mut().zip(labels) {
+    for (series, label) in input.panels[0].iter_mut().zip(labels) {
         label.clone_into(&mut series.label);
     }
     let texts = pdf::read::texts(&percentiles::draw(&input).pdf);
@@ -347,31 +361,32 @@ fn estimate() -> impl Strategy<Value = Estimate> {
         .prop_map(|(value, interval)| Estimate { value, interval })
 }
 
-fn replica_point() -> impl Strategy<Value = replicas::Point> {
+fn sweep_point() -> impl Strategy<Value = sweep::Point> {
     let value = prop_oneof![
         4 => estimate().prop_map(Value::Known),
         1 => Just(Value::BeyondTimeout),
         1 => Just(Value::Unknown),
     ];
-    let parts = (any::<u32>(), value, vec(amount(), 0..4));
-    parts.prop_map(|(replicas, value, trials)| replicas::Point {
-        replicas,
+    let parts = (0..8_usize, value, vec(amount(), 0..4));
+    parts.prop_map(|(place, value, trials)| sweep::Point {
+        place,
         value,
         trials,
     })
 }
 
 fn quantity() -> impl Strategy<Value = Quantity> {
-    let ceiling = (label(), amount()).prop_map(|(label, value)| Ceiling { label, value });
-    let points = vec(vec(replica_point(), 0..6), 0..12);
-    (label(), label(), points, vec(ceiling, 0..12)).prop_map(|(axis, name, points, ceilings)| {
-        Quantity {
+    let ceiling = (label(), estimate()).prop_map(|(label, value)| Ceiling { label, value });
+    let points = vec(vec(sweep_point(), 0..6), 0..12);
+    (label(), label(), label(), points, vec(ceiling, 0..12)).prop_map(
+        |(title, axis, name, points, ceilings)| Quantity {
+            title,
             axis,
             name,
             points,
             ceilings,
-        }
-    })
+        },
+    )
 }
 
 fn tenths() -> impl Strategy<Value = Vec<(f64, f64)>> {
@@ -399,17 +414,20 @@ proptest! {
         let series = series.into_iter().map(|(label, colour, points, beyond_timeout)| percentiles::Series {
             label, colour, points, beyond_timeout,
         });
-        check(&percentiles::draw(&Percentiles { heading, series: series.collect() }));
+        let series: Vec<_> = series.collect();
+        let panels = series.chunks(6).map(<[_]>::to_vec).collect();
+        check(&percentiles::draw(&Percentiles { heading, panels }));
     }
 
     #[test]
-    fn any_replicas_can_be_drawn(
+    fn any_sweep_can_be_drawn(
         heading in heading(),
-        what in label(),
+        (what, axis, bars) in (label(), label(), any::<bool>()),
+        places in vec(label(), 0..8),
         series in vec((label(), colour()), 0..12),
         quantities in vec(quantity(), 0..4),
     ) {
-        check(&replicas::draw(&Replicas { heading, what, series, quantities }));
+        check(&sweep::draw(&Sweep { heading, what, axis, places, bars, series, quantities }));
     }
 
     #[test]

@@ -1,9 +1,20 @@
 //! Measures, shortens and formats text for plots.
 
-use crate::number::group;
+use plotters_backend::FontStyle;
+
+use crate::number::{Number, group};
 
 /// The font size in the plot's own units. A plot is [`super::canvas::WIDTH`] units wide.
 pub(super) const SIZE: f64 = 15.0;
+
+/// The distance between the lines of a text.
+pub(super) const LINE_HEIGHT: f64 = 19.0;
+
+/// The most lines of a label. Only names from users can need more.
+const MOST_TEXT_LINES: usize = 4;
+
+/// How much wider bold letters are than [`width`] estimates.
+const BOLD: f64 = 1.1;
 
 /// The largest value in a plot, beyond any measurement. Larger ones are drawn and written as this
 /// value.
@@ -58,6 +69,31 @@ pub(super) fn fit(text: &str, size: f64, most: f64) -> String {
     short + "…"
 }
 
+/// Breaks a text at spaces into lines that are at most `most` wide.
+pub(super) fn wrap(text: &str, most: f64, font: FontStyle) -> Vec<String> {
+    let most = match font {
+        FontStyle::Bold => most / BOLD,
+        _ => most,
+    };
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ').filter(|word| !word.is_empty()) {
+        let is_last = lines.len() == MOST_TEXT_LINES;
+        match lines.last_mut() {
+            Some(line) if is_last || width(&format!("{line} {word}"), SIZE) <= most => {
+                *line += &format!(" {word}");
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.iter().map(|line| fit(line, SIZE, most)).collect()
+}
+
+/// Converts a count for computing positions.
+#[allow(clippy::cast_precision_loss, reason = "a plot has few elements")]
+pub(super) fn float(count: usize) -> f64 {
+    count as f64
+}
+
 /// Escapes text for an XML element or attribute.
 pub(super) fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
@@ -101,6 +137,15 @@ pub(super) fn three_digits(value: f64) -> String {
         Some(value) if value < 0.0 => format!("−{}", crate::number::sig3(-value)),
         Some(value) => crate::number::sig3(value),
     }
+}
+
+/// Formats a value and its interval with the digits that they have in tables.
+pub(super) fn with_interval(value: f64, interval: Option<(f64, f64)>) -> String {
+    let Some((low, high)) = interval else {
+        return three_digits(value);
+    };
+    let [value, low, high] = Number::with_interval(value, low, high);
+    format!("{value} [{low}, {high}]")
 }
 
 /// Joins the first `most` items, and adds the number of the others, for example `a; b; and 3 more`.

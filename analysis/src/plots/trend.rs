@@ -3,9 +3,9 @@
 use super::canvas::{Canvas, line};
 use super::legend::{Legend, MOST_SERIES, of_series};
 use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, runs};
-use super::replicas::Estimate;
 use super::scale::Scale;
 use super::style::{Colour, Look, looks};
+use super::sweep::Estimate;
 use super::text::{SIZE, list, sane, three_digits, width};
 use super::{Heading, Plot};
 

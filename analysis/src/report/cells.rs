@@ -10,14 +10,27 @@ use crate::plots::{Heading, Latency};
 use crate::stats::{Estimate, Interval};
 use crate::summary::{Group, Pooled};
 
-/// Returns a group's system, with a mark if some of its trials do not count.
+/// A configuration that loses more than one in so many trials gets a mark.
+const LOST_ONE_IN: usize = 5;
+
+/// Whether so many of a group's trials are `lost` that the others may not represent it.
+pub(super) fn is_many(lost: usize, group: &Group<'_>) -> bool {
+    lost * LOST_ONE_IN > group.runs.len()
+}
+
+/// Whether many of a group's trials are invalid.
+pub(super) fn has_many_invalid(group: &Group<'_>) -> bool {
+    is_many(group.runs.iter().filter(|run| !run.valid()).count(), group)
+}
+
+/// Returns a group's system, with a mark if many of its trials are invalid.
 pub(super) fn system(group: &Group<'_>) -> Cell {
     let replicas = group.any().replicas as u64;
     let cell = Cell::System(group.system(), (replicas > 0).then_some(replicas));
-    if group.runs.iter().all(|run| run.valid()) {
-        cell
-    } else {
+    if has_many_invalid(group) {
         cell.marked()
+    } else {
+        cell
     }
 }
 
@@ -51,10 +64,11 @@ pub(super) fn trials(group: &Group<'_>) -> Cell {
 /// The number of `counted` trials, out of all trials.
 pub(super) fn trials_of(counted: usize, group: &Group<'_>) -> Cell {
     let all = group.runs.len();
-    if counted == all {
-        Cell::text(all.to_string())
-    } else {
-        Cell::Of(counted as u64, all as u64).marked()
+    let cell = Cell::Of(counted as u64, all as u64);
+    match all.saturating_sub(counted) {
+        0 => Cell::text(all.to_string()),
+        lost if is_many(lost, group) => cell.marked(),
+        _ => cell,
     }
 }
 
@@ -109,6 +123,21 @@ pub(super) fn rounded(estimate: Estimate) -> Number {
         Some(Interval { low, high }) => Number::with_interval(estimate.value, low, high)[0],
         None => Number::sig3(estimate.value),
     }
+}
+
+/// Returns a share of the ceiling with the digits that it has everywhere: whole percent, and at least two digits.
+pub(super) fn share(value: f64) -> Number {
+    let decimals = (Number::sig3(value).decimals - 1).max(2);
+    Number { value, decimals }
+}
+
+/// Returns a share and the ends of its interval, if it has one, with equal precision.
+pub(super) fn share_with_ends(estimate: Estimate) -> (Number, Option<[Number; 2]>) {
+    let share = share(estimate.value);
+    let ends = estimate
+        .interval
+        .map(|it| [it.low, it.high].map(|value| Number { value, ..share }));
+    (share, ends)
 }
 
 /// Returns the value and the interval as cells.

@@ -1,4 +1,4 @@
-//! The colours of plots: each has one meaning in the whole report.
+//! The colours of plots: each has one meaning in the whole report, as long as the lines of a plot differ.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +6,7 @@ use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::{Operation, OrOther};
 
 use super::context::Context;
+use super::facets::distinct;
 use crate::data::Op;
 use crate::plots::Colour;
 use crate::summary::Group;
@@ -28,6 +29,21 @@ pub(super) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
     let systems = context.groups.iter().filter(|other| !other.is_null());
     let replicas: BTreeSet<usize> = systems.map(|other| other.any().replicas).collect();
     Colour::Shade(replicas.range(..group.any().replicas).count())
+}
+
+/// Gives the lines of a panel a hue each if some would share a colour, or if the plot `is_split` into panels,
+/// whose shades may be close. The first `null` stays grey.
+pub(super) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_split: bool) {
+    let mut colours: Vec<&mut Colour> = colours.collect();
+    if !is_split && distinct(&colours).len() == colours.len() {
+        return;
+    }
+    let null = colours.iter().position(|colour| **colour == Colour::Null);
+    for (nth, colour) in colours.iter_mut().enumerate() {
+        if Some(nth) != null {
+            **colour = Colour::Hue(nth);
+        }
+    }
 }
 
 /// Returns the colour of an operation.
@@ -69,7 +85,7 @@ mod tests {
         let document = document(&data);
         for (kind, labels) in [
             ("replicas", &["write-heavy", "read-only"][..]),
-            ("percentiles", &["telegraft ×1", "telegraft ×3", "null"]),
+            ("percentiles", &["null"]),
             ("timeline", &["send", "read"]),
         ] {
             let mut classes: BTreeMap<&str, &str> = BTreeMap::new();
@@ -92,5 +108,18 @@ mod tests {
             different.dedup();
             assert_eq!(different.len(), labels.len(), "{kind}: {different:?}");
         }
+    }
+
+    #[test]
+    fn lines_with_equally_many_replicas_have_different_colours() {
+        let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
+        let document = document(&Data::read(&[data]).expect("the data can be read"));
+        let mut figures = document.figures().into_iter();
+        let figure = figures
+            .find(|it| it.name == "percentiles-write-heavy")
+            .expect("it is drawn");
+        let labels = ["telegraft ×1", "telegraft ×3", "telegraft ×3, fifo", "null"];
+        let classes = labels.map(|label| class(&figure.svg, label).expect("it is in the legend"));
+        assert_eq!(super::distinct(classes), classes);
     }
 }

@@ -5,22 +5,34 @@ use super::conditions::conditions;
 use super::context::Context;
 use super::document::{Block, Document, Figure, Section};
 use super::results::{
-    consistency, efficiency, failover, find_max, floor, growth, latency, replicas, settings, speed,
-    stages, stress, systems,
+    consistency, efficiency, failover, find_max, floor, growth, latency, replicas, settings, slos,
+    speed, stages, stress, systems,
 };
+use super::setting::Setting;
 use super::summary::{Question, Summary};
 use super::text::Text;
-use super::{design, figures, not_counted, original, over_time, reproduce, runs, threats};
+use super::varied::Varied;
+use super::{
+    design, figures, not_counted, original, over_time, reproduce, runs, sweep_figures, threats,
+};
 use crate::data::{Data, Run};
 use crate::summary::Group;
 
 /// Returns the main results as sentences.
-pub(super) fn findings(context: &Context<'_>) -> Vec<Text> {
+pub(super) fn findings(context: &Context<'_>, summary: &Summary) -> Vec<Text> {
     let mut found = stress::short(context);
     found.extend(threats::warnings(context));
+    found.extend(threats::left_out(context).map(Text::plain));
+    let swept = summary.answers_to(Question::Systems);
+    found.extend(
+        swept
+            .chain(summary.answers_to(Question::Sweep))
+            .map(Text::plain),
+    );
     found.extend(consistency::findings(context));
     found.extend(speed::findings(context));
     found.extend(latency::open_findings(context));
+    found.extend(slos::findings(context));
     found.extend(replicas::findings(context));
     found.extend(floor::answer(context).map(Text::plain));
     found.extend(settings::findings(context));
@@ -80,7 +92,7 @@ every room is read from every replica, and the record is checked. Rates and late
 those of a cluster under faults.";
 
 /// How the numbers are computed.
-const METHOD: [&str; 3] = [
+const METHOD: [&str; 4] = [
     "*Response time* counts from the moment when an operation was due, *service time* from the moment when \
      a connection took it up. In a closed loop, a client's next operation is due as soon as its last one is \
      answered, so the two are equal. In an open loop, operations are due at their own times, however long \
@@ -88,9 +100,14 @@ const METHOD: [&str; 3] = [
     "Numbers over several trials are of two kinds. *All trials together*: percentiles over the latencies of \
      all valid trials, which is what the users of these trials met. *Typical trial*: the geometric mean of \
      one number per trial, with a 95 % interval that says how well this mean is known (Student's t on \
-     logarithms; Welch's interval for ratios; at least three trials). *Perhaps* marks a difference that may be \
-     chance: its interval contains \"no difference\". Numbers are rounded to the precision of their interval, or \
-     to three digits without one.",
+     logarithms; at least three trials). Numbers are rounded to the precision of their interval, or to three \
+     digits without one.",
+    "Two configurations are compared in pairs: trials with the same number ran close together, so a slow moment of \
+     the machine cancels out of their ratio. Configurations from different directories have no pairs, and get \
+     Welch's interval. *Perhaps* marks a difference that may be chance: the test allows for three metrics \
+     (throughput, p50, p99), so it asks for a little more than an interval without \"no difference\". A trial is \
+     *disturbed* if the host of a virtual machine took more than a tenth of the processors' time. It is left out, in \
+     ratios with its partner, as long as half of the trials and at least three remain.",
     "`null` is the same HTTP server without consensus and log. It parses the same requests and sends answers \
      of the same size, so its throughput is the ceiling that HTTP and the load generator set on this \
      machine.",
@@ -99,14 +116,9 @@ const METHOD: [&str; 3] = [
 /// Composes the whole report: the summary, a section for each question, and how all was measured.
 pub(super) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     let data = context.data;
-    let mut lead = summary.blocks();
-    // The plots belong to the table, which comes after the verdict and the warnings.
-    let before = lead
-        .iter()
-        .position(|block| matches!(block, Block::Table(_)));
-    let at = before.unwrap_or(lead.len());
-    let plots = figures::replicas(context).into_iter();
-    lead.splice(at..at, plots.map(Block::Figure));
+    let main = context.swept().next();
+    let plots = main.map(|varied| sweep_figures::figures(context, varied));
+    let mut lead = summary.blocks(plots.unwrap_or_default());
     let conditions = conditions(data, &data.runs.iter().collect::<Vec<_>>());
     if !conditions.is_empty() {
         lead.push(Block::Paragraph(Text::plain(format!(
@@ -144,7 +156,18 @@ pub(super) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
 
 /// Returns a section for each question. It starts with the answer.
 fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
-    let answer = |question| summary.answer(question);
+    let answer = |question| summary.answers_to(question);
+    // The plots of the main setting are at the top of the report.
+    let main = context.swept().next().map(|varied| varied.setting);
+    let plots_of = |wanted: &dyn Fn(&Varied) -> bool| -> Vec<Figure> {
+        let varied = context
+            .varied
+            .iter()
+            .filter(|it| Some(it.setting) != main && wanted(it));
+        varied
+            .flat_map(|it| sweep_figures::figures(context, it))
+            .collect()
+    };
     let figures = |figures: Vec<Figure>| figures.into_iter().map(Block::Figure).collect();
 
     let mut consistency = Section::new("consistency", "Are all replicas consistent?");
@@ -156,7 +179,7 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
     );
 
     let mut speed = Section::new("speed", "How fast is the cluster?");
-    speed.answer(answer(Question::Speed).or(answer(Question::Limit)));
+    speed.answer(answer(Question::Speed).chain(answer(Question::Limit)));
     speed.list(speed::findings(context));
     speed.table(speed::throughput(context));
     speed.table(efficiency::table(context));
@@ -183,17 +206,23 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
         "Stages of a write, as a plot",
         figures(figures::stage_means(context)),
     );
+    latency.list(slos::findings(context));
     latency.table(runs::slos(context));
 
     let mut replicas = Section::new("replicas", "What do more replicas change?");
     replicas.answer(answer(Question::Replicas));
+    replicas.figures(plots_of(&|it| it.setting == Setting::Replicas));
     replicas.list(replicas::findings(context));
     replicas.table(replicas::table(context));
 
     let mut settings = Section::new("settings", "What do the workload and the settings change?");
+    settings.answer(answer(Question::Sweep));
     settings.answer(answer(Question::Workload));
     settings.answer(answer(Question::Disk));
     settings.answer(answer(Question::Conditions));
+    settings.figures(plots_of(&|it| {
+        it.is_swept && Setting::further().any(|further| further == it.setting)
+    }));
     settings.figures(floor::figures(context));
     settings.table(floor::table(context));
     settings.list(settings::findings(context));
@@ -212,6 +241,7 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
 
     let mut systems = Section::new("systems", "How do other systems compare?");
     systems.answer(answer(Question::Systems));
+    systems.figures(plots_of(&|it| it.setting == Setting::System));
     systems.table(systems::table(context));
 
     let mut original = Section::new("original", "How does it compare with the original?");

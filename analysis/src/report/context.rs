@@ -1,11 +1,14 @@
 //! The data that all parts of a report are made from.
 
-use telegraft_loadgen::suite::System;
+use telegraft_loadgen::suite::{System, Workload};
 
 use super::cells::why_not;
 use super::conditions::conditions;
+use super::facets::distinct;
+use super::setting::Setting;
 use super::table::{Column, MARK, Table};
 use super::text::Text;
+use super::varied::{Varied, varied};
 use crate::data::{Data, Run};
 use crate::summary::{Group, groups};
 
@@ -13,19 +16,90 @@ use crate::summary::{Group, groups};
 /// that survives the loss of a replica.
 pub(super) const USUAL_REPLICAS: usize = 3;
 
+/// The most runs that a note names one by one.
+const MOST_NAMED_RUNS: usize = 4;
+
 /// The data of a report, and its runs grouped by configuration.
 #[derive(Debug)]
 pub(crate) struct Context<'a> {
     pub(crate) data: &'a Data,
     pub(crate) groups: Vec<Group<'a>>,
+    /// The settings with several values. The report begins with the first, if it is swept.
+    pub(crate) varied: Vec<Varied>,
+    /// The settings of the load that vary within a workload, with its name.
+    varied_loads: Vec<(&'a str, Setting)>,
 }
 
 impl<'a> Context<'a> {
     pub(crate) fn new(data: &'a Data) -> Self {
-        Context {
-            data,
-            groups: groups(data),
+        let groups = groups(data);
+        let mut varied_loads = Vec::new();
+        for alike in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
+            let varies = |it: &Setting| it.is_load() && it.varies(alike.iter().map(Group::any));
+            let workload = alike[0].any().workload.as_str();
+            varied_loads.extend(Setting::further().filter(varies).map(|it| (workload, it)));
         }
+        let mut context = Context {
+            data,
+            varied: varied(&groups),
+            groups,
+            varied_loads,
+        };
+        for at in 0..context.groups.len() {
+            // A stress run has no default to differ from.
+            if !context.groups[at].is_stress() {
+                context.groups[at].label = context.whole_label(&context.groups[at]);
+            }
+        }
+        context
+    }
+
+    /// Returns a group's label with all settings that need a name, also those of the first of several alike groups.
+    fn whole_label(&self, group: &Group<'_>) -> String {
+        let labels = self.named_in_label(group).into_iter();
+        let labels = labels.map(|setting| setting.label(group.any()));
+        let missing = labels.filter(|label| !group.label.split(", ").any(|it| it.ends_with(label)));
+        missing
+            .map(|label| format!(", {label}"))
+            .collect::<String>()
+            + &group.label
+    }
+
+    /// Returns the settings that a sentence about a group must name: those that differ from the default, and
+    /// those of the load that differ from a neighbour's.
+    pub(crate) fn named(&self, group: &Group<'_>) -> Vec<Setting> {
+        let is_named = |it: &Setting| it.is_unusual(group.any()) || self.load_varies(group, *it);
+        Setting::further().filter(is_named).collect()
+    }
+
+    /// Returns the settings that a label must name. It stands beside the workload's name, which tells the load.
+    pub(crate) fn named_in_label(&self, group: &Group<'_>) -> Vec<Setting> {
+        let mut named = self.named(group);
+        named.retain(|setting| !setting.is_load() || self.load_varies(group, *setting));
+        named
+    }
+
+    fn load_varies(&self, group: &Group<'_>, setting: Setting) -> bool {
+        let row = group.any();
+        setting.of(row).is_some() && self.varied_loads.contains(&(&row.workload, setting))
+    }
+
+    /// Returns the swept settings, the main one first.
+    pub(crate) fn swept(&self) -> impl Iterator<Item = &Varied> {
+        self.varied.iter().filter(|varied| varied.is_swept)
+    }
+
+    /// Returns the groups of each curve of a varied setting.
+    pub(crate) fn curves(&self, varied: &Varied) -> Vec<Vec<&Group<'a>>> {
+        let groups = |curve: &Vec<usize>| curve.iter().map(|at| &self.groups[*at]).collect();
+        varied.curves.iter().map(groups).collect()
+    }
+
+    /// Returns a group's workload as `suite.toml` describes it, if it does.
+    pub(crate) fn workload(&self, group: &Group<'_>) -> Option<&'a Workload> {
+        let source = self.data.sources.get(group.runs[0].source)?;
+        let mut workloads = source.workloads.iter();
+        workloads.find(|workload| workload.name == group.any().workload)
     }
 
     /// Returns an empty table with the conditions of the groups' valid runs, or of all their runs if
@@ -57,18 +131,33 @@ impl<'a> Context<'a> {
     /// explains the marks in these tables.
     pub(crate) fn left_out(&self) -> Vec<Text> {
         let runs = self.groups.iter().flat_map(|group| &group.runs);
-        let invalid: Vec<String> = runs
-            .filter(|run| !run.valid())
-            .map(|run| format!("{} ({})", run.name, why_not(run)))
-            .collect();
-        if invalid.is_empty() {
-            Vec::new()
+        let invalid: Vec<&&Run> = runs.filter(|run| !run.valid()).collect();
+        let parts: Vec<String> = if invalid.len() <= MOST_NAMED_RUNS {
+            let named = |run: &&&Run| format!("{} ({})", run.name, why_not(run));
+            invalid.iter().map(named).collect()
         } else {
-            vec![Text::plain(format!(
-                "{MARK} Not counted: {}.",
-                invalid.join(", ")
-            ))]
+            let reasons: Vec<String> = invalid.iter().map(|run| why_not(run)).collect();
+            let counted = |why: &String| match reasons.iter().filter(|it| *it == why).count() {
+                1 => format!("1 run ({why})"),
+                runs => format!("{runs} runs ({why})"),
+            };
+            distinct(&reasons).into_iter().map(counted).collect()
+        };
+        let mut notes = Vec::new();
+        if !parts.is_empty() {
+            notes.push(format!("{MARK} Not counted: {}.", parts.join(", ")));
         }
+        match self.disturbed_left_out() {
+            0 => {}
+            1 => notes.push("Left out: 1 run that the host disturbed.".to_owned()),
+            runs => notes.push(format!("Left out: {runs} runs that the host disturbed.")),
+        }
+        notes.into_iter().map(Text::plain).collect()
+    }
+
+    /// Returns the number of valid runs that are left out because the host disturbed them.
+    pub(crate) fn disturbed_left_out(&self) -> usize {
+        self.groups.iter().map(Group::disturbed_left_out).sum()
     }
 
     /// Returns the configuration of each workload that the findings describe: Telegraft with the

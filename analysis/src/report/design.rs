@@ -86,10 +86,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
     } else {
         format!("Common to all: {}.", alike.join(", "))
     };
-    let turns = match context.data.sources.len() {
-        1 => " Configurations take turns: trial 1 of each, then trial 2 of each.",
-        _ => "",
-    };
+    let turns = turns(context).map_or(String::new(), |turns| format!(" {turns}"));
     table.caption = Text::plain(alike)
         .then(Text::plain(turns))
         .then(Text::parse(
@@ -97,6 +94,30 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
              running.",
         ));
     table
+}
+
+/// Describes the order of the runs, if the configurations of one directory took turns.
+pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
+    let runs = &context.data.runs;
+    let of_trial = |trial| -> Vec<_> {
+        let runs = runs.iter().filter(|run| run.any().trial == trial);
+        runs.map(Run::configuration).collect()
+    };
+    let first = of_trial(1);
+    let last_trial = runs.iter().map(|run| run.any().trial).max()?;
+    if context.data.sources.len() > 1 || first.len() < 2 || last_trial < 2 {
+        return None;
+    }
+    let place = |run: &Run| first.iter().position(|it| *it == run.configuration());
+    let keeps_order = |pair: &[Run]| {
+        let places = place(&pair[0]).zip(place(&pair[1]));
+        pair[0].any().trial != pair[1].any().trial || places.is_none_or(|(one, next)| one <= next)
+    };
+    Some(if runs.windows(2).all(keeps_order) {
+        "Configurations take turns: trial 1 of each, then trial 2 of each."
+    } else {
+        "Configurations take turns, in an order that changes from trial to trial."
+    })
 }
 
 /// Removes the columns that have the same value in all rows, and returns these values. Also removes

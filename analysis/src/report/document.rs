@@ -108,10 +108,10 @@ impl Section {
         self.blocks.is_empty() && self.sections.iter().all(Section::is_empty)
     }
 
-    /// Adds the answer to the section's question, if there is one.
-    pub(crate) fn answer(&mut self, text: Option<&str>) {
-        self.blocks
-            .extend(text.map(|text| Block::Answer(Text::plain(text))));
+    /// Adds the answers to the section's question.
+    pub(crate) fn answer<'t>(&mut self, texts: impl IntoIterator<Item = &'t str>) {
+        let texts = texts.into_iter().map(Text::plain);
+        self.blocks.extend(texts.map(Block::Answer));
     }
 
     pub(crate) fn paragraph(&mut self, text: Text) {

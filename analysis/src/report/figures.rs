@@ -2,17 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use telegraft_loadgen::results::LatencyUs;
-
 use super::cells::{count_f64, heading, latency_in_plot, ms};
 use super::colours;
 use super::context::Context;
 use super::document::Figure;
-use super::results::{latency, stages};
-use crate::alike::{differing, same_but_replicas};
-use crate::data::{ALL, Op};
-use crate::plots::{self, Colour};
-use crate::stats;
+use super::phrases::whole;
+use super::results::stages;
+use super::setting::Setting;
+use crate::alike::differing;
+use crate::plots::{self, Colour, MOST_LINES};
 use crate::summary::Group;
 
 /// The maximum number of workloads with a plot of percentiles.
@@ -21,141 +19,8 @@ const MAX_PERCENTILES: usize = 8;
 /// The minimum number of points of a curve. Fewer do not show its shape.
 const MIN_OFFERED: usize = 3;
 
-/// The operation that represents a run: all operations together, or the only one.
-fn whole<'a>(group: &Group<'a>) -> &'a Op {
-    group.operations().last().copied().unwrap_or(ALL)
-}
-
-/// Plots throughput and response time by number of replicas.
-pub(super) fn replicas(context: &Context<'_>) -> Vec<Figure> {
-    let mut figures = throughput_replicas(context);
-    figures.extend(latency_replicas(context));
-    figures
-}
-
-/// Returns the configuration of each workload that has valid trials with several numbers of
-/// replicas, and the configurations that differ from it only in this number. Faults would hide the
-/// effect of the number, so workloads with faults are left out.
-fn by_replicas<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, Vec<&'c Group<'a>>)> {
-    let faults = |group: &&Group<'_>| group.runs.iter().any(|run| run.has_faults());
-    let usual = context.usual_groups().into_iter();
-    let alike = usual.filter(|usual| !faults(usual)).map(|usual| {
-        let counts = |group: &&Group<'_>| group.valid().next().is_some();
-        let alike = context.groups.iter().filter(counts);
-        let alike = alike.filter(|group| same_but_replicas(group, usual));
-        (usual, alike.collect::<Vec<_>>())
-    });
-    alike.filter(|(_, alike)| alike.len() > 1).collect()
-}
-
-/// Returns a configuration's point in a plot.
-fn point(
-    group: &Group<'_>,
-    value: plots::replicas::Value,
-    trials: Vec<f64>,
-) -> plots::replicas::Point {
-    plots::replicas::Point {
-        replicas: u32::try_from(group.any().replicas).unwrap_or(u32::MAX),
-        value,
-        trials,
-    }
-}
-
-fn value(typical: Option<stats::Estimate>) -> plots::replicas::Value {
-    let Some(typical) = typical else {
-        return plots::replicas::Value::Unknown;
-    };
-    let interval = typical.interval;
-    plots::replicas::Value::Known(plots::replicas::Estimate {
-        value: typical.value,
-        interval: interval.map(|interval| (interval.low, interval.high)),
-    })
-}
-
-/// Plots the throughput of closed loops by number of replicas. That of open loops is given.
-pub(super) fn throughput_replicas(context: &Context<'_>) -> Vec<Figure> {
-    let mut series = Vec::new();
-    let mut quantity = plots::replicas::Quantity {
-        axis: "throughput (successful operations/s)".to_owned(),
-        ..Default::default()
-    };
-    for (usual, alike) in by_replicas(context) {
-        if latency::is_open(usual) {
-            continue;
-        }
-        let workload = &usual.any().workload;
-        let points = alike.iter().map(|group| {
-            let trials = group.ok_per_s_by_trial(whole(group));
-            point(group, value(stats::typical(&trials)), trials)
-        });
-        quantity.points.push(points.collect());
-        let null = crate::summary::ceiling(usual, &context.groups);
-        let level = null.and_then(|null| stats::typical(&null.ok_per_s_by_trial(whole(null))));
-        quantity
-            .ceilings
-            .extend(level.map(|level| plots::replicas::Ceiling {
-                label: format!("null, {workload}"),
-                value: level.value,
-            }));
-        series.push((workload.clone(), colours::of_workload(context, workload)));
-    }
-    let input = plots::replicas::Replicas {
-        heading: heading("throughput-replicas", "Throughput by number of replicas"),
-        what: "Operations per second".to_owned(),
-        series,
-        quantities: vec![quantity],
-    };
-    let what = "Successful operations of all kinds in the typical trial.";
-    replicas_figure(&input, what)
-}
-
-/// Plots the median and the 99th percentile of response time by number of replicas.
-pub(super) fn latency_replicas(context: &Context<'_>) -> Vec<Figure> {
-    let measured = by_replicas(context);
-    let quantity = |name: &str, per_mille| plots::replicas::Quantity {
-        axis: format!("{name} response time (ms)"),
-        name: format!("{name} in ms"),
-        points: measured
-            .iter()
-            .map(|(_, alike)| {
-                let point = |group: &&Group<'_>| {
-                    let trials = group.percentile_by_trial(whole(group), "", per_mille);
-                    let value = if trials.contains(&LatencyUs::BeyondTimeout) {
-                        plots::replicas::Value::BeyondTimeout
-                    } else {
-                        value(latency::typical_ms(group, whole(group), per_mille))
-                    };
-                    point(group, value, Vec::new())
-                };
-                alike.iter().map(point).collect()
-            })
-            .collect(),
-        ceilings: Vec::new(),
-    };
-    let input = plots::replicas::Replicas {
-        heading: heading("latency-replicas", "Response time by number of replicas"),
-        what: "Response time".to_owned(),
-        series: measured
-            .iter()
-            .map(|(usual, _)| {
-                let workload = &usual.any().workload;
-                (workload.clone(), colours::of_workload(context, workload))
-            })
-            .collect(),
-        quantities: vec![quantity("p50", 500), quantity("p99", 990)],
-    };
-    let what = "Half of all operations took at most the p50, and 99 % at most the p99.";
-    replicas_figure(&input, what)
-}
-
-/// Returns the figure, unless it has no series.
-fn replicas_figure(input: &plots::replicas::Replicas, what: &str) -> Vec<Figure> {
-    if input.series.is_empty() {
-        return Vec::new();
-    }
-    let plot = plots::replicas::draw(input);
-    vec![Figure::from_plot(plot, what)]
-}
+/// The most series in a plot by offered load. Each has two lines.
+const MOST_OFFERED: usize = MOST_LINES / 2;
 
 /// Plots latency by percentile, with one plot per workload.
 pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
@@ -198,14 +63,21 @@ pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
                 beyond_timeout: pooled.missed > 0,
             })
         });
+        let series: Vec<_> = series.filter(|series| !series.points.is_empty()).collect();
+        let is_split = series.len() > MOST_LINES;
+        let panel = |series: &[plots::percentiles::Series]| {
+            let mut series = series.to_vec();
+            colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
+            series
+        };
         let input = plots::percentiles::Percentiles {
             heading: heading(
                 format!("percentiles-{workload}"),
                 format!("Response time by percentile: {workload}"),
             ),
-            series: series.filter(|series| !series.points.is_empty()).collect(),
+            panels: evenly(&series, MOST_LINES).map(panel).collect(),
         };
-        if input.series.is_empty() {
+        if input.panels.is_empty() {
             continue;
         }
         let what = "Response times of all operations, the valid trials counted together.";
@@ -214,9 +86,30 @@ pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
     figures
 }
 
-/// For example `telegraft ×3`, without the settings that distinguish it from others.
-fn system(group: &Group<'_>) -> String {
-    format!("{} ×{}", group.any().system, group.any().replicas)
+/// Splits items into the fewest parts of similar size with at most `most` items.
+pub(super) fn evenly<T>(items: &[T], most: usize) -> impl Iterator<Item = &[T]> {
+    let parts = items.len().div_ceil(most).max(1);
+    items.chunks(items.len().div_ceil(parts).max(1))
+}
+
+/// Returns the name of the file of the plot with the index `nth` among several of a kind.
+pub(super) fn numbered(name: &str, nth: usize) -> String {
+    match nth {
+        0 => name.to_owned(),
+        nth => format!("{name}-{}", nth + 1),
+    }
+}
+
+/// For example `telegraft ×3, least sync time 2 ms`: all settings that need a name, except the rate.
+fn system(context: &Context<'_>, group: &Group<'_>) -> String {
+    let row = group.any();
+    let named = context.named_in_label(group).into_iter();
+    let named = named.filter(|setting| *setting != Setting::Rate);
+    let system = match row.replicas {
+        0 => row.system.to_string(),
+        replicas => format!("{} ×{replicas}", row.system),
+    };
+    named.fold(system, |text, setting| text + ", " + &setting.label(row))
 }
 
 /// Plots response time by offered load: for configurations that differ only in the rate, and for
@@ -232,22 +125,29 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         0 | 1 => colours::of_system(context, group),
         _ => colours::of_workload(context, &group.any().workload),
     };
-    let series: Vec<_> = curves
-        .iter()
-        .map(|curve| curve.series(colour(curve.groups[0])))
-        .collect();
-    let input = plots::offered::Offered {
-        heading: heading("offered-load", "Response time against offered load"),
-        series: series.into_iter().chain(searches(context)).collect(),
-        slo_p99_ms: None,
-    };
+    let series = curves.iter();
+    let series = series.map(|curve| curve.series(context, colour(curve.groups[0])));
+    let series: Vec<_> = series.chain(searches(context)).collect();
     let what = "Percentiles of the response times of all operations; the valid trials of a rate are \
                 counted together, a probe is one run.";
-    if input.series.is_empty() {
-        Vec::new()
-    } else {
-        vec![Figure::from_plot(plots::offered::draw(&input), what)]
-    }
+    let is_split = series.len() > MOST_OFFERED;
+    let figure = |(nth, series): (usize, &[plots::offered::Series])| {
+        let mut series = series.to_vec();
+        colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
+        let input = plots::offered::Offered {
+            heading: heading(
+                numbered("offered-load", nth),
+                "Response time against offered load",
+            ),
+            series,
+            slo_p99_ms: None,
+        };
+        Figure::from_plot(plots::offered::draw(&input), what)
+    };
+    evenly(&series, MOST_OFFERED)
+        .enumerate()
+        .map(figure)
+        .collect()
 }
 
 /// Configurations that differ only in the offered rate.
@@ -261,9 +161,9 @@ impl Curve<'_, '_> {
         &self.groups[0].any().workload
     }
 
-    fn series(&self, colour: Colour) -> plots::offered::Series {
+    fn series(&self, context: &Context<'_>, colour: Colour) -> plots::offered::Series {
         plots::offered::Series {
-            label: format!("{}, {}", self.workload(), system(self.groups[0])),
+            label: format!("{}, {}", self.workload(), system(context, self.groups[0])),
             colour,
             points: self.points.clone(),
         }

@@ -155,7 +155,7 @@ mod tests {
     use std::path::PathBuf;
 
     use super::*;
-    use crate::plots::{Heading, replicas};
+    use crate::plots::{Heading, sweep};
     use crate::report::document::{Figure, Section};
     use crate::report::markdown::markdown;
     use crate::report::table::{Cell, Column, Table};
@@ -166,7 +166,7 @@ mod tests {
         let mut of = Table::new(table, Text::default(), &[Column::text("a", "a")]);
         of.row(vec![Cell::text("b")]);
         section.table(of);
-        let plot = replicas::draw(&replicas::Replicas {
+        let plot = sweep::draw(&sweep::Sweep {
             heading: Heading {
                 name: name.to_owned(),
                 title: String::new(),

@@ -7,6 +7,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `compose.rs` | puts the parts of a report together |
+//! | `setting.rs`, `varied.rs` | which settings were varied, which decides what a report begins with |
 //! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs` | the output formats |
@@ -19,6 +20,7 @@ mod context;
 mod design;
 pub(crate) mod document;
 mod earlier;
+mod facets;
 mod figures;
 mod files;
 mod html;
@@ -31,12 +33,15 @@ mod phrases;
 mod reproduce;
 mod results;
 mod runs;
+mod setting;
 pub(crate) mod summary;
+mod sweep_figures;
 pub(crate) mod table;
 mod terminal;
 pub(crate) mod text;
 mod threats;
 mod values;
+mod varied;
 
 use std::path::{Path, PathBuf};
 
@@ -107,7 +112,7 @@ pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
     let document = compose(&context, &summary);
     let report = Report {
         markdown: markdown::markdown(&document),
-        terminal: terminal::terminal(&context, &document, &findings(&context)),
+        terminal: terminal::terminal(&context, &document, &findings(&context, &summary)),
     };
     Ok(Draft {
         contents: Contents::of(&data),

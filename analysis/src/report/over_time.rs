@@ -1,5 +1,6 @@
 //! The plots of single runs over time.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use telegraft_loadgen::results::EventKind;
@@ -10,10 +11,12 @@ use super::context::Context;
 use super::document::Figure;
 use crate::cluster::ReplicaSecond;
 use crate::data::{Run, SEND};
-use crate::plots::{self, Mark, MarkKind};
+use crate::plots::{self, Colour, MOST_LINES, Mark, MarkKind};
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
 const MAX_RUNS_OVER_TIME: usize = 6;
+/// A shorter run has too few seconds for a line.
+const LEAST_DURATION_S: f64 = 2.5;
 /// Checkpoints within so many seconds share a mark. Replicas write theirs at about the same time, and a
 /// label for each would leave no room for other events.
 const SAME_CHECKPOINT_S: f64 = 2.0;
@@ -23,7 +26,9 @@ const SAME_CHECKPOINT_S: f64 = 2.0;
 fn over_time<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     let happened = |run: &&&Run| run.has_faults();
     // A run that does not count is marked.
-    let drawn = |run: &&&Run| run.timeline.is_some();
+    let drawn = |run: &&&Run| {
+        run.timeline.is_some() && (run.any().duration_s >= LEAST_DURATION_S || run.has_faults())
+    };
     let of_groups = context.groups.iter();
     let with_faults = of_groups
         // Stress runs have their own plots.
@@ -133,7 +138,13 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
         // A replica that always led was never behind.
         let followed = |seconds: &[ReplicaSecond]| seconds.iter().any(|s| !s.leads());
         let followers = timeline.replicas.iter().filter(|(_, s)| followed(s));
-        let replicas = followers.map(|(id, seconds)| {
+        let mut followers: Vec<_> = followers.collect();
+        let all = followers.len();
+        followers
+            .sort_by_key(|(_, seconds)| Reverse(seconds.iter().map(|it| it.lag_entries).max()));
+        followers.truncate(MOST_LINES);
+        followers.sort_by_key(|(id, _)| **id);
+        let replicas = followers.into_iter().map(|(id, seconds)| {
             let of_second = |second: &ReplicaSecond| {
                 let behind = !second.leads();
                 let stale = committed.get(&second.second).zip(second.applied_index);
@@ -151,7 +162,7 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
                 seconds: seconds.iter().map(of_second).collect(),
             }
         });
-        let input = plots::lag::Lag {
+        let mut input = plots::lag::Lag {
             heading: heading(
                 format!("lag-{}", run.name),
                 format!("Lag and staleness: {}", marked(run)),
@@ -160,8 +171,15 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
             commits_per_s: run.row(SEND).map(|row| row.ok_per_s),
             marks: marks(run),
         };
-        let what = "How far each follower is behind, as asked once a second.";
-        figures.push(Figure::from_plot(plots::lag::draw(&input), what));
+        let mut what = "How far each follower is behind, as asked once a second.".to_owned();
+        if all > MOST_LINES {
+            what +=
+                &format!(" Of {all} followers, the plot has the {MOST_LINES} that lagged most.");
+            for (nth, replica) in input.replicas.iter_mut().enumerate() {
+                replica.colour = Colour::Hue(nth);
+            }
+        }
+        figures.push(Figure::from_plot(plots::lag::draw(&input), &what));
     }
     figures
 }

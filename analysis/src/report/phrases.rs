@@ -1,13 +1,16 @@
 //! Phrases that the sentences of a report share.
 
-use telegraft_loadgen::suite::System;
+use telegraft_loadgen::suite::{System, Workload};
 
-use crate::data::{ALL, SEND};
-use crate::number::sig3;
+use crate::data::{ALL, Op, SEND};
+use crate::number::plain;
+use crate::pairing::Difference;
 use crate::report::conditions::listed;
+use crate::report::context::Context;
 use crate::report::results::speed::several;
-use crate::stats::{Estimate, Interval};
-use crate::summary::{CONDITIONS, Group, NO_CONDITION};
+use crate::report::setting::Setting;
+use crate::stats::{Interval, MIN_TRIALS};
+use crate::summary::Group;
 
 /// The numbers that are written as words.
 const WORDS: [&str; 11] = [
@@ -37,12 +40,47 @@ pub(crate) fn replicas(group: &Group<'_>) -> String {
     }
 }
 
-/// Names what slows down the network and the disks of a configuration: `added rtt 20 ms and least sync time 5 ms`.
-pub(crate) fn delays(group: &Group<'_>) -> Option<String> {
-    let settings = group.settings.iter();
-    let set = settings.filter(|(name, value)| CONDITIONS.contains(name) && value != NO_CONDITION);
-    let set: Vec<String> = set.map(|(name, value)| format!("{name} {value}")).collect();
-    (!set.is_empty()).then(|| listed(&set, "and"))
+/// The operation that represents a group: all operations together, or the only one.
+pub(crate) fn whole<'a>(group: &Group<'a>) -> &'a Op {
+    group.operations().last().copied().unwrap_or(ALL)
+}
+
+/// Names the settings that a sentence about a group must name, except those in `said`.
+pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
+    let named = context.named(group).into_iter();
+    let named = named.filter(|setting| !said.contains(setting));
+    named.map(|setting| setting.phrase(group.any())).collect()
+}
+
+/// Ends a sentence about a configuration. It names the settings except those in `said`, and the number of trials
+/// if they are too few for an interval.
+pub(crate) fn ended(
+    context: &Context<'_>,
+    text: &str,
+    group: &Group<'_>,
+    said: &[Setting],
+) -> String {
+    ended_after(group.valid().count(), context, text, group, said)
+}
+
+/// Does the same as [`ended`] for a comparison, which may rest on fewer `trials` than the configuration has.
+pub(crate) fn ended_after(
+    trials: usize,
+    context: &Context<'_>,
+    text: &str,
+    group: &Group<'_>,
+    said: &[Setting],
+) -> String {
+    let settings = match settings(context, group, said).as_slice() {
+        [] => String::new(),
+        settings => format!(", with {}", listed(settings, "and")),
+    };
+    let trials = match trials {
+        1 => ", in one trial".to_owned(),
+        few @ 2..MIN_TRIALS => format!(", in {} trials", number(few)),
+        _ => String::new(),
+    };
+    sentence(&format!("{text}{settings}{trials}."))
 }
 
 /// Returns `s` if the configuration is singular: `one replica handle|s`.
@@ -60,13 +98,13 @@ pub(crate) fn sentence(text: &str) -> String {
 }
 
 /// Describes a workload by its most frequent operations: `90 % sends`.
-pub(crate) fn mix(group: &Group<'_>) -> String {
+pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     let operations = group.operations();
     if let [only] = operations.as_slice() {
         return format!("only {}", several(only));
     }
     let of = |op| group.pooled_ok_per_s(op).unwrap_or(0.0);
-    let sends = share_of_sends(group);
+    let sends = share_of_sends(context, group);
     match (of(ALL) > 0.0, sends >= 0.5) {
         (false, _) => group.any().workload.clone(),
         (true, true) => format!("{:.0} % sends", sends * 100.0),
@@ -74,13 +112,32 @@ pub(crate) fn mix(group: &Group<'_>) -> String {
     }
 }
 
-/// Returns the fraction of a workload's operations that are sends.
-pub(crate) fn share_of_sends(group: &Group<'_>) -> f64 {
+/// Returns the fraction of a workload's operations that are sends: by its weights, or else as measured.
+pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
+    if let Some(share) = context.workload(group).and_then(weight_of_sends) {
+        return share;
+    }
     let of = |op| group.pooled_ok_per_s(op).unwrap_or(0.0);
     match of(ALL) {
         all if all > 0.0 => of(SEND) / all,
         _ => 0.0,
     }
+}
+
+/// Returns the share of sends in a workload's weights; `None` if these do not decide the mix.
+fn weight_of_sends(workload: &Workload) -> Option<f64> {
+    let all = &workload.operations;
+    let weights = [
+        all.send.map(|it| it.weight),
+        all.read.map(|it| it.weight),
+        all.inbox.map(|it| it.weight),
+        all.join.map(|it| it.weight),
+        all.create_room.map(|it| it.weight),
+    ];
+    let weights = weights.map(|weight| f64::from(weight.unwrap_or(0)));
+    let sum: f64 = weights.iter().sum();
+    let decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
+    decide.then(|| weights[0] / sum)
 }
 
 /// The largest difference that "about as many" may hide.
@@ -100,11 +157,11 @@ pub(crate) enum Change {
 }
 
 /// Describes a ratio. The words are for a smaller value, a larger one, and for multiples: `fewer`,
-/// `more`, `many`. If the interval contains 1 but also other values that would matter, the difference is
-/// only `perhaps` there.
-pub(crate) fn change(ratio: Estimate, [less, more, much]: [&str; 3]) -> Change {
+/// `more`, `many`. A difference that is not sure is only `perhaps` there, unless its whole interval is too small
+/// to matter.
+pub(crate) fn change(difference: Difference, [less, more, much]: [&str; 3]) -> Change {
+    let (ratio, unsure) = (difference.ratio, !difference.is_sure());
     let is = |test: fn(Interval) -> bool| ratio.interval.is_some_and(test);
-    let unsure = is(|interval| interval.low <= 1.0 && interval.high >= 1.0);
     let narrow = is(|interval| interval.low >= 1.0 - ABOUT && interval.high <= 1.0 + ABOUT);
     let percent = ((ratio.value - 1.0) * 100.0).round();
     if unsure && !narrow && percent.abs() < SMALL_PERCENT {
@@ -118,14 +175,18 @@ pub(crate) fn change(ratio: Estimate, [less, more, much]: [&str; 3]) -> Change {
         Change::Times(format!("{perhaps}{} times as {much}", short(ratio.value)))
     } else if percent > 0.0 {
         Change::Percent(format!("{perhaps}{percent:.0} % {more}"))
+    } else if percent <= -99.0 {
+        // `100 % fewer` would mean none.
+        let percent = ((1.0 - ratio.value) * 1000.0).floor() / 10.0;
+        Change::Percent(format!("{perhaps}{percent:.1} % {less}"))
     } else {
         Change::Percent(format!("{perhaps}{:.0} % {less}", -percent))
     }
 }
 
 /// Describes the ratio of two throughputs: `32 % fewer operations a second`.
-pub(crate) fn operations(ratio: Estimate) -> String {
-    match change(ratio, ["fewer", "more", "many"]) {
+pub(crate) fn operations(difference: Difference) -> String {
+    match change(difference, ["fewer", "more", "many"]) {
         Change::Same(word) => format!("{word} as many operations a second"),
         Change::Percent(change) | Change::Times(change) => {
             format!("{change} operations a second")
@@ -134,43 +195,46 @@ pub(crate) fn operations(ratio: Estimate) -> String {
 }
 
 /// Describes the ratio of two latencies, after `a p99 that is`: `27 % lower`.
-pub(crate) fn latency(ratio: Estimate) -> String {
-    match change(ratio, ["lower", "higher", "high"]) {
+pub(crate) fn latency(difference: Difference) -> String {
+    match change(difference, ["lower", "higher", "high"]) {
         Change::Same(word) => format!("{word} the same"),
         Change::Percent(change) | Change::Times(change) => change,
     }
 }
 
-/// Returns a ratio with two significant digits.
+/// Returns a ratio with one decimal, or with none from 10 on.
 fn short(ratio: f64) -> String {
     if ratio < 10.0 {
         format!("{ratio:.1}")
     } else {
-        sig3(ratio.round())
+        plain(ratio.round())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::metric::{Metric, Value};
+    use crate::stats::NOISE;
 
-    fn described(value: f64, low: f64, high: f64) -> String {
-        let interval = Some(Interval { low, high });
-        operations(Estimate {
-            value,
-            interval,
-            trials: 3,
-        })
+    /// Describes paired trials with these ratios.
+    fn described(ratios: &[f64]) -> String {
+        let of: Vec<_> = ratios.iter().map(|it| Some(Value::Known(*it))).collect();
+        let to = vec![Some(Value::Known(1.0)); ratios.len()];
+        operations(Difference::between(&of, &to, true, Metric::OkPerS, NOISE).unwrap())
     }
 
     #[test]
     fn a_difference_that_may_be_chance_is_not_called_none() {
-        assert_eq!(described(0.68, 0.6, 0.8), "32 % fewer operations a second");
-        let unsure = described(0.68, 0.3, 1.4);
-        assert_eq!(unsure, "perhaps 32 % fewer operations a second");
-        let close = described(1.01, 0.6, 1.7);
-        assert_eq!(close, "perhaps as many operations a second");
-        let same = described(0.97, 0.92, 1.02);
-        assert_eq!(same, "about as many operations a second");
+        for (ratios, expected) in [
+            (&[0.67, 0.68, 0.69][..], "32 % fewer"),
+            (&[0.34, 0.68, 1.36], "perhaps 32 % fewer"),
+            (&[0.68], "perhaps 32 % fewer"),
+            (&[0.8, 1.01, 1.27], "perhaps as many"),
+            (&[0.96, 0.98, 1.0], "about as many"),
+            (&[0.0030, 0.0031, 0.0032], "99.6 % fewer"),
+        ] {
+            assert_eq!(described(ratios), format!("{expected} operations a second"));
+        }
     }
 }

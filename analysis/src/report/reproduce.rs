@@ -23,7 +23,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let runs = data.runs.iter().map(|run| run.any());
     let seconds: f64 = runs.map(|row| row.warmup_s + row.duration_s).sum();
     section.paragraph(Text::plain(format!(
-        "This takes {} s of load in {} runs, plus one or two seconds for each run.",
+        "This takes {} s of load in {} runs, plus the time to start and audit each cluster.",
         plain(seconds),
         data.runs.len()
     )));

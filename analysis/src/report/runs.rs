@@ -6,9 +6,9 @@ use super::cells::{marked, ms};
 use super::context::Context;
 use super::table::{Cell, Column, MARK, Table, UNKNOWN};
 use super::text::Text;
+use super::threats::STEADY_FROM_S;
 use crate::data::{Data, Run, distinct};
 use crate::limit::{Limit, limit};
-use crate::run::MUCH_STOLEN;
 
 const RUNS_CAPTION: &str = "\
 The audit compares what every replica holds with what was acknowledged. Runs marked ⚠ count in \
@@ -22,7 +22,7 @@ that the host of a virtual machine gave to others (⚠ if it was more than a ten
 the share of the time for which it was used. An open loop that did all that it was offered was \
 limited by nothing. For shards, the highest value of any generator.";
 
-const SLO_CAPTION: &str = "What the workloads require, and whether the runs met it.";
+const SLO_CAPTION: &str = "Whether each run met what its workload requires. A configuration is judged on its undisturbed trials together, so it can meet an SLO that one run missed.";
 
 const SHARDS_CAPTION: &str = "\
 Several generators shared the load of these runs. Their counts and histograms are added, and \
@@ -93,10 +93,9 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         let shares = [row.machine_busy, row.machine_stolen];
         measured |= shares.iter().any(Option::is_some);
         let [busy, stolen] = shares.map(|share| Cell::number(share.map(|share| share * 100.0)));
-        let is_disturbed = row.machine_stolen.is_some_and(|share| share > MUCH_STOLEN);
         cells.extend([
             busy,
-            if is_disturbed {
+            if run.is_disturbed() {
                 stolen.marked()
             } else {
                 stolen
@@ -109,10 +108,12 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             Some(Limit::Nothing) => Cell::text("nothing"),
             None => Cell::Unknown,
         });
-        cells.push(Cell::text(match steady.as_str() {
-            "" => UNKNOWN.to_owned(),
-            _ => steady,
-        }));
+        let is_short = row.duration_s < STEADY_FROM_S && steady.starts_with("not judged");
+        cells.push(if steady.is_empty() || is_short {
+            Cell::Unknown
+        } else {
+            Cell::text(steady)
+        });
         table.row(cells);
     }
     if !measured {

@@ -1,18 +1,23 @@
 //! Threats to validity, as far as the data shows them.
 
-use super::cells::warning;
+use super::cells::{has_many_invalid, warning};
 use super::context::Context;
+use super::design::turns;
+use super::facets::distinct;
+use super::results::slos;
 use super::text::Text;
 use crate::data::Run;
 use crate::number::{count, plain, sig3};
+use crate::pairing::{Pairs, pairs};
 use crate::run::MUCH_STOLEN;
 use crate::stats::MIN_TRIALS;
+use crate::summary::Group;
 use telegraft_loadgen::results::LogStorage;
 use telegraft_loadgen::stress::FaultKind;
 use telegraft_loadgen::suite::System;
 
 /// The duration from which on the load generator checks whether a run was steady.
-const STEADY_FROM_S: f64 = 20.0;
+pub(super) const STEADY_FROM_S: f64 = 20.0;
 
 /// The ratio between trials of one configuration from which on their spread is reported.
 const SPREAD: f64 = 1.1;
@@ -28,18 +33,22 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     if total == 0 && context.data.stress.is_empty() {
         found.push(warning("There is no run to report."));
     }
+    found.extend(disturbed(context));
     let invalid = runs.iter().filter(|run| !run.valid()).count();
-    if invalid > 0 {
+    if lost_many(context) {
         found.push(warning(format!(
             "{invalid} of {total} runs {} not count (see “Which runs count”).",
             if invalid == 1 { "does" } else { "do" },
         )));
     }
     found.extend(runs.iter().filter_map(apart));
-    let missed = |run: &&Run| run.rows.iter().any(|row| row.slo.misses().is_some());
-    let missed = runs.iter().filter(missed).count();
+    let judged = slos::judged(context);
+    let missed = judged.iter().filter(|it| !it.misses.is_empty()).count();
     if missed > 0 {
-        found.push(warning(format!("{missed} of {total} runs missed an SLO.")));
+        let all = context.groups.len();
+        found.push(warning(format!(
+            "{missed} of {all} configurations missed an SLO."
+        )));
     }
     let builds = context
         .data
@@ -70,6 +79,56 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     found
 }
 
+/// Whether a warning tells of the invalid runs. Otherwise a note does.
+fn lost_many(context: &Context<'_>) -> bool {
+    context.groups.iter().any(has_many_invalid)
+}
+
+/// Warns about disturbed runs that count, in a configuration's own figures or in a comparison with a neighbour.
+fn disturbed(context: &Context<'_>) -> Option<Text> {
+    let keeps = |group: &&Group<'_>| !group.is_stress() && group.disturbed_kept() > 0;
+    let groups = context.groups.iter().filter(keeps);
+    let mut kept: Vec<&Run> = groups.flat_map(Group::valid).collect();
+    for curve in context.swept().flat_map(|varied| context.curves(varied)) {
+        for (at, one) in curve.iter().enumerate() {
+            let compared = curve[..at].iter().map(|other| pairs(one, other));
+            for pairs in compared.filter(Pairs::keeps_disturbed) {
+                kept.extend(pairs.of.into_iter().chain(pairs.to));
+            }
+        }
+    }
+    kept.retain(|run| run.is_disturbed());
+    let most = kept
+        .iter()
+        .filter_map(|run| run.any().machine_stolen)
+        .reduce(f64::max)?;
+    let runs = match distinct(kept.iter().map(|run| &run.name)).len() {
+        1 => "1 disturbed run counts".to_owned(),
+        runs => format!("{runs} disturbed runs count"),
+    };
+    let workloads = distinct(kept.iter().map(|run| run.any().workload.clone()));
+    Some(warning(format!(
+        "{runs} for lack of others ({}): the host took up to {} % of the processors' time.",
+        workloads.join(", "),
+        sig3(most * 100.0)
+    )))
+}
+
+/// Says how many runs are left out although no warning tells of them.
+pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
+    let runs = &context.data.runs;
+    let invalid = runs.iter().filter(|run| !run.valid()).count();
+    let invalid = if lost_many(context) { 0 } else { invalid };
+    let parts = [
+        (context.disturbed_left_out(), "disturbed"),
+        (invalid, "invalid"),
+    ];
+    let parts = parts.iter().filter(|(runs, _)| *runs > 0);
+    let parts: Vec<String> = parts.map(|(runs, why)| format!("{runs} {why}")).collect();
+    (!parts.is_empty())
+        .then(|| format!("Left out: {} of {} runs.", parts.join(" and "), runs.len()))
+}
+
 /// Warns about shards of a run that did not start together, according to the clocks of their
 /// generators.
 fn apart(run: &Run) -> Option<Text> {
@@ -91,7 +150,7 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
     found.extend(generator(context));
     found.extend(lateness(context));
     found.extend(stolen(context));
-    found.extend(short(context));
+    found.extend(young(context));
     found.extend(circumstances(context));
     if !stress_alone(context) {
         found.push(Text::plain(
@@ -225,10 +284,10 @@ fn spread(context: &Context<'_>) -> Option<Text> {
         "Trials of the same configuration differ by a factor of up to {} ({which}): this is the noise of the \
          machine.{}",
         sig3(ratio),
-        match context.data.sources.len() {
-            1 => " Configurations take turns, so it affects all of them alike.",
-            _ => "",
-        }
+        turns(context).map_or(
+            "",
+            |_| " Configurations take turns, so it affects all of them alike."
+        )
     )))
 }
 
@@ -290,33 +349,27 @@ fn lateness(context: &Context<'_>) -> Option<Text> {
 fn stolen(context: &Context<'_>) -> Option<Text> {
     let runs = &context.data.runs;
     let share = |run: &Run| run.any().machine_stolen.unwrap_or(0.0);
-    let count = runs.iter().filter(|run| share(run) > MUCH_STOLEN).count();
+    let count = runs.iter().filter(|run| run.is_disturbed()).count();
     let most = runs.iter().max_by(|a, b| share(a).total_cmp(&share(b)))?;
     (count > 0).then(|| {
         Text::plain(format!(
             "In {count} of {} runs, the host of this virtual machine gave more than {} % of the processors' time to \
-             others, and up to {} % ({}). Such runs are slower than the machine is.",
+             others, and up to {} % ({}). Such runs are slower than the machine is. Left out for this reason: {}.",
             runs.len(),
             plain(MUCH_STOLEN * 100.0),
             sig3(share(most) * 100.0),
-            most.name
+            most.name,
+            context.disturbed_left_out()
         ))
     })
 }
 
-fn short(context: &Context<'_>) -> Option<Text> {
+fn young(context: &Context<'_>) -> Option<Text> {
     let runs = &context.data.runs;
-    let short = runs
-        .iter()
-        .filter(|run| run.any().duration_s < STEADY_FROM_S && !run.is_stress())
-        .count();
-    (short > 0).then(|| {
-        Text::plain(format!(
-            "{short} of {} runs are shorter than {} s. Such runs are not checked for being steady, and effects that \
-             grow slowly (logs, memory, caches) do not show in them.",
-            runs.len(),
-            plain(STEADY_FROM_S)
-        ))
+    let is_young =
+        |run: &Run| run.any().duration_s < STEADY_FROM_S && !run.is_stress() && !run.standing();
+    (!runs.is_empty() && runs.iter().all(is_young)).then(|| {
+        Text::plain("Each run measures a young cluster, so effects that grow slowly (logs, memory, caches) do not show.")
     })
 }
 

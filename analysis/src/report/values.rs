@@ -9,10 +9,9 @@ use std::fmt::Write as _;
 use telegraft_loadgen::suite::System;
 
 use super::cells::{estimate, latency};
-use super::summary::{Row, Summary};
+use super::summary::{Row, Summary, percent};
 use super::table::Cell;
 use super::text::one_line;
-use crate::number::Number;
 
 const HEAD: &str = "\
 % Needs \\usepackage{siunitx} (siunitx 3).
@@ -27,15 +26,12 @@ pub(super) fn values(summary: &Summary) -> String {
         return String::new();
     }
     let mut text = HEAD.to_owned();
-    for (row, name) in summary.rows.iter().zip(names(&summary.rows)) {
-        let _ = writeln!(text, "\n% {}", one_line(&row.workload));
+    let rows = named_rows(&summary.rows);
+    for (row, name) in rows.iter().zip(names(&rows)) {
+        let _ = writeln!(text, "\n% {}", one_line(&configuration(row)));
         let [throughput, interval] = estimate(row.ops_per_s);
-        let share = row.of_ceiling.map_or(Cell::Unknown, |share| {
-            Cell::Number(Number {
-                value: share.value * 100.0,
-                decimals: 0,
-            })
-        });
+        let share = row.of_ceiling.map(percent);
+        let share = share.map_or(Cell::Unknown, Cell::Number);
         for (quantity, cell) in [
             ("Throughput", throughput),
             ("Interval", interval),
@@ -54,6 +50,25 @@ pub(super) fn values(summary: &Summary) -> String {
         }
     }
     text
+}
+
+/// Returns the rows that get macros. The usual rows of a sweep are also there without their settings.
+fn named_rows(rows: &[Row]) -> Vec<Row> {
+    let is_alias = |row: &&Row| row.is_usual && row.settings.iter().any(|it| it.is_named);
+    let aliases = rows.iter().filter(is_alias).map(|row| Row {
+        settings: Vec::new(),
+        ..row.clone()
+    });
+    let mut rows: Vec<Row> = aliases.chain(rows.iter().cloned()).collect();
+    // If names collide, the usual rows keep theirs.
+    rows.sort_by_key(|row| !row.is_usual);
+    rows
+}
+
+/// For example `write-heavy, 8 clients`.
+fn configuration(row: &Row) -> String {
+    let named = row.settings.iter().filter(|it| it.is_named);
+    named.fold(row.workload.clone(), |text, it| text + ", " + &it.phrase)
 }
 
 /// Returns a different name for each row, made of letters: `ThreeReplicasWriteHeavy`.
@@ -85,7 +100,9 @@ fn name(row: &Row) -> String {
         1 => "OneReplica".to_owned(),
         n => number(&n.to_string()) + "Replicas",
     };
-    name + &letters(&row.workload)
+    let settings = configuration(row).split_off(row.workload.len());
+    // The comma between thousands does not end a number.
+    name + &letters(&row.workload) + &letters(&settings.replace(',', ""))
 }
 
 /// Returns the words of a text as letters: `WriteHeavy` for `write-heavy`, `RateTwoK` for `rate-2k`.
@@ -174,6 +191,9 @@ mod tests {
             p99: LatencyUs::None,
             trials: 5,
             audit: Audit::Ok,
+            settings: Vec::new(),
+            is_usual: true,
+            rank: 0,
         }
     }
 

@@ -117,17 +117,34 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
         unknown(&item, column, names.collect())
     })?;
     let wanted = normalized(row);
-    let matches = |key: &String| {
-        let key = normalized(key);
-        let rest = key.strip_prefix(&wanted);
-        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
     let keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
-    let found = keys.iter().position(matches);
+    let rows = || table.usual_rows.iter().copied().chain(0..keys.len());
+    let find =
+        |fits: fn(&str, &str) -> bool| rows().find(|at| fits(&normalized(&keys[*at]), &wanted));
+    let found = find(begins_with).or_else(|| find(names_more));
     let found = found.ok_or_else(|| unknown(&format!("row of the table `{name}`"), row, keys))?;
     Ok(match &table.rows[found][index] {
         Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
         cell => escape(&cell.shown()),
+    })
+}
+
+/// Whether a row's key begins with the wanted cells.
+fn begins_with(key: &str, wanted: &str) -> bool {
+    let rest = key.strip_prefix(wanted);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Whether a row's key begins with the wanted cells, except that they name further settings after commas.
+fn names_more(key: &str, wanted: &str) -> bool {
+    let mut cells = key.split('/');
+    wanted.split('/').all(|wanted| {
+        let has_all = |cell: &str| {
+            wanted
+                .split(", ")
+                .all(|part| cell.split(", ").any(|it| it == part))
+        };
+        cells.next().is_some_and(has_all)
     })
 }
 

@@ -76,10 +76,18 @@ const COLUMNS: [Column; 9] = [
 ];
 
 fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let has_lag = |run: &&Run| {
+        let mut replicas = run.cluster.iter().flat_map(|it| it.replicas.values());
+        replicas.any(|replica| replica.lag_entries.is_some())
+    };
+    // A run of less than a second may have no sample.
+    let is_sampled =
+        |group: &&Group<'_>| group.any().duration_s >= 1.0 || group.runs.iter().any(has_lag);
     context
         .groups
         .iter()
         .filter(|group| !group.is_null() && !group.is_stress())
+        .filter(is_sampled)
         .collect()
 }
 

@@ -6,10 +6,13 @@ use telegraft_loadgen::suite::System;
 use crate::alike::differing;
 use crate::data::SEND;
 use crate::number::{sig3, spread};
-use crate::plots::{self, Colour};
+use crate::plots::{self, Colour, MOST_LINES};
 use crate::report::cells::{self, heading, ms};
 use crate::report::context::Context;
 use crate::report::document::Figure;
+use crate::report::facets::Facets;
+use crate::report::figures::{evenly, numbered};
+use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::stats;
 use crate::summary::{ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, Group, SYNC_TIME};
@@ -114,7 +117,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Plots response time and throughput by the floor.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let measured = measured(context);
-    let mut series = Vec::new();
+    let mut curves = Vec::new();
     for (base, _) in &measured {
         for (what, names) in VARIED {
             let differs_so = |(group, _): &&(&Group<'_>, f64)| {
@@ -127,30 +130,42 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             if !is_base || alike.len() < MIN_POINTS {
                 continue;
             }
-            let clients = match row.clients {
-                1 => "1 client".to_owned(),
-                clients => format!("{clients} clients"),
-            };
             let point = |(group, floor_ms): &&(&Group<'_>, f64)| plots::floor::Point {
                 floor_ms: *floor_ms,
                 p50_ms: p50_ms(group),
                 ok_per_s: stats::typical(&group.ok_per_s_by_trial(SEND)).map(|found| found.value),
             };
-            series.push(plots::floor::Series {
-                label: format!("{clients}, slower {what}"),
-                colour: Colour::Hue(series.len()),
-                points: alike.iter().map(point).collect(),
-            });
+            curves.push((*base, what, alike.iter().map(point).collect()));
         }
     }
-    if series.is_empty() {
-        return Vec::new();
-    }
-    let input = plots::floor::Floor {
-        heading: heading("floor", "Sends on slower networks and disks"),
-        series,
-    };
+    let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();
+    let facets = Facets::new(context, Setting::Rtt, &bases);
+    let series = curves.into_iter().enumerate();
+    let series = series.map(|(nth, (base, what, points))| {
+        let mut label = vec![
+            facets.panel(base),
+            facets.line(base),
+            format!("slower {what}"),
+        ];
+        label.retain(|part| !part.is_empty());
+        plots::floor::Series {
+            label: label.join(", "),
+            colour: Colour::Hue(nth),
+            points,
+        }
+    });
+    let series: Vec<_> = series.collect();
     let what =
         "Sends of all valid trials. The dashed line is what a round trip and a sync take alone.";
-    vec![Figure::from_plot(plots::floor::draw(&input), what)]
+    let figure = |(nth, series): (usize, &[plots::floor::Series])| {
+        let input = plots::floor::Floor {
+            heading: heading(numbered("floor", nth), "Sends on slower networks and disks"),
+            series: series.to_vec(),
+        };
+        Figure::from_plot(plots::floor::draw(&input), what)
+    };
+    evenly(&series, MOST_LINES)
+        .enumerate()
+        .map(figure)
+        .collect()
 }

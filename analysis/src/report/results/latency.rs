@@ -146,7 +146,7 @@ pub(crate) fn typical_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<E
 
 /// Returns each trial's percentile of response time, in milliseconds; `None` if it is unknown in a
 /// trial.
-pub(crate) fn by_trial_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<Vec<f64>> {
+fn by_trial_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<Vec<f64>> {
     let trials = group.percentile_by_trial(op, "", per_mille);
     let known = trials.into_iter().map(|latency| match latency {
         LatencyUs::Known(us) => Some(ms(us)),

@@ -2,18 +2,18 @@
 
 use crate::alike::same_but_replicas;
 use crate::data::Op;
+use crate::metric::Metric;
+use crate::pairing::difference;
 use crate::report::cells::{self, estimate};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases;
-use crate::report::results::latency::by_trial_ms;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-use crate::stats::{self, Estimate};
-use crate::summary::{CLOSED, Group};
+use crate::summary::Group;
 
 const CAPTION: &str = "\
 The results of a cluster divided by those of the cluster that it is compared with, which differs \
-only in the number of replicas. Ratios of typical trials, with 95 % intervals. Open loops have a \
+only in the number of replicas. Ratios of paired trials, with 95 % intervals. Open loops have a \
 given rate, so only their response times are compared.";
 
 const COLUMNS: [Column; 10] = [
@@ -59,32 +59,23 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Returns the ratios of throughput, p50 and p99, with their intervals.
 pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<Cell> {
-    let mut cells = estimate(throughput_ratio(group, base, op)).to_vec();
-    for per_mille in [500, 990] {
-        cells.extend(estimate(latency_ratio(group, base, op, per_mille)));
-    }
-    cells
+    let cells = Metric::EACH.into_iter().flat_map(|metric| {
+        let ratio = difference(group, base, op, metric).map(|found| found.ratio);
+        estimate(ratio.map(|ratio| match metric {
+            Metric::OkPerS => ratio,
+            Metric::P50 | Metric::P99 => cells::as_recorded(ratio, 2.0 * cells::BUCKET),
+        }))
+    });
+    cells.collect()
 }
 
-/// Returns the ratio of throughput; `None` for open loops.
-pub(crate) fn throughput_ratio(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Option<Estimate> {
-    if group.any().arrival != CLOSED {
-        return None;
-    }
-    stats::ratio(&group.ok_per_s_by_trial(op), &base.ok_per_s_by_trial(op))
-}
-
-/// Returns the ratio of a percentile of response time.
-pub(crate) fn latency_ratio(
-    group: &Group<'_>,
-    base: &Group<'_>,
-    op: &Op,
-    per_mille: u64,
-) -> Option<Estimate> {
-    let of = by_trial_ms(group, op, per_mille)?;
-    let to = by_trial_ms(base, op, per_mille)?;
-    let ratio = stats::ratio(&of, &to)?;
-    Some(cells::as_recorded(ratio, 2.0 * cells::BUCKET))
+/// Describes how the throughput and the p99 of a group differ from those of `base`, if that is known.
+pub(crate) fn differences(group: &Group<'_>, base: &Group<'_>) -> Option<String> {
+    let of = |metric| difference(group, base, phrases::whole(group), metric);
+    let rate = of(Metric::OkPerS).map(phrases::operations);
+    let p99 = of(Metric::P99).map(|p99| format!("a p99 that is {}", phrases::latency(p99)));
+    let found: Vec<String> = rate.into_iter().chain(p99).collect();
+    (!found.is_empty()).then(|| found.join(", "))
 }
 
 /// Pairs each group with the one that differs only in the number of replicas and has the usual
@@ -116,21 +107,14 @@ fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let pairs = pairs(context).into_iter();
     let sentences = pairs.filter_map(|(group, base)| {
-        let op = *group.operations().last()?;
-        let p99 = latency_ratio(group, base, op, 990);
-        let p99 = p99.map(|ratio| format!("a p99 that is {}", phrases::latency(ratio)));
-        let rate = throughput_ratio(group, base, op).map(phrases::operations);
-        let found: Vec<String> = rate.into_iter().chain(p99).collect();
-        (!found.is_empty()).then(|| {
-            Text::plain(format!(
-                "{}{}: {} instead of {}: {}.",
-                group.any().workload,
-                group.label,
-                phrases::replicas(group),
-                phrases::number(base.any().replicas),
-                found.join(", ")
-            ))
-        })
+        Some(Text::plain(format!(
+            "{}{}: {} instead of {}: {}.",
+            group.any().workload,
+            group.label,
+            phrases::replicas(group),
+            phrases::number(base.any().replicas),
+            differences(group, base)?
+        )))
     });
     sentences.collect()
 }

@@ -7,15 +7,14 @@ use crate::alike::differing;
 use crate::data::Op;
 use crate::report::cells::{self, estimate};
 use crate::report::context::Context;
-use crate::report::phrases;
-use crate::report::results::replicas::{latency_ratio, ratio_cells, throughput_ratio};
+use crate::report::results::replicas::{differences, ratio_cells};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats;
 use crate::summary::{CONDITIONS, Group};
 
 const CAPTION: &str = "\
-The results with the changed setting divided by those without the change. Ratios of typical \
+The results with the changed setting divided by those without the change. Ratios of paired \
 trials, with 95 % intervals. Open loops have a given rate, so only their response times are \
 compared.";
 
@@ -26,7 +25,14 @@ replica answers at once, so the answer may be old. Throughput of the typical tri
 percentiles over all valid trials together.";
 
 /// The settings whose effects are reported.
-const COMPARED: [&str; 5] = ["durability", "consistency", "mailbox", "targets", "clients"];
+const COMPARED: [&str; 6] = [
+    "durability",
+    "consistency",
+    "mailbox",
+    "targets",
+    "clients",
+    "message bytes",
+];
 
 fn is_compared(name: &str) -> bool {
     COMPARED.contains(&name) || CONDITIONS.contains(&name)
@@ -183,20 +189,13 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let pairs = pairs(context).into_iter().filter(|pair| !pair.is_condition);
     let sentences = pairs.filter_map(|pair| {
-        let op = *pair.group.operations().last()?;
-        let rate = throughput_ratio(pair.group, pair.base, op).map(phrases::operations);
-        let p99 = latency_ratio(pair.group, pair.base, op, 990);
-        let p99 = p99.map(|ratio| format!("a p99 that is {}", phrases::latency(ratio)));
-        let found: Vec<String> = rate.into_iter().chain(p99).collect();
-        (!found.is_empty()).then(|| {
-            Text::plain(format!(
-                "{}, {}, {}: {}.",
-                pair.group.any().workload,
-                pair.base.system(),
-                pair.change,
-                found.join(", ")
-            ))
-        })
+        Some(Text::plain(format!(
+            "{}, {}, {}: {}.",
+            pair.group.any().workload,
+            pair.base.system(),
+            pair.change,
+            differences(pair.group, pair.base)?
+        )))
     });
     sentences.collect()
 }

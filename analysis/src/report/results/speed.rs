@@ -3,9 +3,10 @@
 use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::{Operation, OrOther};
 
-use crate::data::{Op, Run};
-use crate::pairing::pairs;
-use crate::report::cells::{self, estimate, estimate_text};
+use crate::data::Op;
+use crate::metric::Metric;
+use crate::pairing::{difference, pairs};
+use crate::report::cells::{self, estimate, estimate_text, is_many};
 use crate::report::context::Context;
 use crate::report::summary::Audit;
 use crate::report::table::{Cell, Column, MARK, Table};
@@ -43,7 +44,13 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
             let trials = typical.map_or(0, |typical| typical.trials);
             let [typical, interval] = estimate(typical);
             let share = of_null(group, op, context);
-            let [of_null, of_null_interval] = estimate(share.and_then(|share| share.estimate));
+            let numbers = share
+                .and_then(|share| share.estimate)
+                .map(cells::share_with_ends);
+            let of_null = numbers.map_or(Cell::Unknown, |(share, _)| Cell::Number(share));
+            let ends = numbers.and_then(|(_, ends)| ends);
+            let of_null_interval =
+                ends.map_or(Cell::Unknown, |[low, high]| Cell::Interval(low, high));
             let of_null = match share {
                 Some(share) if share.left_out > 0 && trials > 0 => {
                     partly = true;
@@ -83,7 +90,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
 struct Share {
     /// `None` if no trial number counts for both systems.
     estimate: Option<Estimate>,
-    /// The number of trials that the estimate leaves out.
+    /// The number of trials that the estimate leaves out, if they are many.
     left_out: usize,
 }
 
@@ -94,14 +101,15 @@ pub(crate) fn share_of_null(group: &Group<'_>, op: &Op, context: &Context<'_>) -
 }
 
 fn of_null(group: &Group<'_>, op: &Op, context: &Context<'_>) -> Option<Share> {
-    let pairs = pairs(group, ceiling(group, &context.groups)?);
-    let rates = |runs: &[&Run]| -> Vec<f64> {
-        let rates = runs.iter().filter_map(|run| run.ok_per_s_of(op));
-        rates.collect()
-    };
+    let null = ceiling(group, &context.groups)?;
+    let left_out = pairs(group, null).left_out;
     Some(Share {
-        estimate: stats::ratio(&rates(&pairs.of), &rates(&pairs.to)),
-        left_out: pairs.left_out,
+        estimate: difference(group, null, op, Metric::OkPerS).map(|found| found.ratio),
+        left_out: if is_many(left_out, group) {
+            left_out
+        } else {
+            0
+        },
     })
 }
 
@@ -140,7 +148,10 @@ fn share_text(share: Share) -> String {
         (None, 0) => String::new(),
         (None, _) => format!("; {MARK} no trial counts for both it and null"),
         (Some(estimate), left_out) => {
-            let text = format!(", {} of the ceiling", estimate_text(estimate));
+            let text = match cells::share_with_ends(estimate) {
+                (share, Some([low, high])) => format!(", {share} [{low}, {high}] of the ceiling"),
+                (share, None) => format!(", {share} of the ceiling"),
+            };
             if left_out == 0 {
                 return text;
             }

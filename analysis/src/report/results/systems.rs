@@ -4,11 +4,11 @@ use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 
 use crate::data::ALL;
-use crate::number::sig3;
-use crate::report::cells::{self, estimate};
+use crate::report::cells::{self, estimate, rounded};
 use crate::report::conditions::listed;
 use crate::report::context::Context;
-use crate::report::phrases::mix;
+use crate::report::phrases::{ended, mix};
+use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats;
@@ -42,6 +42,7 @@ pub(crate) fn differ_in_system(one: &Group<'_>, other: &Group<'_>) -> bool {
             row.durability.clone(),
             row.clients,
             row.client_rtt_us,
+            (row.message_bytes, row.target_rate_per_s),
         )
     };
     one.any().system != other.any().system && of(one) == of(other)
@@ -86,29 +87,30 @@ fn lacks(system: System) -> &'static str {
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let rate = |group: &Group<'_>| {
         let op = group.operations().last().copied().unwrap_or(ALL);
-        stats::typical(&group.ok_per_s_by_trial(op)).map(|found| found.value)
+        stats::typical(&group.ok_per_s_by_trial(op)).map(rounded)
     };
     let usual = context.usual_groups().into_iter();
     let closed = usual.filter(|group| group.any().arrival == CLOSED && !is_other(group));
     for ours in closed {
         let all = std::iter::once(ours).chain(beside(context, ours));
-        let mut rates: Vec<(String, f64)> = all
+        let mut rates: Vec<(String, _)> = all
             .filter_map(|group| Some((group.any().system.to_string(), rate(group)?)))
             .collect();
         if rates.len() < 2 {
             continue;
         }
-        rates.sort_by(|a, b| b.1.total_cmp(&a.1));
+        rates.sort_by(|a, b| b.1.value.total_cmp(&a.1.value));
         let rates: Vec<String> = rates
             .iter()
-            .map(|(name, rate)| format!("{name} {}", sig3(*rate)))
+            .map(|(name, rate)| format!("{name} {rate}"))
             .collect();
-        return Some(format!(
-            "Operations a second with {} replicas each ({}): {}.",
-            ours.any().replicas,
-            mix(ours),
+        let text = format!(
+            "Operations a second with {} each ({}): {}",
+            Setting::Replicas.phrase(ours.any()),
+            mix(context, ours),
             listed(&rates, "and")
-        ));
+        );
+        return Some(ended(context, &text, ours, &[]));
     }
     None
 }

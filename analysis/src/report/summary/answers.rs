@@ -5,22 +5,21 @@ use strum::Display;
 use telegraft_loadgen::results::LatencyUs;
 
 use crate::alike::{differing, same_but_replicas};
-use crate::data::{ALL, Op, SEND};
+use crate::data::{ALL, SEND};
+use crate::metric::Metric;
 use crate::number::{plain, sig3};
+use crate::pairing::difference;
 use crate::report::cells::{ms, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::{
-    self, Change, change, delays, mix, number, operations, replicas, sentence, share_of_sends,
-    verb_ending,
+    self, Change, change, ended, ended_after, mix, number, operations, replicas, settings,
+    share_of_sends, verb_ending, whole,
 };
-use crate::report::results::failover;
-use crate::report::results::floor;
-use crate::report::results::growth;
 use crate::report::results::latency::is_open;
-use crate::report::results::replicas::{latency_ratio, throughput_ratio};
 use crate::report::results::speed::several;
-use crate::report::results::systems;
-use crate::stats::{self, Estimate, MIN_TRIALS};
+use crate::report::results::{failover, floor, growth, sweep, systems};
+use crate::report::setting::Setting;
+use crate::stats::{self, Estimate};
 use crate::summary::Group;
 
 /// The maximum number of workloads in one sentence.
@@ -57,46 +56,49 @@ pub enum Question {
     Conditions,
     /// How many operations do other systems handle per second?
     Systems,
+    /// What does a swept setting change? Each such setting has its own answer.
+    Sweep,
 }
 
-/// Returns the answers to all questions that the data answers.
+/// Returns the answers to all questions that the data answers. Those on the swept settings come first.
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     let latency = latency(context).map(|usual| match growth::answer(context) {
         Some(growth) => format!("{usual} {growth}"),
         None => usual,
     });
-    let all = [
+    let is_swept = |setting| context.swept().any(|varied| varied.setting == setting);
+    let mut others = vec![
         (Question::Speed, speed(context)),
         (Question::Latency, latency),
         (Question::Replicas, by_replicas(context)),
         (Question::Workload, workload(context)),
-        (Question::Disk, disk(context)),
+        (
+            Question::Disk,
+            disk(context).filter(|_| !is_swept(Setting::Durability)),
+        ),
         (Question::Failover, outage(context)),
-        (Question::Limit, limit(context)),
         (Question::Conditions, floor::answer(context)),
         (Question::Systems, systems::answer(context)),
     ];
+    // A search sweeps the rate only to find the limit.
+    let mut all = vec![(Question::Limit, limit(context))];
+    for varied in context.swept() {
+        let question = match varied.setting {
+            Setting::System => Question::Systems,
+            Setting::Replicas => Question::Replicas,
+            _ => Question::Sweep,
+        };
+        all.push(match others.iter().position(|(it, _)| *it == question) {
+            Some(at) => others.remove(at),
+            None => (question, sweep::answer(context, varied)),
+        });
+    }
+    all.append(&mut others);
     let answered = all.into_iter().filter_map(|(question, text)| {
         let text = text?;
         Some(Answer { question, text })
     });
     answered.collect()
-}
-
-/// Ends a sentence about a configuration. It names the delays, and the number of trials if they are too few for an interval.
-fn ended(text: &str, group: &Group<'_>) -> String {
-    let delays = delays(group).map(|delays| format!(", with {delays}"));
-    let trials = match group.valid().count() {
-        1 => ", in one trial".to_owned(),
-        few @ 2..MIN_TRIALS => format!(", in {} trials", number(few)),
-        _ => String::new(),
-    };
-    sentence(&format!("{text}{}{trials}.", delays.unwrap_or_default()))
-}
-
-/// The operation that represents a group: all operations together, or the only one.
-fn whole<'a>(group: &Group<'a>) -> &'a Op {
-    group.operations().last().copied().unwrap_or(ALL)
 }
 
 fn throughput(group: &Group<'_>) -> Option<Estimate> {
@@ -117,10 +119,10 @@ fn speed(context: &Context<'_>) -> Option<String> {
     let same = |group: &&&Group<'_>| {
         let (one, other) = (group.any(), first.any());
         (one.replicas, &one.system) == (other.replicas, &other.system)
-            && delays(group) == delays(first)
+            && settings(context, group, &[]) == settings(context, first, &[])
     };
     let groups: Vec<_> = groups.iter().filter(same).take(MAX_WORKLOADS).collect();
-    let mut mixes: Vec<String> = groups.iter().map(|group| mix(group)).collect();
+    let mut mixes: Vec<String> = groups.iter().map(|group| mix(context, group)).collect();
     for at in 0..mixes.len() {
         // Workloads with the same operations are told apart by their names.
         if mixes.iter().filter(|mix| **mix == mixes[at]).count() > 1 {
@@ -140,7 +142,7 @@ fn speed(context: &Context<'_>) -> Option<String> {
         verb_ending(first),
         crate::report::conditions::listed(&parts, "and")
     );
-    Some(ended(&text, first))
+    Some(ended(context, &text, first, &[]))
 }
 
 fn latency(context: &Context<'_>) -> Option<String> {
@@ -155,19 +157,18 @@ fn latency(context: &Context<'_>) -> Option<String> {
         whole(group)
     };
     let pooled = group.latencies(op, "")?;
-    let load = if is_open(group) {
-        format!(
-            "At {} operations a second ({})",
-            sig3(group.pooled_ok_per_s(whole(group))?),
-            group.any().workload
-        )
+    let (load, said) = if is_open(group) {
+        let rate = rounded(throughput(group)?);
+        (format!("At {rate} operations a second"), Setting::Rate)
     } else {
-        format!(
-            "With {} clients that never pause ({})",
-            group.any().clients,
-            group.any().workload
+        let clients = Setting::Clients.phrase(group.any());
+        let ending = if group.any().clients == 1 { "s" } else { "" };
+        (
+            format!("With {clients} that never pause{ending}"),
+            Setting::Clients,
         )
     };
+    let load = format!("{load} ({})", group.any().workload);
     let what = several(op);
     let verb = format!("{} answer{}", replicas(group), verb_ending(group));
     let text = match (pooled.at(500), pooled.at(990)) {
@@ -185,7 +186,7 @@ fn latency(context: &Context<'_>) -> Option<String> {
         }
         _ => return None,
     };
-    Some(ended(&text, group))
+    Some(ended(context, &text, group, &[said]))
 }
 
 fn by_replicas(context: &Context<'_>) -> Option<String> {
@@ -200,7 +201,7 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
     let several = closed(context).into_iter().map(alike);
     let Some(groups) = several.clone().find(|groups| groups.len() > 1) else {
         let usual = context.usual_groups().into_iter().map(alike);
-        return latency_by_replicas(&usual.clone().find(|groups| groups.len() > 1)?);
+        return latency_by_replicas(context, &usual.clone().find(|groups| groups.len() > 1)?);
     };
     let (first, last) = (groups[0], groups[groups.len() - 1]);
     let middle = groups
@@ -208,12 +209,13 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
         .copied()
         .find(|group| group.any().replicas == USUAL_REPLICAS)
         .unwrap_or(last);
-    let mut parts = Vec::new();
+    let (mut parts, mut trials) = (Vec::new(), usize::MAX);
     for (more, fewer) in [(middle, first), (last, middle)] {
         if more.any().replicas == fewer.any().replicas {
             continue;
         }
-        let ratio = throughput_ratio(more, fewer, whole(more))?;
+        let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
+        trials = trials.min(found.ratio.trials);
         let what = if parts.is_empty() {
             " operations a second"
         } else {
@@ -225,7 +227,7 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
         } else {
             number(more.any().replicas)
         };
-        let how = match change(ratio, ["fewer", "more", "many"]) {
+        let how = match change(found, ["fewer", "more", "many"]) {
             Change::Same(word) => format!("{word} as many{what} as {than}"),
             Change::Percent(change) => format!("{change}{what} than {than}"),
             Change::Times(change) => format!("{change}{what} as {than}"),
@@ -233,50 +235,54 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
         parts.push(format!("{who} handle {how}"));
     }
     let parts = parts.join("; ");
-    Some(ended(&format!("{parts} ({})", mix(first)), middle))
+    Some(ended_after(
+        trials,
+        context,
+        &format!("{parts} ({})", mix(context, first)),
+        middle,
+        &[],
+    ))
 }
 
 /// Compares the response times of the largest and the smallest cluster.
-fn latency_by_replicas(groups: &[&Group<'_>]) -> Option<String> {
+fn latency_by_replicas(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let (fewer, more) = (groups.first()?, groups.last()?);
-    let ratio = latency_ratio(more, fewer, whole(more), 990)?;
+    let found = difference(more, fewer, whole(more), Metric::P99)?;
     let text = format!(
         "With {} instead of {}, the p99 response time is {} ({})",
         replicas(more),
         number(fewer.any().replicas),
-        phrases::latency(ratio),
+        phrases::latency(found),
         more.any().workload
     );
-    Some(ended(&text, more))
+    Some(ended_after(found.ratio.trials, context, &text, more, &[]))
 }
 
 /// Compares the workload with the most sends with the one with the fewest.
 fn workload(context: &Context<'_>) -> Option<String> {
     let groups = closed(context);
     let by_sends = |one: &&&Group<'_>, other: &&&Group<'_>| {
-        share_of_sends(one).total_cmp(&share_of_sends(other))
+        share_of_sends(context, one).total_cmp(&share_of_sends(context, other))
     };
     let (reads, sends) = (
         groups.iter().min_by(by_sends)?,
         groups.iter().max_by(by_sends)?,
     );
-    let is_alike = reads.any().replicas == sends.any().replicas && delays(reads) == delays(sends);
-    if mix(reads) == mix(sends) || !is_alike {
+    let is_alike = reads.any().replicas == sends.any().replicas
+        && settings(context, reads, &[]) == settings(context, sends, &[]);
+    if mix(context, reads) == mix(context, sends) || !is_alike {
         return None;
     }
-    let ratio = stats::ratio(
-        &reads.ok_per_s_by_trial(whole(reads)),
-        &sends.ok_per_s_by_trial(whole(sends)),
-    )?;
+    let found = difference(reads, sends, ALL, Metric::OkPerS)?;
     let text = format!(
         "With {} instead of {}, {} handle{} {}",
-        mix(reads),
-        mix(sends),
+        mix(context, reads),
+        mix(context, sends),
         replicas(reads),
         verb_ending(reads),
-        operations(ratio)
+        operations(found)
     );
-    Some(ended(&text, reads))
+    Some(ended_after(found.ratio.trials, context, &text, reads, &[]))
 }
 
 /// Compares a cluster that does not wait for its disks with the usual one.
@@ -286,10 +292,13 @@ fn disk(context: &Context<'_>) -> Option<String> {
             let changed = differing(group, usual).unwrap_or_default();
             matches!(changed.as_slice(), [("durability", own, _)] if own == "none")
         })?;
-        Some((usual, throughput_ratio(not_synced, usual, whole(usual))?))
+        Some((
+            usual,
+            difference(not_synced, usual, whole(usual), Metric::OkPerS)?,
+        ))
     });
-    let (usual, ratio) = found?;
-    let how = match change(ratio, ["slower", "faster", "fast"]) {
+    let (usual, found) = found?;
+    let how = match change(found, ["slower", "faster", "fast"]) {
         Change::Same(word) => format!("{word} as fast"),
         Change::Percent(change) | Change::Times(change) => change,
     };
@@ -302,7 +311,7 @@ fn disk(context: &Context<'_>) -> Option<String> {
         "Without waiting for the disk, {} {verb} {how}",
         replicas(usual)
     );
-    Some(ended(&text, usual))
+    Some(ended_after(found.ratio.trials, context, &text, usual, &[]))
 }
 
 /// Returns how long the usual cluster accepts no writes after a fault.
@@ -318,7 +327,7 @@ fn outage(context: &Context<'_>) -> Option<String> {
             verb_ending(group),
             rounded(outage)
         );
-        Some(ended(&text, group))
+        Some(ended(context, &text, group, &[]))
     };
     let usual = groups().filter(is_usual).find_map(of);
     usual.or_else(|| groups().find_map(of))

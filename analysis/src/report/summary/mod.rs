@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `verdict.rs` | whether the replicas kept what was acknowledged |
 //! | `rows.rs` | the compared configurations |
+//! | `notes.rs` | how to read the rows |
 //! | `answers.rs` | one sentence for each question |
 //! | `terminal.rs` | the text for a terminal |
 
 mod answers;
+mod notes;
 mod rows;
 mod terminal;
 mod verdict;
@@ -15,12 +17,13 @@ mod verdict;
 use serde::Serialize;
 
 use super::context::Context;
-use super::document::Block;
+use super::document::{Block, Figure};
 use super::table::Table;
 use super::text::Text;
 use super::threats;
 
 pub use answers::{Answer, Question};
+pub(super) use rows::percent;
 pub use rows::{Audit, Row};
 
 /// The answer of a report in short: a verdict, a table, and one sentence for each question.
@@ -34,7 +37,7 @@ pub struct Summary {
     pub verdict: String,
     /// Problems that readers must not overlook, for example runs that do not count.
     pub warnings: Vec<String>,
-    /// The compared configurations: by workload, then by number of replicas.
+    /// The compared configurations: one curve of the swept setting after the other.
     pub rows: Vec<Row>,
     /// One sentence for each question that the data answers.
     pub answers: Vec<Answer>,
@@ -51,7 +54,7 @@ impl Summary {
             consistent,
             verdict,
             warnings: warnings.map(|text| text.terminal()).collect(),
-            notes: rows::notes(context, &rows),
+            notes: notes::notes(context, &rows),
             rows,
             answers: answers::answers(context),
         }
@@ -65,29 +68,33 @@ impl Summary {
         }
     }
 
-    /// Returns the summary for the start of a document.
-    pub(super) fn blocks(&self) -> Vec<Block> {
+    /// Returns the summary for the start of a document. The plots are about the first answer, which precedes them.
+    pub(super) fn blocks(&self, plots: Vec<Figure>) -> Vec<Block> {
         let mut blocks = vec![Block::Answer(Text::plain(&self.verdict))];
-        let texts = |texts: &[String]| texts.iter().map(Text::plain).collect::<Vec<Text>>();
         if !self.warnings.is_empty() {
-            blocks.push(Block::Warnings(texts(&self.warnings)));
+            blocks.push(Block::Warnings(
+                self.warnings.iter().map(Text::plain).collect(),
+            ));
         }
+        let mut answers = self.answers.iter().map(|answer| Text::plain(&answer.text));
+        if !plots.is_empty() {
+            blocks.extend(answers.next().map(Block::Answer));
+        }
+        blocks.extend(plots.into_iter().map(Block::Figure));
         let table = self.table();
         if !table.is_empty() {
             blocks.push(Block::Table(table));
         }
-        if !self.answers.is_empty() {
-            let answers = self.answers.iter();
-            let answers = answers.map(|answer| Text::plain(&answer.text));
+        if answers.len() > 0 {
             blocks.push(Block::List(answers.collect()));
         }
         blocks
     }
 
-    /// Returns the answer to a question.
-    pub(super) fn answer(&self, question: Question) -> Option<&str> {
-        let mut answers = self.answers.iter();
-        let found = answers.find(|answer| answer.question == question);
+    /// Returns the answers to a question.
+    pub(super) fn answers_to(&self, question: Question) -> impl Iterator<Item = &str> {
+        let answers = self.answers.iter();
+        let found = answers.filter(move |answer| answer.question == question);
         found.map(|answer| answer.text.as_str())
     }
 }

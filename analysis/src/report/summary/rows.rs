@@ -2,24 +2,21 @@
 
 use std::fmt;
 
-use std::collections::BTreeMap;
-
 use serde::{Serialize, Serializer};
-use telegraft_loadgen::results::{LatencyUs, LogStorage};
+use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 
 use crate::alike::same_but_replicas;
-use crate::data::ALL;
-use crate::number::{Number, count};
+use crate::number::Number;
 use crate::report::cells::{self, estimate, ms};
-use crate::report::conditions::listed;
-use crate::report::context::Context;
-use crate::report::phrases::delays;
+use crate::report::context::{Context, USUAL_REPLICAS};
+use crate::report::phrases::whole;
 use crate::report::results::speed::share_of_null;
 use crate::report::results::systems;
+use crate::report::setting::{Setting, Value};
 use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, MARK, Table};
 use crate::report::text::Text;
-use crate::stats::{self, Estimate, MIN_TRIALS};
+use crate::stats::{self, Estimate};
 use crate::summary::{CLOSED, Group};
 
 /// A row of a summary: one configuration with all its operations.
@@ -48,6 +45,33 @@ pub struct Row {
     pub trials: usize,
     /// The result of the audits.
     pub audit: Audit,
+    /// The settings in which rows of one workload differ. All rows have the same ones.
+    pub(crate) settings: Vec<RowSetting>,
+    /// Whether these settings are those of the workload's usual configuration.
+    #[serde(skip)]
+    pub(crate) is_usual: bool,
+    /// Rows of equal rank form a curve. If room is short, the curves of the lowest ranks are shown.
+    #[serde(skip)]
+    pub(crate) rank: usize,
+}
+
+/// A setting of a row.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct RowSetting {
+    #[serde(rename = "name", serialize_with = "key")]
+    pub(crate) setting: Setting,
+    /// `None` if the row's system has no such setting.
+    pub(crate) value: Option<Value>,
+    /// The name and the value: `8 clients`.
+    #[serde(skip)]
+    pub(crate) phrase: String,
+    /// Whether readers could not assume the value.
+    #[serde(skip)]
+    pub(crate) is_named: bool,
+}
+
+fn key<S: Serializer>(setting: &Setting, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(setting.words().key)
 }
 
 /// The result of a configuration's audits, which compare what each replica holds with what was
@@ -119,31 +143,64 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
     }
 }
 
-/// The groups of a summary: for each workload the usual configuration, and those that differ only
-/// in the number of replicas or in the system. If only the null system was measured, its groups.
-fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+/// Returns for each workload the usual configuration, and those that differ only in the number of replicas or in
+/// the system. If only the null system was measured, returns its groups.
+fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let usual = context.usual_groups();
     if usual.is_empty() {
-        return context.groups.iter().filter(|g| g.is_null()).collect();
+        return vec![context.groups.iter().filter(|g| g.is_null()).collect()];
     }
-    let alike = |usual: &&'c Group<'a>| {
-        let usual = *usual;
+    let curve = |usual: &&'c Group<'a>| {
         let groups = context.groups.iter();
-        groups.filter(move |group| same_but_replicas(group, usual))
+        let alike = groups.filter(|group| same_but_replicas(group, usual));
+        alike.chain(systems::beside(context, usual)).collect()
     };
-    let others = |usual: &&'c Group<'a>| systems::beside(context, usual);
-    let both = |usual: &&'c Group<'a>| alike(usual).chain(others(usual));
-    usual.iter().flat_map(both).collect()
+    usual.iter().map(curve).collect()
+}
+
+/// Returns the groups of a summary with their ranks: the curves of the swept settings, and then the usual ones.
+pub(super) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, usize)> {
+    let swept = context.swept().filter(|it| it.setting != Setting::Replicas);
+    let mut curves: Vec<_> = swept.flat_map(|varied| context.curves(varied)).collect();
+    let sweeps = curves.len();
+    curves.extend(usual_curves(context));
+    let mut found: Vec<(&Group<'_>, usize)> = Vec::new();
+    for (nth, curve) in curves.iter().enumerate() {
+        let is_usual = |group: &&Group<'_>| group.any().replicas == USUAL_REPLICAS;
+        let is_first = nth < sweeps && curve.iter().any(is_usual);
+        let rank = if is_first { nth } else { curves.len() + nth };
+        for group in curve {
+            if !found.iter().any(|(known, _)| std::ptr::eq(*known, *group)) {
+                found.push((group, rank));
+            }
+        }
+    }
+    found
 }
 
 pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
-    let row = |group: &Group<'_>| {
-        let op = group.operations().last().copied().unwrap_or(ALL);
+    let groups = groups(context);
+    let usual: Vec<&Group<'_>> = usual_curves(context).concat();
+    let varies = |setting: &Setting| {
+        groups.iter().any(|(one, _)| {
+            let rows = groups.iter().map(|(other, _)| other.any());
+            setting.varies(rows.filter(|other| other.workload == one.any().workload))
+        })
+    };
+    let columns: Vec<Setting> = Setting::further().filter(varies).collect();
+    let row = |&(group, rank): &(&Group<'_>, usize)| {
+        let op = whole(group);
         let pooled = group.latencies(op, "");
         let at = |per_mille| {
             pooled
                 .as_ref()
                 .map_or(LatencyUs::None, |pooled| pooled.at(per_mille))
+        };
+        let setting = |setting: &Setting| RowSetting {
+            setting: *setting,
+            value: setting.of(group.any()),
+            phrase: setting.phrase(group.any()),
+            is_named: context.named(group).contains(setting),
         };
         Row {
             workload: group.any().workload.clone(),
@@ -156,112 +213,39 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             p99: at(990),
             trials: group.valid().count(),
             audit: Audit::of(group),
+            settings: columns.iter().map(setting).collect(),
+            is_usual: usual.iter().any(|it| std::ptr::eq(*it, group)),
+            rank,
         }
     };
-    groups(context).into_iter().map(row).collect()
-}
-
-/// Explains the table, and names its conditions.
-pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
-    let mut notes = Vec::new();
-    if rows.iter().any(|row| row.of_ceiling.is_some()) {
-        notes.push("Ceiling: the same HTTP server without consensus and log.".to_owned());
-    }
-    let trials = || rows.iter().map(|row| row.trials).filter(|n| *n > 0);
-    if let (Some(least), Some(most)) = (trials().min(), trials().max()) {
-        let number = if least == most {
-            most.to_string()
-        } else {
-            format!("{least} to {most}")
-        };
-        notes.push(if most >= MIN_TRIALS {
-            format!("Intervals: 95 %, from {number} trials.")
-        } else {
-            format!("Intervals need {MIN_TRIALS} trials.")
-        });
-    }
-    let groups = groups(context);
-    notes.extend(conditions(&groups));
-    notes.extend(delayed(&groups));
-    notes
-}
-
-/// For example `With added rtt 20 ms.` If only some rows have a delay, the sentence names their workloads.
-fn delayed(groups: &[&Group<'_>]) -> Vec<String> {
-    let mut by_delay: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for group in groups {
-        if let Some(delay) = delays(group) {
-            let workload = group.any().workload.clone();
-            by_delay.entry(delay).or_default().push(workload);
-        }
-    }
-    let sentences = by_delay.into_iter().map(|(delay, mut workloads)| {
-        if workloads.len() == groups.len() {
-            return format!("With {delay}.");
-        }
-        workloads.dedup();
-        format!("With {delay}: {}.", listed(&workloads, "and"))
-    });
-    sentences.collect()
-}
-
-/// For example `64 clients, 128-byte messages, synced by a majority.`
-fn conditions(groups: &[&Group<'_>]) -> Option<String> {
-    let distinct = |value: &dyn Fn(&Group<'_>) -> Option<String>| {
-        let mut found: Vec<String> = Vec::new();
-        for value in groups.iter().filter_map(|group| value(group)) {
-            if !found.contains(&value) {
-                found.push(value);
-            }
-        }
-        listed(&found, "or")
-    };
-    let clients = distinct(&|group| {
-        let row = group.any();
-        (row.arrival == CLOSED).then(|| count(row.clients as u64))
-    });
-    let bytes = distinct(&|group| {
-        let bytes = group.any().message_bytes;
-        (bytes > 0).then(|| count(bytes as u64))
-    });
-    let storage = distinct(&|group| {
-        let storage = match group.any().durability.known()? {
-            LogStorage::Fsync => "synced by a majority",
-            LogStorage::Tmpfs => "kept in memory",
-            LogStorage::NotSynced => "not synced",
-            LogStorage::Unknown | LogStorage::NoLog => return None,
-        };
-        Some(storage.to_owned())
-    });
-    let parts = [
-        (!clients.is_empty()).then(|| format!("{clients} clients")),
-        (!bytes.is_empty()).then(|| format!("{bytes}-byte messages")),
-        (!storage.is_empty()).then_some(storage),
-    ];
-    let parts: Vec<String> = parts.into_iter().flatten().collect();
-    (!parts.is_empty()).then(|| format!("{}.", parts.join(", ")))
+    groups.iter().map(row).collect()
 }
 
 /// Returns the rows as a table. It names the system only if there are others than Telegraft.
 pub(super) fn table(rows: &[Row]) -> Table {
-    let columns = [
+    let mut columns = vec![
         Column::text("workload", "workload"),
         Column::text("system", "system"),
         Column::text("replicas", "replicas"),
+    ];
+    let settings = rows.first().into_iter().flat_map(|row| &row.settings);
+    let words = settings.map(|it| it.setting.words());
+    columns.extend(words.map(|words| Column::text(words.key, words.head)));
+    columns.extend([
         Column::number("ops_per_s", "operations/s", ""),
         Column::interval("ops_per_s_95", "95 % interval", ""),
         Column::number("of_ceiling_percent", "of ceiling", "%"),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
         Column::text("audit", "audit"),
-    ];
+    ]);
     let mut table = Table::new("summary", Text::default(), &columns);
     let others = rows
         .iter()
         .any(|row| row.system != System::Telegraft.to_string());
     for row in rows {
         let [rate, interval] = estimate(row.ops_per_s);
-        table.row(vec![
+        let mut cells = vec![
             Cell::text(&row.workload),
             if others {
                 Cell::text(&row.system)
@@ -272,6 +256,10 @@ pub(super) fn table(rows: &[Row]) -> Table {
                 0 => Cell::Unknown,
                 n => Cell::text(n.to_string()),
             },
+        ];
+        let values = row.settings.iter().map(|it| it.value.as_ref());
+        cells.extend(values.map(|it| it.map_or(Cell::Unknown, |it| Cell::text(it.to_string()))));
+        cells.extend([
             rate,
             interval,
             row.of_ceiling
@@ -280,14 +268,19 @@ pub(super) fn table(rows: &[Row]) -> Table {
             cells::latency(row.p99),
             row.audit.cell(),
         ]);
+        table
+            .usual_rows
+            .extend(row.is_usual.then_some(table.rows.len()));
+        table.row(cells);
     }
     table.without_empty_columns()
 }
 
-/// Returns a fraction in whole percent.
-pub(super) fn percent(share: Estimate) -> Number {
+/// Returns a share of the ceiling in percent.
+pub(crate) fn percent(share: Estimate) -> Number {
+    let share = cells::share(share.value);
     Number {
         value: share.value * 100.0,
-        decimals: 0,
+        decimals: share.decimals - 2,
     }
 }

@@ -1,13 +1,13 @@
 //! Writes a summary for a terminal.
 
-use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 
-use super::Summary;
+use super::notes::CEILING;
 use super::rows::{Audit, Row, percent};
+use super::{Question, Summary};
 use crate::number::Number;
-use crate::report::cells::{ms, rounded};
-use crate::report::table::{BEYOND_TIMEOUT, MARK, UNKNOWN};
+use crate::report::cells::{latency, rounded};
+use crate::report::table::{MARK, UNKNOWN};
 use crate::report::text::one_line;
 use crate::stats::{Estimate, Interval};
 
@@ -20,11 +20,14 @@ const LINES: usize = 25;
 /// The maximum number of warnings; the others are counted.
 const WARNINGS: usize = 2;
 
-/// The maximum width of a workload's name.
+/// The maximum width of a name from the user.
 const NAME: usize = 16;
 
-/// The usual width of the column with the rates. Wider rates take their room from the names.
-const RATE: usize = 18;
+/// A table with up to so many rows is shown whole, even if answers must go. A longer one gets as much room.
+const ROWS: usize = 12;
+
+/// The answers that mostly repeat the table. If room is short, they go first, the last of them before the others.
+const REPEATING: [Question; 3] = [Question::Latency, Question::Workload, Question::Speed];
 
 /// The usual width of the column with the questions.
 const QUESTION: usize = 10;
@@ -34,7 +37,7 @@ const SYMMETRIC: f64 = 1.25;
 
 impl Summary {
     /// Returns the summary as text with at most 25 lines and 80 columns, without colours. If there is
-    /// not enough room, the last workloads are left out, and a line says so.
+    /// not enough room, answers are left out, and then rows. A line says how many rows.
     ///
     /// `end` has the last lines, for example the path of the report's page.
     pub fn terminal(&self, end: &str) -> String {
@@ -45,104 +48,188 @@ impl Summary {
         if more > 0 {
             head.push(format!("{MARK} Further warnings: {more}"));
         }
-        let mut answers: Vec<String> = Vec::new();
-        let questions = self
-            .answers
-            .iter()
-            .map(|it| it.question.to_string().len() + 1);
-        let width = questions.fold(QUESTION, usize::max);
-        for answer in &self.answers {
-            let text = format!("{:width$}{}", answer.question.to_string(), answer.text);
-            answers.extend(wrap(&text, &" ".repeat(width)));
+        let mut notes = self.note_lines(true);
+        let end: Vec<String> = end.lines().map(str::to_owned).collect();
+        // The table has an empty line before it, and one after its notes.
+        let room = LINES.saturating_sub(head.len() + notes.len() + end.len() + 2);
+        let answers = self.answer_lines(room.saturating_sub(1 + self.rows.len().min(ROWS)));
+        let table = self.table_lines(room.saturating_sub(answers.len()));
+        if table.first().is_some_and(|head| !head.contains("ceiling")) {
+            notes = self.note_lines(false);
         }
-        let mut notes = Vec::new();
-        if !self.notes.is_empty() {
-            notes = wrap(&self.notes.join(" "), "");
-        }
-        notes.extend(end.lines().map(str::to_owned));
-        let others = [&head, &answers, &notes];
-        let others: usize = others.iter().map(|part| part.len() + 1).sum();
-        let table = self.lines(LINES.saturating_sub(others));
-        let parts = [head, table, answers, notes];
+        let parts = if answers.len() + table.len() < room {
+            vec![head, [table, notes].concat(), answers, end]
+        } else {
+            vec![head, [table, notes].concat(), [answers, end].concat()]
+        };
         let parts = parts.iter().filter(|part| !part.is_empty());
         let parts: Vec<String> = parts.map(|part| part.join("\n")).collect();
         parts.join("\n\n") + "\n"
     }
 
-    /// Returns the table, with at most `room` lines.
-    fn lines(&self, room: usize) -> Vec<String> {
+    fn note_lines(&self, with_ceiling: bool) -> Vec<String> {
+        let mut notes = self.notes.clone();
+        notes.retain(|note| with_ceiling || note != CEILING);
+        let mut lines = wrap(&notes.join(" "), "");
+        lines.retain(|line| !line.is_empty());
+        lines
+    }
+
+    /// Returns the first answer, and as many others as fit into `room` lines.
+    fn answer_lines(&self, mut room: usize) -> Vec<String> {
+        let questions = self
+            .answers
+            .iter()
+            .map(|it| it.question.to_string().len() + 1);
+        let width = questions.fold(QUESTION, usize::max);
+        let mut answers: Vec<Vec<String>> = Vec::new();
+        for answer in &self.answers {
+            let text = format!("{:width$}{}", answer.question.to_string(), answer.text);
+            answers.push(wrap(&text, &" ".repeat(width)));
+        }
+        let mut by_need: Vec<usize> = (0..answers.len()).collect();
+        let repeats = |at: usize| {
+            REPEATING
+                .iter()
+                .position(|it| *it == self.answers[at].question)
+        };
+        by_need.sort_by_key(|at| repeats(*at).filter(|_| *at > 0));
+        for at in by_need {
+            if at > 0 && answers[at].len() > room {
+                answers[at].clear();
+            }
+            room = room.saturating_sub(answers[at].len());
+        }
+        answers.concat()
+    }
+
+    /// Returns the table, with at most `room` lines. It cuts a curve only if no whole one fits.
+    fn table_lines(&self, room: usize) -> Vec<String> {
         let all = self.rows.len();
         if all < room || all == 0 {
-            return table(&self.rows);
+            return table(&self.rows.iter().collect::<Vec<_>>());
         }
-        // The head and the last line take one line each. Only the first workload is cut in the middle.
+        // The head and the last line take one line each.
         let most = room.saturating_sub(2);
-        let ends_workload = |at: &usize| self.rows[at - 1].workload != self.rows[*at].workload;
-        let shown = (1..=most).rfind(ends_workload).unwrap_or(most);
-        let mut lines = table(&self.rows[..shown]);
-        let left_out = all - shown;
+        let mut ranks: Vec<usize> = self.rows.iter().map(|row| row.rank).collect();
+        ranks.sort_unstable();
+        let too_high = ranks[most].max(ranks[0] + 1);
+        let shown = self.rows.iter().filter(|row| row.rank < too_high);
+        let shown: Vec<&Row> = shown.take(most).collect();
+        let mut lines = table(&shown);
         lines.push(format!(
-            "{left_out} of {all} rows are left out here. The report has all of them."
+            "{} of {all} rows are left out here. The report has all of them.",
+            all - shown.len()
         ));
         lines
     }
 }
 
+/// A column: its head, and then a cell for each row.
+struct Column {
+    cells: Vec<String>,
+    is_number: bool,
+}
+
+impl Column {
+    fn new(head: &str, is_number: bool, rows: &[&Row], cell: impl Fn(&Row) -> String) -> Self {
+        let cells = std::iter::once(head.to_owned()).chain(rows.iter().map(|row| cell(row)));
+        Column {
+            cells: cells.collect(),
+            is_number,
+        }
+    }
+
+    fn width(&self) -> usize {
+        let widths = self.cells.iter().map(|cell| cell.chars().count());
+        widths.max().unwrap_or(0)
+    }
+
+    fn padded(&self, line: usize) -> String {
+        let (cell, width) = (&self.cells[line], self.width());
+        if self.is_number {
+            format!("{cell:>width$}")
+        } else {
+            format!("{cell:width$}")
+        }
+    }
+}
+
 /// Returns the head and a line for each row.
-fn table(rows: &[Row]) -> Vec<String> {
+fn table(rows: &[&Row]) -> Vec<String> {
     if rows.is_empty() {
         return Vec::new();
     }
-    let rates = rows.iter().map(|row| rate(row).chars().count());
-    let rate_width = rates.fold(RATE, usize::max);
-    let name_width = (NAME + RATE)
-        .saturating_sub(rate_width)
-        .max("workload".len());
-    let others = |row: &Row| row.system != System::Telegraft.to_string();
-    let name = |row: &Row| short(&row.workload, name_width);
-    let widest = rows.iter().map(|row| name(row).chars().count()).max();
-    let width = widest.unwrap_or(0).max("workload".len());
+    let mut columns = names(rows);
+    columns.extend(results(rows));
+    let is_alarming = |row: &&Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
+    let audit = (!rows.iter().any(is_alarming)).then_some("audit");
+    let width = |columns: &[Column]| columns.iter().map(|it| it.width() + 2).sum::<usize>() - 2;
+    // The verdict above the table covers the audits that passed.
+    for head in audit.into_iter().chain(["ceiling", "p50 ms", "p99 ms"]) {
+        if width(&columns) > WIDTH {
+            columns.retain(|column| column.cells[0] != head);
+        }
+    }
+    let line = |at: usize| {
+        let cells: Vec<String> = columns.iter().map(|column| column.padded(at)).collect();
+        cells.join("  ").trim_end().to_owned()
+    };
+    (0..=rows.len()).map(line).collect()
+}
+
+/// Returns the columns that say which configuration a row is.
+fn names(rows: &[&Row]) -> Vec<Column> {
+    let mut workloads = Column::new("workload", false, rows, |row| short(&row.workload));
+    for (at, pair) in rows.windows(2).enumerate() {
+        if pair[0].workload == pair[1].workload {
+            workloads.cells[at + 2].clear();
+        }
+    }
+    let mut columns = vec![workloads];
+    let by_system = rows
+        .iter()
+        .any(|row| row.system != System::Telegraft.to_string());
     // Systems of the same size need no number.
     let same_size = rows.iter().all(|row| row.replicas == rows[0].replicas);
-    let by_system = rows.iter().any(others);
-    let (who, room) = if by_system {
-        ("system", 9)
-    } else {
-        ("replicas", 8)
-    };
-    let head = format!(
-        "{:width$}  {who:room$}  {:>rate_width$}  {:>7}  {:>6}  {:>6}  audit",
-        "workload", "operations/s", "ceiling", "p50 ms", "p99 ms"
-    );
-    let mut lines = vec![head.trim_end().to_owned()];
-    let mut before = None;
-    for row in rows {
-        let workload = if before == Some(&row.workload) {
-            String::new()
-        } else {
-            name(row)
-        };
-        before = Some(&row.workload);
-        let who = match (row.replicas, others(row)) {
-            (0, _) => short(&row.system, room),
-            (_, _) if by_system && same_size => short(&row.system, room),
-            (n, false) => n.to_string(),
-            (n, true) => short(&format!("{} ×{n}", row.system), room),
-        };
-        let share = row.of_ceiling;
-        let share = share.map_or(UNKNOWN.to_owned(), |share| format!("{} %", percent(share)));
-        let audit = match row.audit {
-            Audit::Ok | Audit::Skipped => row.audit.to_string(),
-            Audit::Failed | Audit::Partly { .. } => format!("{MARK} {}", row.audit),
-        };
-        lines.push(format!(
-            "{workload:width$}  {who:room$}  {:>rate_width$}  {share:>7}  {:>6}  {:>6}  {audit}",
-            rate(row),
-            latency(row.p50),
-            latency(row.p99),
-        ));
+    let head = if by_system { "system" } else { "replicas" };
+    columns.push(Column::new(head, false, rows, |row| match row.replicas {
+        replicas if !by_system => replicas.to_string(),
+        replicas if replicas == 0 || same_size => short(&row.system),
+        replicas => format!("{} ×{replicas}", short(&row.system)),
+    }));
+    for (at, first) in rows[0].settings.iter().enumerate() {
+        let mut all = rows.iter().map(|row| &row.settings[at]);
+        if all.any(|it| it.is_named || it.value != first.value) {
+            columns.push(Column::new(
+                first.setting.words().short,
+                false,
+                rows,
+                |row| {
+                    let value = row.settings[at].value.as_ref();
+                    value.map_or(UNKNOWN.to_owned(), |value| short(&value.to_string()))
+                },
+            ));
+        }
     }
-    lines
+    columns
+}
+
+/// Returns the columns with the results.
+fn results(rows: &[&Row]) -> Vec<Column> {
+    let mut columns = vec![Column::new("operations/s", true, rows, rate)];
+    if rows.iter().any(|row| row.of_ceiling.is_some()) {
+        columns.push(Column::new("ceiling", true, rows, |row| {
+            let share = row.of_ceiling;
+            share.map_or(UNKNOWN.to_owned(), |share| format!("{} %", percent(share)))
+        }));
+    }
+    columns.extend([
+        Column::new("p50 ms", true, rows, |row| latency(row.p50).shown()),
+        Column::new("p99 ms", true, rows, |row| latency(row.p99).shown()),
+        Column::new("audit", false, rows, |row| row.audit.cell().shown()),
+    ]);
+    columns
 }
 
 fn rate(row: &Row) -> String {
@@ -167,26 +254,13 @@ fn with_interval(estimate: Estimate) -> String {
     }
 }
 
-/// Returns milliseconds with at most two decimals.
-fn latency(latency: LatencyUs) -> String {
-    match latency {
-        LatencyUs::Known(us) => {
-            let number = Number::sig3(ms(us));
-            let decimals = number.decimals.clamp(0, 2);
-            Number { decimals, ..number }.to_string()
-        }
-        LatencyUs::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
-        LatencyUs::None => UNKNOWN.to_owned(),
-    }
-}
-
-/// Returns a text that is cut if it is too long.
-fn short(text: &str, width: usize) -> String {
+/// Returns a name that is cut if it is too long.
+fn short(text: &str) -> String {
     let text = one_line(text);
-    if text.chars().count() <= width {
+    if text.chars().count() <= NAME {
         return text;
     }
-    let kept: String = text.chars().take(width - 1).collect();
+    let kept: String = text.chars().take(NAME - 1).collect();
     kept + "…"
 }
 
@@ -204,7 +278,8 @@ fn wrap(text: &str, indent: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::summary::{Answer, Question};
+    use crate::report::summary::Answer;
+    use telegraft_loadgen::results::LatencyUs;
 
     fn estimate(value: f64, low: f64, high: f64) -> Estimate {
         Estimate {
@@ -227,6 +302,9 @@ mod tests {
             p99: LatencyUs::Known(2_000),
             trials: 3,
             audit: Audit::Ok,
+            settings: Vec::new(),
+            is_usual: true,
+            rank: nth / 3,
         };
         Summary {
             consistent: Some(true),
@@ -255,9 +333,37 @@ mod tests {
     fn the_terminal_says_how_many_rows_it_leaves_out() {
         let rate = estimate(100.0, 90.0, 110.0);
         let text = summary(10, rate).terminal("Report: report.html");
-        assert!(text.contains("15 of 30 rows are left out"), "{text}");
+        assert!(text.contains("12 of 30 rows are left out"), "{text}");
         assert!(text.lines().count() <= LINES, "{text}");
         assert!(text.contains("Conditions A single client"), "{text}");
         assert!(!summary(5, rate).terminal("").contains("left out"));
+    }
+
+    #[test]
+    fn answers_that_repeat_the_table_make_room_for_its_rows() {
+        let two_lines = "word ".repeat(24);
+        let answer = |question| Answer {
+            question,
+            text: two_lines.clone(),
+        };
+        let questions = [
+            Question::Replicas,
+            Question::Speed,
+            Question::Latency,
+            Question::Workload,
+        ];
+        let summary = Summary {
+            warnings: vec![two_lines.clone(); 3],
+            answers: questions.map(answer).to_vec(),
+            notes: vec![two_lines.clone(), "word ".repeat(12)],
+            ..summary(3, estimate(100.0, 90.0, 110.0))
+        };
+        let text = summary.terminal("More: details\nPage: report.html");
+        assert_eq!(text.matches("100 ± 10").count(), 9, "{text}");
+        assert!(
+            text.contains("Replicas  word") && !text.contains("Speed"),
+            "{text}"
+        );
+        assert!(text.lines().count() <= LINES, "{text}");
     }
 }

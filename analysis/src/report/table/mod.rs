@@ -39,6 +39,8 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<Cell>>,
     /// Explanations of marks in the table.
     pub(crate) notes: Vec<Text>,
+    /// The indexes of the rows that a write-up means if its key fits several. Otherwise it means the first.
+    pub(crate) usual_rows: Vec<usize>,
 }
 
 /// A column.
@@ -188,6 +190,7 @@ impl Table {
             columns: columns.to_vec(),
             rows: Vec::new(),
             notes: Vec::new(),
+            usual_rows: Vec::new(),
         }
     }
 

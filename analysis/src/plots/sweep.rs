@@ -1,0 +1,440 @@
+//! Plots measurements by the value of a setting, with confidence intervals, in one panel or several.
+
+use plotters_backend::FontStyle;
+
+use super::canvas::{Canvas, WIDTH, line};
+use super::legend::{Legend, Symbol};
+use super::panel::{End, Frame, HEAD, NAMED_FOOT, Panel};
+use super::scale::Scale;
+use super::style::{Look, Paint, REFERENCE_DASH, Role, Shape, looks};
+use super::text::{LINE_HEIGHT, SIZE, float, list, sane, width, with_interval, wrap};
+use super::{Colour, Heading, Plot};
+
+/// The height of the panels if they form one row, in pixels.
+const HEIGHT: f64 = 270.0;
+
+/// The height of the panels if they form several rows.
+const SMALL_HEIGHT: f64 = 150.0;
+
+/// The least width of a panel that has another one beside it.
+const HALF_WIDTH: f64 = 210.0;
+
+/// Intervals and single trials widen an axis by at most this factor beyond the values.
+const OUTLYING: f64 = 1.5;
+
+/// Lines get a logarithmic axis if their values differ by more than this factor.
+const LOGARITHMIC: f64 = 40.0;
+
+/// The input.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Sweep {
+    pub(crate) heading: Heading,
+    /// What the plot shows, for the alternative text: `Operations per second by number of replicas`.
+    pub(crate) what: String,
+    /// The name of the horizontal axis, with the unit.
+    pub(crate) axis: String,
+    /// The values of the setting. They are evenly spaced, so 0, 1 and 80 all have room.
+    pub(crate) places: Vec<String>,
+    /// Whether the values are names. Names get bars, and numbers get lines.
+    pub(crate) bars: bool,
+    /// The series of all panels, with their colours. An empty label is not in the legend.
+    pub(crate) series: Vec<(String, Colour)>,
+    /// Each quantity has its own panel.
+    pub(crate) quantities: Vec<Quantity>,
+}
+
+/// Something that was measured for each configuration.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Quantity {
+    /// What distinguishes the panel's configurations from those of other panels. May be empty.
+    pub(crate) title: String,
+    /// The name of the vertical axis, with the unit. Axes with the same name have the same scale.
+    pub(crate) axis: String,
+    /// The name in the alternative text. Empty if the plot has no other quantity.
+    pub(crate) name: String,
+    /// The points of each series, in the order of [`Sweep::series`].
+    pub(crate) points: Vec<Vec<Point>>,
+    /// Values that the setting does not change, for comparison.
+    pub(crate) ceilings: Vec<Ceiling>,
+}
+
+/// A configuration.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Point {
+    /// An index into [`Sweep::places`].
+    pub(crate) place: usize,
+    pub(crate) value: Value,
+    /// The value of each trial, if they are to be drawn.
+    pub(crate) trials: Vec<f64>,
+}
+
+/// What the trials of a configuration tell.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) enum Value {
+    Known(Estimate),
+    /// A latency that is unknown because too many operations failed.
+    BeyondTimeout,
+    /// No trial is valid, or the files do not contain the value.
+    #[default]
+    Unknown,
+}
+
+/// A value with its interval.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Estimate {
+    pub(crate) value: f64,
+    /// The 95 % interval; `None` if there are too few trials.
+    pub(crate) interval: Option<(f64, f64)>,
+}
+
+/// A horizontal line.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Ceiling {
+    /// `null`, or `null` and the workload.
+    pub(crate) label: String,
+    pub(crate) value: Estimate,
+}
+
+impl Estimate {
+    /// Returns the value and its interval, if they can be drawn. The bounds are in order.
+    fn sane(self) -> Option<Estimate> {
+        let interval = self.interval.and_then(|(low, high)| {
+            let (low, high) = (sane(low)?, sane(high)?);
+            Some((low.min(high), low.max(high)))
+        });
+        let value = sane(self.value)?;
+        Some(Estimate { value, interval })
+    }
+}
+
+impl Point {
+    fn estimate(&self) -> Option<Estimate> {
+        match self.value {
+            Value::Known(estimate) => estimate.sane(),
+            Value::BeyondTimeout | Value::Unknown => None,
+        }
+    }
+
+    /// Returns the ends of the interval, if there is one.
+    fn ends(&self) -> impl Iterator<Item = f64> {
+        let interval = self.estimate().and_then(|estimate| estimate.interval);
+        interval.into_iter().flat_map(|(low, high)| [low, high])
+    }
+
+    fn beyond_timeout(&self) -> bool {
+        matches!(self.value, Value::BeyondTimeout)
+    }
+}
+
+impl Quantity {
+    fn all_points(&self) -> impl Iterator<Item = &Point> {
+        self.points.iter().flatten()
+    }
+
+    fn ceilings(&self) -> impl Iterator<Item = (&str, Estimate)> {
+        let ceilings = self.ceilings.iter();
+        ceilings.filter_map(|ceiling| Some((&*ceiling.label, ceiling.value.sane()?)))
+    }
+}
+
+impl Sweep {
+    fn points(&self) -> impl Iterator<Item = &Point> {
+        self.quantities.iter().flat_map(Quantity::all_points)
+    }
+
+    /// Returns the scale of the vertical axes with this name.
+    fn scale(&self, axis: &str) -> Scale {
+        let quantities = || self.quantities.iter().filter(|it| it.axis == axis);
+        let points = || quantities().flat_map(Quantity::all_points);
+        let ceilings = quantities().flat_map(Quantity::ceilings).map(|it| it.1);
+        let values = points().filter_map(Point::estimate).chain(ceilings);
+        let values: Vec<f64> = values.map(|estimate| estimate.value).collect();
+        let least = values.iter().copied().fold(f64::INFINITY, f64::min);
+        let most = values.iter().copied().fold(0.0, f64::max);
+        let near = least / OUTLYING..=most * OUTLYING;
+        let others = points().flat_map(|it| it.ends().chain(it.trials.iter().copied()));
+        let amounts = others.filter(|it| near.contains(it)).chain(values);
+        if !self.bars && least > 0.0 && most > least * LOGARITHMIC {
+            Scale::log(amounts)
+        } else {
+            Scale::linear(amounts, 5)
+        }
+    }
+
+    /// Returns how many panels are side by side: two, if the values of the setting have room.
+    fn columns(&self) -> usize {
+        let room = HALF_WIDTH / float(self.places.len());
+        let fit = |pair: &[String]| width(&pair.concat(), SIZE) / 2.0 + 6.0 <= room;
+        if self.quantities.len() > 1 && self.places.windows(2).all(fit) {
+            2
+        } else {
+            1
+        }
+    }
+}
+
+/// Draws the plot.
+pub(crate) fn draw(input: &Sweep) -> Plot {
+    let nothing = [Quantity::default()];
+    let quantities = match &input.quantities[..] {
+        [] => &nothing[..],
+        some => some,
+    };
+    let looks = looks(input.series.iter().map(|series| series.1));
+    let legend = Legend::new(entries(input, &looks));
+    let columns = input.columns();
+    let wide = WIDTH / float(columns);
+    let title = |quantity: &Quantity| wrap(&quantity.title, wide - 24.0, FontStyle::Bold);
+    let title_lines = quantities.iter().map(|it| title(it).len()).max();
+    let head = float(title_lines.unwrap_or(0)) * LINE_HEIGHT + HEAD + 4.0;
+    let rows = quantities.len().div_ceil(columns);
+    let high = if rows > 1 { SMALL_HEIGHT } else { HEIGHT };
+    let row_height = head + high + NAMED_FOOT;
+    let canvas = Canvas::new(legend.height + float(rows) * row_height);
+    legend.draw(&canvas, 2.0);
+    for (at, quantity) in quantities.iter().enumerate() {
+        let left = float(at % columns) * wide;
+        let top = legend.height + float(at / columns) * row_height;
+        canvas.lines((left + 2.0, top + 15.0), &title(quantity), FontStyle::Bold);
+        let y = input.scale(&quantity.axis);
+        let frame = Frame::column(&[&y], top + head, top + head + high, left, left + wide);
+        let panel = Panel::new(&canvas, frame, Scale::named(&input.places), y);
+        draw_quantity(&panel, input, quantity, &looks);
+    }
+    input.heading.plot(canvas, alt(input), &caption(input))
+}
+
+fn has_trials(input: &Sweep) -> bool {
+    input.points().any(|point| point.trials.len() > 1)
+}
+
+fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
+    let symbol = |look: &Look| {
+        if !input.bars {
+            return Symbol::series(*look);
+        }
+        let outline = look.line.dashed(0);
+        let fill = outline.faint(BAR_OPACITY);
+        Symbol::Area { fill, outline }
+    };
+    let labels = input.series.iter().map(|series| series.0.clone());
+    let mut entries: Vec<_> = looks.iter().map(symbol).zip(labels).collect();
+    entries.retain(|(_, label)| !label.is_empty());
+    if has_trials(input) {
+        let symbol = Symbol::Marker {
+            paint: Paint::from(Role::Axis).faint(0.55),
+            shape: Shape::Circle,
+            hollow: false,
+        };
+        entries.push((symbol, "single trials".to_owned()));
+    }
+    if input.points().any(Point::beyond_timeout) {
+        entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
+    }
+    entries
+}
+
+/// Bars are translucent, so that intervals and trials show in front of them.
+const BAR_OPACITY: f64 = 0.45;
+
+fn caption(input: &Sweep) -> Vec<String> {
+    let with = |interval: bool| {
+        let mut estimates = input.points().filter_map(Point::estimate);
+        estimates.any(|estimate| estimate.interval.is_some() == interval)
+    };
+    let any = |test: &dyn Fn(&Quantity, &Scale) -> bool| {
+        let mut quantities = input.quantities.iter();
+        quantities.any(|quantity| test(quantity, &input.scale(&quantity.axis)))
+    };
+    let leaves = |quantity: &Quantity, y: &Scale| {
+        let mut ends = quantity.all_points().flat_map(Point::ends);
+        ends.any(|end| !y.contains(end))
+    };
+    let caption = [
+        (with(true), "Whiskers are 95 % intervals."),
+        (
+            any(&leaves),
+            "A whisker without an end goes on beyond the axis.",
+        ),
+        (
+            with(false),
+            "Where there is no whisker, there were too few trials for an interval.",
+        ),
+        (
+            any(&|_, y| !y.manner().is_empty()),
+            "Axes that do not begin at 0 are logarithmic.",
+        ),
+        (
+            any(&|quantity, _| quantity.ceilings().next().is_some()),
+            "Dashed lines across are the ceilings that systems without consensus reach.",
+        ),
+        (
+            input.points().any(Point::beyond_timeout),
+            "△ at the upper edge: so many operations did not succeed that the percentile is \
+             beyond the timeout.",
+        ),
+    ];
+    let sentences = caption.into_iter().filter(|(there, _)| *there);
+    sentences.map(|(_, sentence)| sentence.to_owned()).collect()
+}
+
+fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Look]) {
+    panel.axes(Some(&input.axis), &quantity.axis);
+    let series = quantity.points.iter().zip(looks);
+    let series: Vec<_> = series.filter(|(points, _)| !points.is_empty()).collect();
+    // Series are drawn next to each other, so that equal intervals do not overlap.
+    let step = (panel.frame.right - panel.frame.left) / float(input.places.len().max(1));
+    let room = if input.bars {
+        (0.8 * step / float(series.len())).min(60.0)
+    } else {
+        (0.25 * step / float(series.len())).min(15.0)
+    };
+    for (nth, (points, look)) in series.iter().enumerate() {
+        let lane = Lane {
+            panel,
+            aside: (float(nth) - (float(series.len()) - 1.0) / 2.0) * room,
+            bar: input.bars.then_some(0.85 * room),
+            look: **look,
+        };
+        let placed = |point: &&Point| point.place < input.places.len();
+        lane.draw(points.iter().filter(placed).collect());
+    }
+    draw_ceilings(panel, quantity);
+    let drawn = |point: &Point| point.beyond_timeout() || point.estimate().is_some();
+    if !quantity.all_points().any(drawn) {
+        panel.empty();
+    }
+}
+
+fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
+    let mut ceilings: Vec<(&str, Estimate)> = quantity.ceilings().collect();
+    ceilings.sort_by(|one, other| other.1.value.total_cmp(&one.1.value));
+    let mut above = f64::NEG_INFINITY;
+    for (label, Estimate { value, .. }) in ceilings {
+        let y = panel.at(0.0, value).1;
+        let end = if y - above < 24.0 {
+            End::RightBelow
+        } else {
+            End::Right
+        };
+        let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
+        panel.level(value, label, paint, end);
+        above = y;
+    }
+}
+
+/// Where and how one series is drawn in a panel.
+struct Lane<'a> {
+    panel: &'a Panel<'a>,
+    /// The distance from the setting's value, in pixels.
+    aside: f64,
+    /// The width of the bars; `None` for a line.
+    bar: Option<f64>,
+    look: Look,
+}
+
+impl Lane<'_> {
+    fn at(&self, point: &Point, value: f64) -> (f64, f64) {
+        let (x, y) = self.panel.at(float(point.place), value);
+        (x + self.aside, y)
+    }
+
+    fn draw(&self, mut points: Vec<&Point>) {
+        points.sort_by_key(|point| point.place);
+        let known = |point: &Point| point.estimate().is_some();
+        let joined =
+            |one: &&Point, other: &&Point| self.bar.is_none() && known(one) && known(other);
+        for run in points.chunk_by(joined) {
+            let run: Vec<(f64, f64)> = run
+                .iter()
+                .filter_map(|point| Some(self.at(point, point.estimate()?.value)))
+                .collect();
+            self.panel.canvas.path(&run, line(self.look.line, 2.0));
+        }
+        for point in points {
+            self.draw_point(point);
+        }
+    }
+
+    fn draw_point(&self, point: &Point) {
+        let (canvas, y) = (self.panel.canvas, self.panel.y());
+        let solid = self.look.line.dashed(0);
+        if point.beyond_timeout() {
+            let place = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);
+            canvas.marker(place, Shape::Up, solid, true, 6.0);
+        }
+        let Some(estimate) = point.estimate() else {
+            return;
+        };
+        let (x, top) = self.at(point, estimate.value);
+        if let Some(bar) = self.bar {
+            let (one, other) = ((x - bar / 2.0, top), (x + bar / 2.0, self.at(point, 0.0).1));
+            canvas.rect(one, other, solid.faint(BAR_OPACITY));
+            canvas.rim(one, other, line(solid, 1.3));
+        }
+        let beside = self.bar.map_or(8.0, |bar| (bar / 3.0).min(8.0));
+        // A hundred trials show their distribution well enough.
+        for trial in point.trials.iter().filter(|it| y.contains(**it)).take(100) {
+            let place = (x + beside, self.at(point, *trial).1);
+            canvas.marker(place, Shape::Circle, solid.faint(0.4), false, 2.3);
+        }
+        let thick = line(solid, 1.8);
+        let whisker: Vec<(f64, f64)> = point.ends().map(|end| self.at(point, end)).collect();
+        canvas.path(&whisker, thick);
+        for end in point.ends().filter(|end| y.contains(*end)) {
+            let end = self.at(point, end).1;
+            canvas.path(&[(x - 5.0, end), (x + 5.0, end)], thick);
+        }
+        if self.bar.is_none() {
+            canvas.marker((x, top), self.look.shape, solid, false, 4.6);
+        }
+    }
+}
+
+fn alt(input: &Sweep) -> String {
+    if input.points().next().is_none() {
+        return "Measurements by setting: no data.".to_owned();
+    }
+    let quantities = input.quantities.iter();
+    let described: Vec<String> = quantities.map(|it| describe(input, it)).collect();
+    format!("{}. {}", input.what, described.join(" "))
+}
+
+fn describe(input: &Sweep, quantity: &Quantity) -> String {
+    let text = |point: &Point| {
+        let place = input.places.get(point.place)?;
+        if point.beyond_timeout() {
+            return Some(format!("beyond the timeout at {place}"));
+        }
+        let Estimate { value, interval } = point.estimate()?;
+        Some(format!("{} at {place}", with_interval(value, interval)))
+    };
+    let before = |name: &str| match name {
+        "" => String::new(),
+        name => format!("{name}: "),
+    };
+    let series = input.series.iter().zip(&quantity.points);
+    let series = series.filter(|(_, points)| !points.is_empty());
+    let described = series.map(|((label, _), points)| {
+        let points: Vec<String> = points.iter().filter_map(text).collect();
+        match points.as_slice() {
+            [] => format!("{}not known", before(label)),
+            points => format!("{}{}", before(label), points.join(", ")),
+        }
+    });
+    let ceilings: Vec<String> = quantity
+        .ceilings()
+        .map(|(label, it)| format!("{label} {}", with_interval(it.value, it.interval)))
+        .collect();
+    let ceilings = if ceilings.is_empty() {
+        String::new()
+    } else {
+        format!(" To compare: {}.", list(&ceilings, 6))
+    };
+    format!(
+        "{}{}{}.{ceilings}",
+        before(&quantity.title),
+        before(&quantity.name),
+        described.collect::<Vec<String>>().join("; ")
+    )
+}

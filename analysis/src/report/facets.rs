@@ -1,0 +1,146 @@
+//! Distributes the curves of a plot over panels, so that no panel has too many lines.
+
+use telegraft_loadgen::suite::System;
+
+use super::colours;
+use super::context::Context;
+use super::setting::Setting;
+use crate::plots::{Colour, MOST_LINES};
+use crate::summary::Group;
+
+/// The most lines that differ in several ways. Their legend takes longer to read.
+const MOST_MIXED_LINES: usize = 4;
+
+/// Something in which curves can differ.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Facet {
+    Workload,
+    Of(Setting),
+}
+
+impl Facet {
+    fn text(self, group: &Group<'_>) -> String {
+        match self {
+            Facet::Workload => group.any().workload.clone(),
+            Facet::Of(setting) => setting.phrase(group.any()),
+        }
+    }
+
+    /// Whether readers could not assume a group's value.
+    fn needs_words(self, context: &Context<'_>, group: &Group<'_>) -> bool {
+        match self {
+            Facet::Workload | Facet::Of(Setting::Replicas) => true,
+            Facet::Of(Setting::System) => group.any().system != System::Telegraft,
+            Facet::Of(setting) => context.named(group).contains(&setting),
+        }
+    }
+}
+
+/// What distinguishes panels, what distinguishes lines, and what all curves share.
+pub(super) struct Facets<'c, 'a> {
+    context: &'c Context<'a>,
+    of_panels: Vec<Facet>,
+    of_lines: Vec<Facet>,
+    common: Vec<Facet>,
+}
+
+impl<'c, 'a> Facets<'c, 'a> {
+    /// `curves` has one group of each curve along the setting `swept`.
+    pub(super) fn new(context: &'c Context<'a>, swept: Setting, curves: &[&Group<'_>]) -> Self {
+        let settings = Setting::ALL.into_iter().filter(|it| *it != swept);
+        let all = std::iter::once(Facet::Workload).chain(settings.map(Facet::Of));
+        let kinds = |facets: &[Facet]| {
+            let texts = |group: &&Group<'_>| facets.iter().map(|it| it.text(group)).collect();
+            distinct::<Vec<String>>(curves.iter().map(texts)).len()
+        };
+        let (mut of_lines, common): (Vec<Facet>, _) = all.partition(|it| kinds(&[*it]) > 1);
+        // The workload's name stands for the settings that differ only between workloads.
+        let workloads = kinds(&[Facet::Workload]);
+        of_lines.retain(|facet| {
+            let is_load = matches!(facet, Facet::Of(setting) if setting.is_load());
+            !is_load || kinds(&[Facet::Workload, *facet]) > workloads
+        });
+        let mut of_panels = Vec::new();
+        let most = |facets: &[Facet]| match facets {
+            [] | [_] => MOST_LINES,
+            _ => MOST_MIXED_LINES,
+        };
+        while kinds(&of_lines) > most(&of_lines) {
+            of_panels.push(of_lines.remove(0));
+        }
+        Facets {
+            context,
+            of_panels,
+            of_lines,
+            common,
+        }
+    }
+
+    /// Returns the title of the panel of a group's curve; empty if there is only one panel.
+    pub(super) fn panel(&self, group: &Group<'_>) -> String {
+        self.distinguishing(&self.of_panels, group)
+    }
+
+    /// Returns the label of a group's curve.
+    pub(super) fn line(&self, group: &Group<'_>) -> String {
+        if self.of_lines.is_empty() && self.of_panels.is_empty() {
+            return Facet::Workload.text(group);
+        }
+        self.distinguishing(&self.of_lines, group)
+    }
+
+    /// Returns the label of the null system's line.
+    pub(super) fn ceiling(&self, null: &Group<'_>) -> String {
+        let mut facets = self.of_lines.clone();
+        facets.retain(|facet| match facet {
+            Facet::Workload => true,
+            Facet::Of(setting) => setting.is_load() || *setting == Setting::ClientRtt,
+        });
+        match self.needed(&facets, null).as_str() {
+            "" => System::Null.to_string(),
+            words => format!("{}, {words}", System::Null),
+        }
+    }
+
+    /// Names what all curves share: `write-heavy, 3 replicas, added rtt 20 ms`.
+    pub(super) fn common(&self, group: &Group<'_>) -> String {
+        self.needed(&self.common, group)
+    }
+
+    /// Returns the colour of a group's curve, which has the `nth` label.
+    pub(super) fn colour(&self, group: &Group<'_>, nth: usize) -> Colour {
+        match self.of_lines[..] {
+            [] | [Facet::Workload] => colours::of_workload(self.context, &group.any().workload),
+            _ => Colour::Hue(nth),
+        }
+    }
+
+    fn distinguishing(&self, facets: &[Facet], group: &Group<'_>) -> String {
+        match self.needed(facets, group) {
+            words if words.is_empty() => joined(facets.iter(), group),
+            words => words,
+        }
+    }
+
+    fn needed(&self, facets: &[Facet], group: &Group<'_>) -> String {
+        let needed = |facet: &&Facet| facet.needs_words(self.context, group);
+        joined(facets.iter().filter(needed), group)
+    }
+}
+
+fn joined<'f>(facets: impl Iterator<Item = &'f Facet>, group: &Group<'_>) -> String {
+    let texts = facets.map(|facet| facet.text(group));
+    let texts: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
+    texts.join(", ")
+}
+
+/// Returns each item once, in the order of their first appearance.
+pub(super) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut found = Vec::new();
+    for item in items {
+        if !found.contains(&item) {
+            found.push(item);
+        }
+    }
+    found
+}

@@ -1,0 +1,105 @@
+//! Whether each configuration met the service levels of its workload.
+
+use telegraft_loadgen::results::LatencyUs;
+use telegraft_loadgen::slo::{Measured, Miss, judge};
+use telegraft_loadgen::suite::Workload;
+
+use crate::data::{Op, Run, missed, sum};
+use crate::report::cells::count_f64;
+use crate::report::context::Context;
+use crate::report::facets::distinct;
+use crate::report::table::MARK;
+use crate::report::text::Text;
+use crate::summary::{Group, pooled};
+
+/// The verdict on a configuration whose workload has SLOs.
+pub(crate) struct Judged<'c, 'a> {
+    group: &'c Group<'a>,
+    trials: usize,
+    /// The goals that it missed.
+    pub(crate) misses: Vec<String>,
+}
+
+/// Judges each configuration as `telegraft bench` does: on its undisturbed trials together, or else on each trial alone.
+pub(crate) fn judged<'c, 'a>(context: &'c Context<'a>) -> Vec<Judged<'c, 'a>> {
+    let of = |group: &'c Group<'a>| {
+        let has_slo = |run: &&Run| run.rows.iter().any(|row| !row.slo.as_str().is_empty());
+        let mut runs: Vec<&Run> = group.runs.iter().copied().filter(has_slo).collect();
+        let any_undisturbed = runs.iter().any(|run| !run.is_disturbed());
+        if any_undisturbed {
+            runs.retain(|run| !run.is_disturbed());
+        }
+        let rows = runs.iter().flat_map(|run| &run.rows);
+        let of_single_runs = distinct(rows.filter_map(|row| row.slo.misses().map(str::to_owned)));
+        // Trials that all meet a goal also meet it together. Without the goals or the histograms, each
+        // trial's own verdict counts.
+        let must_pool = any_undisturbed && runs.len() > 1 && !of_single_runs.is_empty();
+        let workload = context.workload(group).filter(|_| must_pool);
+        let together = workload.and_then(|workload| misses_together(workload, &runs));
+        (!runs.is_empty()).then(|| Judged {
+            group,
+            trials: runs.len(),
+            misses: together.unwrap_or(of_single_runs),
+        })
+    };
+    context.groups.iter().filter_map(of).collect()
+}
+
+/// Returns the goals that the runs miss together; `None` if a histogram is missing.
+fn misses_together(workload: &Workload, runs: &[&Run]) -> Option<Vec<String>> {
+    let seconds: f64 = runs.iter().map(|run| run.any().duration_s).sum();
+    let mut misses = Vec::new();
+    for (operation, slo) in &workload.slo {
+        let op = Op::from(operation.as_str());
+        let rows = || runs.iter().filter_map(|run| run.row(&op));
+        let (ok, missed) = (sum(rows().map(|row| row.ok)), sum(rows().map(missed)));
+        let latencies = pooled(runs, &op, "");
+        if latencies.as_ref().map_or(0, |it| it.latencies.count()) != ok {
+            return None;
+        }
+        let at = |per_mille| match &latencies {
+            Some(pooled) => pooled.latencies.at(per_mille, missed),
+            None if missed > 0 => LatencyUs::BeyondTimeout,
+            None => LatencyUs::None,
+        };
+        let measured = Measured {
+            operation,
+            due: ok.saturating_add(missed),
+            missed,
+            ok_per_s: count_f64(ok) / seconds,
+            response_p50: at(500),
+            response_p90: at(900),
+            response_p95: at(950),
+            response_p99: at(990),
+            response_p999: at(999),
+            response_max: at(1000),
+        };
+        misses.extend(judge(&measured, slo).iter().map(Miss::to_string));
+    }
+    (!workload.slo.is_empty()).then_some(misses)
+}
+
+/// Returns a sentence for each configuration that missed an SLO, and one for all others.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let (met, missed): (Vec<_>, Vec<_>) = judged(context)
+        .into_iter()
+        .partition(|it| it.misses.is_empty());
+    let sentences = missed.iter().map(|it| {
+        let trials = match it.trials {
+            1 => "one trial".to_owned(),
+            trials => format!("{trials} trials"),
+        };
+        format!(
+            "{MARK} {}: {} missed an SLO in {trials}: {}.",
+            it.group.any().workload,
+            it.group.system(),
+            it.misses.join("; ")
+        )
+    });
+    let met = match met.len() {
+        0 => None,
+        1 => Some("1 configuration met its SLOs.".to_owned()),
+        met => Some(format!("{met} configurations met their SLOs.")),
+    };
+    sentences.chain(met).map(Text::plain).collect()
+}

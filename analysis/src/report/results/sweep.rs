@@ -1,0 +1,71 @@
+//! The effect of a swept setting, in one sentence.
+
+use crate::metric::Metric;
+use crate::pairing::difference;
+use crate::report::context::Context;
+use crate::report::phrases::{
+    self, Change, change, ended_after, mix, replicas, verb_ending, whole,
+};
+use crate::report::results::latency::is_open;
+use crate::report::setting::Setting;
+use crate::report::varied::Varied;
+use crate::summary::Group;
+
+/// Compares the middle and the last value of a setting with the first, on the curve of the usual cluster.
+pub(crate) fn answer(context: &Context<'_>, varied: &Varied) -> Option<String> {
+    let usual = context.usual_groups();
+    let is_usual = |group: &&Group<'_>| usual.iter().any(|it| std::ptr::eq(*it, *group));
+    let mut curves = context.curves(varied);
+    curves.sort_by_key(|curve| (!curve.iter().any(is_usual), is_open(curve[0])));
+    let mut sentences = curves.iter();
+    sentences.find_map(|curve| sentence(context, varied.setting, curve))
+}
+
+fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Option<String> {
+    let mut counted = curve
+        .iter()
+        .copied()
+        .filter(|it| it.valid().next().is_some());
+    let base = counted.next()?;
+    let metric = if is_open(base) {
+        Metric::P99
+    } else {
+        Metric::OkPerS
+    };
+    let of = |group: &Group<'_>| difference(group, base, whole(base), metric);
+    let compared: Vec<_> = counted.filter_map(|it| Some((it, of(it)?))).collect();
+    let (last, of_last) = *compared.last()?;
+    let (middle, of_middle) = compared[(compared.len() - 1) / 2];
+    let (who, mut load) = (replicas(base), vec![base.any().workload.clone()]);
+    let (effect, again) = if is_open(base) {
+        let effect = format!(
+            "the p99 response time of {who} is {}",
+            phrases::latency(of_middle)
+        );
+        (effect, phrases::latency(of_last))
+    } else {
+        load = vec![mix(context, base)];
+        let effect = format!(
+            "{who} handle{} {}",
+            verb_ending(base),
+            phrases::operations(of_middle)
+        );
+        let again = match change(of_last, ["fewer", "more", "many"]) {
+            Change::Same(word) => format!("{word} as many"),
+            Change::Percent(change) | Change::Times(change) => change,
+        };
+        (effect, again)
+    };
+    let mut text = format!(
+        "With {} instead of {}, {effect}",
+        setting.phrase(middle.any()),
+        setting.amount(base.any())
+    );
+    if compared.len() > 1 {
+        text += &format!("; with {}, {again}", setting.amount(last.any()));
+    }
+    load.extend(phrases::settings(context, base, &[setting]));
+    let text = format!("{text} ({})", load.join(", "));
+    let trials = of_middle.ratio.trials.min(of_last.ratio.trials);
+    Some(ended_after(trials, context, &text, base, &Setting::ALL))
+}

@@ -1,0 +1,94 @@
+//! The notes that explain the table of a summary.
+
+use telegraft_loadgen::results::LogStorage;
+
+use super::rows::{Row, groups};
+use crate::report::conditions::listed;
+use crate::report::context::Context;
+use crate::report::facets::distinct;
+use crate::report::setting::Setting;
+use crate::report::{phrases, threats};
+use crate::stats::MIN_TRIALS;
+use crate::summary::{CLOSED, Group};
+
+pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
+
+/// Explains the table, and names the settings that it has no columns for.
+pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
+    let mut notes = Vec::new();
+    if rows.iter().any(|row| row.of_ceiling.is_some()) {
+        notes.push(CEILING.to_owned());
+    }
+    notes.extend(intervals(rows));
+    let groups: Vec<&Group<'_>> = groups(context).into_iter().map(|it| it.0).collect();
+    let settings = rows.first().into_iter().flat_map(|row| &row.settings);
+    let columns: Vec<Setting> = settings.map(|it| it.setting).collect();
+    notes.extend(defaults(context, &groups, &columns));
+    notes.extend(exceptions(context, &groups, &columns));
+    notes.extend(threats::left_out(context));
+    notes
+}
+
+fn intervals(rows: &[Row]) -> Option<String> {
+    let trials = || rows.iter().map(|row| row.trials).filter(|n| *n > 0);
+    Some(match (trials().min()?, trials().max()?) {
+        (_, ..MIN_TRIALS) => format!("Intervals need {MIN_TRIALS} trials."),
+        (least, most) if least == most => format!("Intervals: 95 %, from {most} trials."),
+        (least, most) => format!("Intervals: 95 %, from {least} to {most} trials."),
+    })
+}
+
+/// For example `64 clients, 128-byte messages, synced by a majority.`
+fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Option<String> {
+    let text = |setting: Setting, group: &Group<'_>| {
+        let row = group.any();
+        match setting {
+            Setting::Clients if row.arrival != CLOSED => None,
+            Setting::Durability => match row.durability.known()? {
+                LogStorage::Fsync => Some("synced by a majority".to_owned()),
+                LogStorage::Tmpfs => Some("kept in memory".to_owned()),
+                LogStorage::NotSynced | LogStorage::Unknown | LogStorage::NoLog => None,
+            },
+            _ => setting.of(row).map(|_| setting.phrase(row)),
+        }
+    };
+    let settings = [Setting::Clients, Setting::MessageBytes, Setting::Durability];
+    let parts = settings.into_iter().filter(|it| !columns.contains(it));
+    let parts = parts.map(|setting| {
+        let usual = groups
+            .iter()
+            .filter(|it| !context.named(it).contains(&setting));
+        listed(&distinct(usual.filter_map(|it| text(setting, it))), "or")
+    });
+    let parts: Vec<String> = parts.filter(|part| !part.is_empty()).collect();
+    (!parts.is_empty()).then(|| phrases::sentence(&format!("{}.", parts.join(", "))))
+}
+
+/// For example `With added rtt 20 ms.` If only some rows have a setting, the sentence names their workloads.
+fn exceptions(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Vec<String> {
+    // The rate of an open loop is in its row.
+    let said = [columns, &[Setting::Rate]].concat();
+    let of = |group: &Group<'_>| phrases::settings(context, group, &said);
+    let all = distinct(groups.iter().map(|group| &group.any().workload));
+    let with = |phrase: &String| {
+        let with = groups.iter().filter(|group| of(group).contains(phrase));
+        distinct(with.map(|group| group.any().workload.clone()))
+    };
+    let phrases = distinct(groups.iter().flat_map(|group| of(group)));
+    let sentences = distinct(phrases.iter().map(with))
+        .into_iter()
+        .map(|workloads| {
+            let mut own = phrases.clone();
+            own.retain(|phrase| with(phrase) == workloads);
+            if workloads.len() == all.len() {
+                format!("With {}.", listed(&own, "and"))
+            } else {
+                format!(
+                    "With {}: {}.",
+                    listed(&own, "and"),
+                    listed(&workloads, "and")
+                )
+            }
+        });
+    sentences.collect()
+}

@@ -1,0 +1,249 @@
+//! The plots of throughput and response time by a varied setting.
+
+use telegraft_loadgen::results::LatencyUs;
+
+use super::cells::heading;
+use super::context::Context;
+use super::document::Figure;
+use super::facets::{Facets, distinct};
+use super::phrases::whole;
+use super::results::latency;
+use super::setting::{Setting, Value};
+use super::text::Text;
+use super::varied::{Varied, by_value};
+use crate::plots::Colour;
+use crate::plots::sweep::{self, Ceiling, Estimate, Point, Quantity};
+use crate::stats;
+use crate::summary::{Group, ceiling};
+
+/// The most ceilings in a panel. With more, none is drawn, because they would hide the results.
+const MOST_CEILINGS: usize = 2;
+
+type Curve<'c, 'a> = Vec<&'c Group<'a>>;
+
+/// Plots throughput and response time by a setting.
+pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
+    let mut curves = context.curves(varied);
+    curves.retain(|curve| {
+        curve
+            .iter()
+            .filter(|it| it.valid().next().is_some())
+            .count()
+            > 1
+    });
+    // Faults would hide the effect of the number of replicas.
+    if varied.setting == Setting::Replicas {
+        curves.retain(|curve| !curve[0].runs.iter().any(|run| run.has_faults()));
+    }
+    // Short curves cross a sweep of another setting, whose plot shows their points.
+    let longest = curves.iter().map(Vec::len).max().unwrap_or(0);
+    curves.retain(|curve| curve.len() * 2 > longest);
+    // The throughput of open loops is given.
+    let mut closed = curves.clone();
+    closed.retain(|curve| !latency::is_open(curve[0]));
+    let layout = |curves| Layout::new(context, varied.setting, curves);
+    let figures = [
+        layout(closed).map(Layout::throughput),
+        layout(curves).map(Layout::latency),
+    ];
+    figures.into_iter().flatten().collect()
+}
+
+/// The curves of a plot, with their panels and labels.
+struct Layout<'c, 'a> {
+    context: &'c Context<'a>,
+    setting: Setting,
+    curves: Vec<Curve<'c, 'a>>,
+    facets: Facets<'c, 'a>,
+    /// The values of the setting, in the order of the axis.
+    values: Vec<Value>,
+    series: Vec<(String, Colour)>,
+}
+
+impl<'c, 'a> Layout<'c, 'a> {
+    /// Returns `None` without curves.
+    fn new(context: &'c Context<'a>, setting: Setting, curves: Vec<Curve<'c, 'a>>) -> Option<Self> {
+        curves.first()?;
+        let firsts: Vec<&Group<'_>> = curves.iter().map(|curve| curve[0]).collect();
+        let facets = Facets::new(context, setting, &firsts);
+        let groups = curves.iter().flatten();
+        let mut values = distinct(groups.filter_map(|group| setting.of(group.any())));
+        values.sort_by(|one, other| by_value(Some(one), Some(other)));
+        let mut series: Vec<(String, Colour)> = Vec::new();
+        for group in firsts {
+            let label = facets.line(group);
+            if series.iter().all(|(known, _)| *known != label) {
+                series.push((label, facets.colour(group, series.len())));
+            }
+        }
+        Some(Layout {
+            context,
+            setting,
+            curves,
+            facets,
+            values,
+            series,
+        })
+    }
+
+    fn throughput(mut self) -> Figure {
+        let mut quantities = Vec::new();
+        for title in self.titles() {
+            let mut quantity = self.quantity(&title, "successful operations/s", throughput);
+            // The ceiling is that of Telegraft's HTTP server, which other systems do not use.
+            if self.setting != Setting::System {
+                self.add_ceilings(&mut quantity);
+            }
+            quantities.push(quantity);
+        }
+        let what = "Successful operations of all kinds in the typical trial.";
+        self.figure(
+            ["throughput", "Throughput", "Operations per second", what],
+            quantities,
+        )
+    }
+
+    fn latency(self) -> Figure {
+        let mut quantities = Vec::new();
+        for title in self.titles() {
+            for (name, per_mille) in [("p50", 500), ("p99", 990)] {
+                let axis = format!("{name} response time (ms)");
+                quantities.push(Quantity {
+                    name: format!("{name} in ms"),
+                    ..self.quantity(&title, &axis, |group| percentile(group, per_mille))
+                });
+            }
+        }
+        let what = "In the typical trial, half of all operations took at most the p50, and 99 % at most the p99.";
+        self.figure(
+            ["latency", "Response time", "Response time", what],
+            quantities,
+        )
+    }
+
+    fn titles(&self) -> Vec<String> {
+        distinct(self.curves.iter().map(|curve| self.facets.panel(curve[0])))
+    }
+
+    fn curves_in(&self, title: &str) -> impl Iterator<Item = &Curve<'c, 'a>> {
+        let curves = self.curves.iter();
+        curves.filter(move |curve| self.facets.panel(curve[0]) == title)
+    }
+
+    fn place(&self, group: &Group<'_>) -> usize {
+        let own = self.setting.of(group.any());
+        let place = self.values.iter().position(|it| Some(it) == own.as_ref());
+        place.unwrap_or(self.values.len())
+    }
+
+    fn quantity(&self, title: &str, axis: &str, point: impl Fn(&Group<'_>) -> Point) -> Quantity {
+        let placed = |group: &&Group<'_>| Point {
+            place: self.place(group),
+            ..point(group)
+        };
+        let points = self.series.iter().map(|(label, _)| {
+            let mut curves = self.curves_in(title);
+            let curve = curves.find(|curve| self.facets.line(curve[0]) == *label);
+            curve.into_iter().flatten().map(placed).collect()
+        });
+        Quantity {
+            title: title.to_owned(),
+            axis: axis.to_owned(),
+            points: points.collect(),
+            ..Quantity::default()
+        }
+    }
+
+    /// Adds the null system to a panel: as a series if the setting changes its load, and otherwise as a level.
+    fn add_ceilings(&mut self, quantity: &mut Quantity) {
+        let context = self.context;
+        let mut lines: Vec<(String, Curve<'c, 'a>)> = Vec::new();
+        for curve in self.curves_in(&quantity.title) {
+            let nulls = curve.iter().filter_map(|it| ceiling(it, &context.groups));
+            let mut nulls: Curve<'c, 'a> = nulls.collect();
+            nulls.dedup_by(|one, other| std::ptr::eq(*one, *other));
+            let label = nulls.first().map(|null| self.facets.ceiling(null));
+            let label = label.filter(|label| lines.iter().all(|(known, _)| known != label));
+            lines.extend(label.map(|label| (label, nulls)));
+        }
+        if lines.len() > MOST_CEILINGS {
+            return;
+        }
+        for (label, nulls) in lines {
+            if !self.setting.is_load() && self.setting != Setting::ClientRtt {
+                if let sweep::Value::Known(value) = throughput(nulls[0]).value {
+                    quantity.ceilings.push(Ceiling { label, value });
+                }
+                continue;
+            }
+            let known = self.series.iter().position(|(known, _)| *known == label);
+            let at = known.unwrap_or_else(|| {
+                self.series.push((label, Colour::Null));
+                self.series.len() - 1
+            });
+            let point = |null: &&Group<'_>| Point {
+                place: self.place(null),
+                value: throughput(null).value,
+                trials: Vec::new(),
+            };
+            quantity.points.resize(self.series.len(), Vec::new());
+            quantity.points[at] = nulls.iter().map(point).collect();
+        }
+    }
+
+    /// The texts are the start of the file's name, of the title, of the alternative text and of the caption.
+    fn figure(self, [name, title, alt, what]: [&str; 4], quantities: Vec<Quantity>) -> Figure {
+        let words = self.setting.words();
+        let input = sweep::Sweep {
+            heading: heading(
+                format!("{name}-{}", self.setting.file_name()),
+                format!("{title} by {}", words.title),
+            ),
+            what: format!("{alt} by {}", words.title),
+            axis: words.head.to_owned(),
+            places: self.values.iter().map(Value::to_string).collect(),
+            bars: self.values.iter().all(|it| matches!(it, Value::Word(_))),
+            series: self.series,
+            quantities,
+        };
+        let mut figure = Figure::from_plot(sweep::draw(&input), what);
+        let common = self.facets.common(self.curves[0][0]);
+        if !common.is_empty() {
+            figure.caption = figure
+                .caption
+                .then(Text::plain(format!(" Common to all: {common}.")));
+        }
+        figure
+    }
+}
+
+fn throughput(group: &Group<'_>) -> Point {
+    let trials = group.ok_per_s_by_trial(whole(group));
+    Point {
+        value: value(stats::typical(&trials)),
+        trials,
+        ..Point::default()
+    }
+}
+
+fn percentile(group: &Group<'_>, per_mille: u64) -> Point {
+    let trials = group.percentile_by_trial(whole(group), "", per_mille);
+    let value = if trials.contains(&LatencyUs::BeyondTimeout) {
+        sweep::Value::BeyondTimeout
+    } else {
+        value(latency::typical_ms(group, whole(group), per_mille))
+    };
+    Point {
+        value,
+        ..Point::default()
+    }
+}
+
+fn value(typical: Option<stats::Estimate>) -> sweep::Value {
+    typical.map_or(sweep::Value::Unknown, |typical| {
+        sweep::Value::Known(Estimate {
+            value: typical.value,
+            interval: typical.interval.map(|it| (it.low, it.high)),
+        })
+    })
+}

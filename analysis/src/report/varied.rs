@@ -1,0 +1,112 @@
+//! Finds out from the configurations which settings were varied.
+
+use std::cmp::{Ordering, Reverse};
+
+use telegraft_loadgen::suite::System;
+
+use super::setting::{Setting, Value};
+use crate::summary::Group;
+
+/// A setting counts as swept if it varies among at least one in so many configurations. Below that, it
+/// is a side question of a larger suite.
+const SWEPT_ONE_IN: usize = 3;
+
+/// A setting with several values.
+#[derive(Debug)]
+pub(crate) struct Varied {
+    pub(crate) setting: Setting,
+    /// Each curve has the indexes of groups that differ only in this setting, ordered by its value.
+    pub(crate) curves: Vec<Vec<usize>>,
+    /// Whether the results are mainly about this setting.
+    pub(crate) is_swept: bool,
+}
+
+/// Returns the settings with several values. The swept ones come first: the systems, then the settings with
+/// the most values, and the replicas last, because nearly every suite varies them.
+pub(super) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
+    let only_null = groups.iter().all(Group::is_null);
+    let is_compared = |at: &usize| !groups[*at].is_stress() && groups[*at].is_null() == only_null;
+    let compared: Vec<usize> = (0..groups.len()).filter(is_compared).collect();
+    let values: Vec<Values> = groups.iter().map(values).collect();
+    let mut found: Vec<Varied> = Vec::new();
+    for (nth, setting) in Setting::ALL.into_iter().enumerate() {
+        let curves = curves(groups, &values, &compared, nth);
+        let on_curves: usize = curves.iter().map(Vec::len).sum();
+        if on_curves > 0 {
+            let is_swept =
+                setting == Setting::Replicas || on_curves * SWEPT_ONE_IN >= compared.len();
+            found.push(Varied {
+                setting,
+                curves,
+                is_swept,
+            });
+        }
+    }
+    found.sort_by_key(|varied| {
+        (
+            !varied.is_swept,
+            varied.setting != Setting::System,
+            varied.setting == Setting::Replicas,
+            Reverse(varied.curves.iter().map(Vec::len).max()),
+            !varied.setting.is_delay(),
+        )
+    });
+    found
+}
+
+/// A group's value of each of [`Setting::ALL`].
+type Values = [Option<Value>; Setting::ALL.len()];
+
+fn values(group: &Group<'_>) -> Values {
+    Setting::ALL.map(|setting| setting.of(group.any()))
+}
+
+/// Returns the curves of the `nth` setting.
+fn curves(
+    groups: &[Group<'_>],
+    values: &[Values],
+    compared: &[usize],
+    nth: usize,
+) -> Vec<Vec<usize>> {
+    let by_system = Setting::ALL[nth] == Setting::System;
+    let frame = |at: usize| {
+        let (run, row) = (groups[at].runs[0], groups[at].any());
+        (run.circumstances, &row.workload, &row.arrival)
+    };
+    let alike = |one: usize, other: usize| {
+        let mut pairs = values[one].iter().zip(&values[other]).enumerate();
+        frame(one) == frame(other)
+            && pairs.all(|(at, (one, other))| {
+                // Other systems lack some of Telegraft's settings.
+                at == nth || one == other || (by_system && (one.is_none() || other.is_none()))
+            })
+    };
+    let mut compared = compared.to_vec();
+    compared.retain(|at| values[*at][nth].is_some());
+    // The curves follow the order of Telegraft's configurations, and begin with them.
+    compared.sort_by_key(|at| groups[*at].any().system != System::Telegraft);
+    let mut curves: Vec<Vec<usize>> = Vec::new();
+    for at in compared {
+        match curves.iter_mut().find(|curve| alike(curve[0], at)) {
+            Some(curve) if curve.iter().any(|it| values[*it][nth] == values[at][nth]) => {}
+            Some(curve) => curve.push(at),
+            None => curves.push(vec![at]),
+        }
+    }
+    curves.retain(|curve| curve.len() > 1);
+    for curve in &mut curves {
+        curve.sort_by(|one, other| {
+            by_value(values[*one][nth].as_ref(), values[*other][nth].as_ref())
+        });
+    }
+    curves
+}
+
+/// Orders numbers by size, before words. Words keep their order, which is the user's.
+pub(super) fn by_value(one: Option<&Value>, other: Option<&Value>) -> Ordering {
+    let number = |value| match value {
+        Some(&Value::Number(number)) => number,
+        _ => f64::INFINITY,
+    };
+    number(one).total_cmp(&number(other))
+}

@@ -1,0 +1,203 @@
+//! Reports of sweeps and of many short trials.
+
+use std::fs;
+
+use telegraft_analysis::report::{self, Draft, Question};
+use telegraft_analysis::write_up::write_up;
+use telegraft_loadgen::results::RunRow;
+use tempfile::TempDir;
+
+use crate::fixtures::{Variant, sweep};
+
+fn variant(change: impl Fn(&mut RunRow) + 'static) -> Variant {
+    Box::new(change)
+}
+
+fn reported(trials: u32, variants: &[Variant]) -> (TempDir, Draft) {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("results");
+    sweep(&path, trials, variants);
+    let draft = report::draft(std::slice::from_ref(&path)).unwrap();
+    draft.write(&path).unwrap();
+    (dir, draft)
+}
+
+fn file(dir: &TempDir, name: &str) -> String {
+    fs::read_to_string(dir.path().join("results").join(name)).unwrap()
+}
+
+/// Each client adds 100 sends, whatever the number of replicas.
+fn clients(all: &[usize], replicas: &[usize]) -> Vec<Variant> {
+    let mut variants = Vec::new();
+    for &replicas in replicas {
+        variants.extend(all.iter().map(|&clients| {
+            variant(move |row| {
+                (row.replicas, row.clients, row.connections) = (replicas, clients, clients);
+                row.ok = 100 * clients as u64;
+            })
+        }));
+    }
+    variants
+}
+
+/// Returns the file of the first plot.
+fn first_plot(markdown: &str) -> &str {
+    let (_, rest) = markdown.split_once("](plots/").unwrap();
+    rest.split_once(')').unwrap().0
+}
+
+#[test]
+fn a_swept_setting_comes_before_the_replicas() {
+    let (dir, draft) = reported(3, &clients(&[1, 8, 64], &[1, 3, 5]));
+    let markdown = &draft.report().markdown;
+    assert_eq!(first_plot(markdown), "throughput-clients.svg");
+    assert!(markdown.contains("| workload | replicas | clients | operations/s |"));
+    assert!(markdown.contains("| send | telegraft ×3, 1 client |"));
+    assert!(markdown.contains("| send | telegraft ×3, 64 clients |"));
+    let answers = &draft.summary().answers;
+    assert_eq!(
+        answers[0].text,
+        "With 8 clients instead of 1, three replicas handle 8.0 times as many operations a second; with 64, \
+         64 times as many (90 % sends)."
+    );
+    assert_eq!(answers[1].question, Question::Replicas);
+    assert!(answers[1].text.ends_with(", with 1 client."), "{answers:?}");
+    // Nine lines of percentiles need two panels.
+    let percentiles = file(&dir, "plots/percentiles-write-heavy.svg");
+    assert_eq!(percentiles.matches(">percentile of operations<").count(), 2);
+    for plot in fs::read_dir(dir.path().join("results/plots")).unwrap() {
+        let svg = fs::read_to_string(plot.unwrap().path()).unwrap_or_default();
+        assert!(!svg.contains('…'), "{svg}");
+    }
+    assert!(file(&dir, "plots/throughput-replicas.svg").contains(">8 clients<"));
+}
+
+#[test]
+fn names_without_the_swept_setting_mean_its_first_value() {
+    let (dir, _) = reported(3, &clients(&[8, 1], &[3]));
+    let values = file(&dir, "tables/values.tex");
+    let value = |name: &str| {
+        let (_, rest) = values
+            .split_once(&format!("WriteHeavy{name}Throughput}}"))
+            .unwrap();
+        rest.lines().next().unwrap()
+    };
+    assert_eq!(value(""), value("EightClients"));
+    assert_ne!(value(""), value("OneClient"));
+
+    let text = dir.path().join("text.md");
+    let marker = |key: &str| format!("a <!-- telegraft:value {key} --><!-- /telegraft -->\n");
+    let keys = [
+        "summary/write-heavy/3/8/ops_per_s",
+        "summary/write-heavy/3/ops_per_s",
+        "throughput/write-heavy/all/telegraft x3/typical_per_s",
+    ];
+    fs::write(&text, keys.map(marker).concat()).unwrap();
+    let results = dir.path().join("results");
+    write_up(std::slice::from_ref(&results), &results, &text, false).unwrap();
+    let text = fs::read_to_string(text).unwrap();
+    let found: Vec<&str> = text
+        .lines()
+        .map(|line| line.split("-->").nth(1).unwrap())
+        .collect();
+    assert_eq!(found, [found[0]; 3]);
+}
+
+#[test]
+fn the_terminal_keeps_the_curves_of_three_replicas() {
+    let (_dir, draft) = reported(1, &clients(&[1, 2, 4, 8, 16, 32, 64], &[1, 3, 5]));
+    let text = draft.summary().terminal("");
+    assert!(text.contains("\nwrite-heavy  3         1 "), "{text}");
+    assert!(text.contains("14 of 21 rows are left out"), "{text}");
+}
+
+#[test]
+fn rows_sentences_and_captions_name_settings_that_differ_from_the_default() {
+    let slow = |rtt_us| {
+        variant(move |row| {
+            (row.rtt_us, row.mailbox, row.clients) = (Some(rtt_us), "fifo".into(), 8);
+        })
+    };
+    let (dir, draft) = reported(3, &[slow(5_000), slow(0)]);
+    let markdown = &draft.report().markdown;
+    assert_eq!(first_plot(markdown), "throughput-rtt.svg");
+    assert!(markdown.contains("Common to all: write-heavy, 3 replicas, 8 clients, mailbox fifo."));
+    assert!(
+        markdown.contains("| telegraft ×3, added rtt 5 ms, fifo |"),
+        "{markdown}"
+    );
+    for answer in &draft.summary().answers {
+        let text = &answer.text;
+        assert!(
+            text.contains("8 clients") && text.contains("mailbox fifo"),
+            "{text}"
+        );
+    }
+    let summary = file(&dir, "tables/summary.tex");
+    assert!(
+        summary.contains("With 8 clients and mailbox fifo."),
+        "{summary}"
+    );
+}
+
+#[test]
+fn a_comparison_of_systems_begins_with_their_picture() {
+    let system = |name: &'static str| variant(move |row| row.system = name.into());
+    let (_dir, draft) = reported(3, &[system("etcd"), system("telegraft")]);
+    assert_eq!(
+        first_plot(&draft.report().markdown),
+        "throughput-system.svg"
+    );
+    assert_eq!(draft.summary().answers[0].question, Question::Systems);
+}
+
+/// Three replicas lose a third of the processors in their first `disturbed` trials.
+fn disturbed(disturbed: u32) -> [Variant; 2] {
+    let three = variant(move |row| {
+        let is_disturbed = row.trial <= disturbed;
+        row.machine_stolen = Some(if is_disturbed { 0.33 } else { 0.0 });
+        row.ok = if is_disturbed { 300 } else { 837 };
+    });
+    [variant(|row| row.replicas = 1), three]
+}
+
+#[test]
+fn disturbed_trials_are_left_out_while_enough_remain() {
+    let (_dir, draft) = reported(6, &disturbed(2));
+    let (summary, markdown) = (draft.summary(), &draft.report().markdown);
+    assert_eq!(summary.warnings, [""; 0]);
+    assert!(
+        summary
+            .notes
+            .join(" ")
+            .contains("Left out: 2 disturbed of 12 runs.")
+    );
+    // The intervals of both clusters overlap, but the pairs agree.
+    let expected = "Three replicas handle 10 % fewer operations a second than one (90 % sends).";
+    assert_eq!(summary.answers[0].text, expected);
+    assert!(markdown.contains("in an order that changes from trial to trial"));
+    assert!(!markdown.contains("shorter than") && !markdown.contains("over time"));
+
+    let (_dir, draft) = reported(6, &disturbed(4));
+    let text = draft.summary().terminal("");
+    let warning = text.lines().nth(1).unwrap();
+    assert!(warning.starts_with("⚠ 4 disturbed runs count"), "{text}");
+}
+
+#[test]
+fn an_slo_is_judged_on_the_undisturbed_trials_together() {
+    let warnings = |slow_trials: u32, stolen: f64| {
+        let trials = variant(move |row| {
+            row.slo = "met".into();
+            if row.trial <= slow_trials {
+                row.slo = "missed: send: response_p50 9 ms, bound 2 ms".into();
+                (row.response_mean_us, row.machine_stolen) = (Some(9_000.0), Some(stolen));
+            }
+        });
+        reported(3, &[trials]).1.summary().warnings.join(" ")
+    };
+    assert_eq!(warnings(1, 0.0), "");
+    assert_eq!(warnings(2, 0.0), "⚠ 1 of 1 configurations missed an SLO.");
+    assert!(!warnings(2, 0.3).contains("SLO"));
+    assert!(warnings(3, 0.3).contains("SLO"));
+}
