@@ -186,7 +186,7 @@ async fn mistakes_in_a_recording_are_reported_with_their_line() {
         ("room", "0,ada,send,,9\n", 2, "room"),
         (
             "half",
-            "0,ada,send,lobby,9\n1,ada,send,lobby,9",
+            "0,ada,send,lobby,9\n1,ada,send,lob",
             3,
             "half-written",
         ),
@@ -235,4 +235,99 @@ async fn mistakes_in_a_recording_are_reported_with_their_line() {
         .exits_with(2)
         .stderr;
     assert!(output.contains("--replay replaces"), "{output}");
+}
+
+#[tokio::test]
+async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let text = "x".repeat(699);
+    let export = format!(
+        "Author,created,room_id,Text\n\
+         ada,2026-01-05 09:00:00,lobby,Happy new year\n\
+         bob,2026-03-01 12:00:00.4,lobby,{text}\n\
+         ada,2026-03-01 12:00:00,lobby,{text}\n\
+         eve,2026-03-01 12:00:00.2,kitchen,{text}"
+    );
+    let export = file(dir.path(), "export.csv", &export);
+    let out = path_in(dir.path(), "out");
+    let bench = ["bench", "--replay", &export, "--replicas", "1"];
+    let bench = [&bench[..], &["--columns", "time=created,room=room_id"]].concat();
+
+    let output = run(&[&bench[..], &["--explain"]].concat()).await;
+    let refusal = output.exits_with(2).stderr;
+    assert!(refusal.contains("They span 55.1 days"), "{refusal}");
+    assert!(refusal.contains("--busiest 10m"), "{refusal}");
+
+    let more = [
+        "--busiest",
+        "10m",
+        "--systems",
+        "telegraft",
+        "--trials",
+        "1",
+        "--out",
+        &out,
+    ];
+    let output = run(&[&bench[..], &more].concat()).await.exits_with(0);
+    assert!(output.stdout.contains("699-byte"), "{}", output.stdout);
+    assert!(!output.stderr.contains("warning: "), "{}", output.stderr);
+
+    let suite = dir.path().join("out/suite.toml");
+    let resolved = fs::read_to_string(&suite).expect("it exists");
+    fs::write(&suite, resolved.replace("trials = 1", "trials = 2")).expect("it is written");
+    run(&["bench", "--resume", &out]).await.exits_with(0);
+    let results = Results::open(&out);
+    let [first, second] =
+        [1, 2].map(|trial| results.row(&format!("telegraft-1-export-t{trial}"), "all"));
+    assert_eq!((first.ok, first.message_bytes), (3, 699), "{first:?}");
+    assert_eq!((second.ok, &second.config_hash), (3, &first.config_hash));
+}
+
+#[tokio::test]
+async fn warnings_say_how_a_replay_differs_from_its_file() {
+    let dir = TempDir::new().expect("a directory");
+    let long = format!(
+        "ts,user,room,text\n1772366401,ada,a,{}\n",
+        "x".repeat(70_000)
+    );
+    for (text, warning) in [
+        (
+            "ts,user,room_id,text,id\n1772366401,ada,a,hi,7\n",
+            "no column has the room, so there is one room. --columns room=NAME chooses one of the \
+             ignored columns: room_id, id",
+        ),
+        (
+            "ts,user,room,Content\n1772366401,ada,a,hi\n",
+            "no column has the size or the text, so every message has 128 bytes. --columns \
+             text=NAME chooses one of the ignored columns: Content",
+        ),
+        (
+            "ts,user,room,text\n1772366401,ada,a,hi\n1772366402,,a,bob joined\n",
+            "skipped 1 row without a user, first in line 3",
+        ),
+        (
+            "ts,user,room,text\n1772366401,ada,,hi\n",
+            "one more room takes 1 row without a room, first in line 2",
+        ),
+        (
+            "date,user,room,text\n2026-03-01 12:00,ada,a,hi\n",
+            "the times are whole minutes, so all operations of a minute are due at once",
+        ),
+        (
+            "ts,user,room,text\n1772366401,ada,Café,hi\n1772366402,bob,cafe,hi\n",
+            "\"Café\" and \"cafe\" look alike, but count as two rooms",
+        ),
+        (&long, "shortened 1 message to the limit of 61440 bytes"),
+        (
+            "offset,user,operation,room,size\n0,ada,send,a,12",
+            "the last line lacks the line break at its end: it was read, but its last value may \
+             be cut off",
+        ),
+    ] {
+        let export = file(dir.path(), "export.csv", text);
+        let output = run(&["load", "--replay", &export, "--explain"]).await;
+        let stderr = output.exits_with(0).stderr;
+        assert_eq!(stderr, format!("warning: {export}: {warning}\n"));
+    }
 }

@@ -105,7 +105,7 @@ fn set(path: &Path, number: usize, column: &str, value: &str) {
 
 type Damage = fn(&Path);
 
-const REFUSED: [(&str, Damage); 9] = [
+const REFUSED: [(&str, Damage); 8] = [
     ("runs.csv:3: column ok: ", |dir| {
         set(&dir.join("runs.csv"), 3, "ok", "many");
     }),
@@ -132,16 +132,28 @@ const REFUSED: [(&str, Damage); 9] = [
             text.replace("sends", "others")
         });
     }),
-    // Without an end of line, the last value may be incomplete.
-    ("runs.csv:7: the last line is half-written", |dir| {
-        change(&dir.join("runs.csv"), |text| text.trim_end().to_owned());
-    }),
     ("no nonce", |dir| {
         change(&dir.join("suite.toml"), |text| {
             text.replace("nonce", "# nonce")
         });
     }),
 ];
+
+#[tokio::test]
+async fn a_last_row_without_a_line_break_is_kept() {
+    let dir = unfinished().await;
+    let results = dir.path().join("results");
+    let runs = results.join("runs.csv");
+    let before = fs::read_to_string(&runs).expect("it exists");
+    change(&runs, |text| text.trim_end().to_owned());
+    let _slot = slot().await;
+    resume(&results).await.exits_with(0);
+    let after = fs::read_to_string(&runs).expect("it exists");
+    assert!(
+        after.starts_with(&before) && after.contains(THIRD),
+        "{after}"
+    );
+}
 
 #[tokio::test]
 async fn damaged_results_stop_a_resume_before_anything_changes() {

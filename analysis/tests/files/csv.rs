@@ -136,6 +136,18 @@ fn a_partial_last_line_is_skipped() {
 }
 
 #[test]
+fn a_whole_last_line_without_a_line_break_is_read_with_a_warning() {
+    each_file(
+        |bytes| bytes.trim_ascii_end().to_vec(),
+        |file, lines| {
+            vec![format!(
+                "{file}:{lines}: the last line lacks the line break at its end: it was read"
+            )]
+        },
+    );
+}
+
+#[test]
 fn malformed_lines_are_skipped_one_by_one() {
     each_file(
         |mut bytes| {

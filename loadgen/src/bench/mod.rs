@@ -158,7 +158,8 @@ fn only_telegraft_runs(suite: &Suite) -> Option<String> {
 pub fn explain(name: &str, overrides: &Overrides) -> Result<String, JobError> {
     let mut suite = load_suite(name, overrides)?;
     let (mut runs, recordings) = plan::plan_and_describe(&suite)?;
-    fit_recording(&mut suite, &mut runs, overrides)?;
+    fit_recording(&mut suite, &mut runs, overrides)
+        .inspect_err(|_| crate::job::show_span(&recordings))?;
     Ok(suite::outline(&suite)? + &recordings)
 }
 

@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime};
 
 use rand::TryRng as _;
 use rand::rngs::SysRng;
+use telegraft_cluster::say;
 
 use crate::results::{BuildInfo, Environment, ResultDir, ResultsError};
 use crate::run::Scenario;
@@ -110,7 +111,13 @@ pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError>
     let workload = &suite.workloads[0];
     let (trace, understood) = Scenario::read_and_describe(workload)?.unzip();
     let scenario = Scenario::new(workload.clone(), suite.seed, trace)?;
-    let lengths = lengths(&scenario, overrides, suite)?;
-    let text = suite::explain(workload, lengths.warmup, lengths.duration);
-    Ok(text + &understood.unwrap_or_default())
+    let understood = understood.unwrap_or_default();
+    let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&understood))?;
+    Ok(suite::explain(workload, lengths.warmup, lengths.duration) + &understood)
+}
+
+/// Prints how a recording was understood before it is refused as too long. Its span helps to choose a
+/// stretch or a speed.
+pub(crate) fn show_span(understood: &str) {
+    say!("{}", understood.trim_start());
 }

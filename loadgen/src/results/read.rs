@@ -106,7 +106,8 @@ fn problem<T: Row>(line: u64, fault: Fault) -> Problem {
     }
 }
 
-/// Passes every row to `each`, or what is wrong with it, until `each` fails.
+/// Passes every row to `each`, or what is wrong with it, until `each` fails. A last row without a line
+/// break is passed on, and then a warning about it.
 fn rows<T: Row>(
     directory: &Path,
     mut each: impl FnMut(u64, Result<T, Fault>) -> Result<(), ResultsError>,
@@ -122,7 +123,13 @@ fn rows<T: Row>(
             },
         )?;
     while let Some((line, row)) = sheet.next().map_err(failed)? {
-        each(line, row.map_err(Fault::Wrong).and_then(|row| parse(&row)))?;
+        let may_be_cut_off = row.as_ref().is_ok_and(sheet::Row::may_be_cut_off);
+        let row = row.map_err(Fault::Wrong).and_then(|row| parse(&row));
+        let warn = may_be_cut_off && row.is_ok();
+        each(line, row)?;
+        if warn {
+            each(line, Err(Wrong::from(Cause::NoLineBreak).into()))?;
+        }
     }
     Ok(())
 }

@@ -11,10 +11,11 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::directory::{ResultDir, sync_directory};
-use super::error::{Problem, ResultsError};
+use super::error::{Problem, Reason, ResultsError};
 use super::rows::{ClusterRow, EventRow, IntervalRow, RunRow, StageRow};
 use super::table::Row;
 use super::words::{Operation, RunVerdict};
+use crate::sheet::{Cause, Wrong};
 
 /// The directory that has a numbered directory for each resume that changed a file.
 const KEPT: &str = "before-resume";
@@ -197,6 +198,9 @@ impl Reader<'_> {
             });
             match read {
                 Ok(mut problems) => {
+                    // That row was read, so it is not lost. The new file has the line break.
+                    let no_line_break = Reason::from(Wrong::from(Cause::NoLineBreak));
+                    problems.retain(|problem| problem.reason != no_line_break);
                     if ends_in_unfinished_run::<T>(&old, &self.whole) {
                         problems.retain(|problem| !problem.is_half_written_line());
                     }

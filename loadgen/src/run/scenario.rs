@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use telegraft_cluster::say;
+
 use super::Run;
 use crate::client::Client;
 use crate::draw::DrawError;
@@ -76,7 +78,8 @@ impl Names {
 }
 
 impl Scenario {
-    /// Reads the recording that a workload replays; none for other workloads.
+    /// Reads the recording that a workload replays; none for other workloads. Warnings about the
+    /// file go to stderr.
     ///
     /// # Errors
     /// What is wrong with the recording, and in which line.
@@ -91,13 +94,12 @@ impl Scenario {
         let Arrival::Trace { file, .. } = &workload.arrival else {
             return Ok(None);
         };
-        let trace = Trace::read(file)?;
-        let text = format!(
-            "The recording has {} operations of {} users in {} rooms.\n",
-            trace.steps.len(),
-            trace.users.len(),
-            trace.rooms.len()
-        );
+        let send_bytes = u32::try_from(workload.message_bytes.typical()).unwrap_or(u32::MAX);
+        let (trace, understood) = Trace::read_selected(file, &workload.selection, send_bytes)?;
+        for warning in understood.warnings() {
+            say!("warning: {}: {warning}", file.display());
+        }
+        let text = understood.describe(&trace);
         Ok(Some((Arc::new(trace), text)))
     }
 

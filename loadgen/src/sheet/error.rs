@@ -32,9 +32,14 @@ pub(crate) enum Cause {
     /// Two columns have the same name.
     #[error("there are two columns {0}")]
     TwoColumns(&'static str),
-    /// The last line may have been cut off.
+    /// The last line was cut off.
     #[error("the last line is half-written, or lacks the line break at its end")]
     HalfWritten,
+    /// A warning: the last line was read, although its writer may have been interrupted.
+    #[error(
+        "the last line lacks the line break at its end: it was read, but its last value may be cut off"
+    )]
+    NoLineBreak,
     /// The line has more than this many bytes.
     #[error("it is longer than {} KiB", .0 / 1024)]
     TooLong(usize),
@@ -61,9 +66,6 @@ pub(crate) enum Cause {
     /// The row has a control character.
     #[error("it has a NUL byte or another control character")]
     ControlCharacter,
-    /// The value is in another encoding.
-    #[error("{0:?} is not UTF-8 text: save the file as UTF-8")]
-    NotUtf8(String),
     /// The value is missing.
     #[error("it is empty")]
     Blank,
@@ -93,14 +95,8 @@ pub(crate) enum Cause {
     Other(String),
 }
 
-impl Cause {
-    pub(super) fn not_utf8(bytes: &[u8]) -> Cause {
-        Cause::NotUtf8(shown(&String::from_utf8_lossy(bytes)))
-    }
-}
-
 /// Returns the start of a value, for an error.
-pub(super) fn shown(value: &str) -> String {
+pub(crate) fn shown(value: &str) -> String {
     match value.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{}…", &value[..end]),
         None => value.to_owned(),

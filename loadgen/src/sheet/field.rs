@@ -16,6 +16,17 @@ pub(super) struct Fields<'de> {
     pub(super) head: &'de Head,
 }
 
+impl<'de> Fields<'de> {
+    /// Returns the field at a position in the file.
+    pub(super) fn text(self, at: usize) -> &'de str {
+        let text = self.record.field(at);
+        match text.strip_prefix(' ') {
+            Some(rest) if at > 0 && self.head.spaced => rest,
+            _ => text,
+        }
+    }
+}
+
 impl<'de> Deserializer<'de> for Fields<'de> {
     type Error = Wrong;
 
@@ -45,26 +56,16 @@ impl<'de> SeqAccess<'de> for Next<'de> {
         &mut self,
         seed: T,
     ) -> Result<Option<T::Value>, Wrong> {
-        let Fields { record, head } = self.fields;
-        let Some(column) = head.columns.get(self.column) else {
+        let head = self.fields.head;
+        let Some((column, place)) = head.places.get(self.column) else {
             return Ok(None);
         };
-        let place = head.places[self.column];
         self.column += 1;
-        let text = match place {
-            Some(at) if at > 0 && head.spaced => {
-                let field = record.field(at).unwrap_or(Ok(""));
-                field.map(|text| text.strip_prefix(' ').unwrap_or(text))
-            }
-            Some(at) => record.field(at).unwrap_or(Ok("")),
-            None => Ok(""),
-        };
-        let field = text.map_err(Wrong::from).map(|text| Field {
-            text,
+        let value = seed.deserialize(Field {
+            text: place.map_or("", |at| self.fields.text(at)),
             lacking: place.is_none(),
             decimal: head.decimal,
         });
-        let value = field.and_then(|field| seed.deserialize(field));
         value.map(Some).map_err(|wrong| Wrong {
             column: wrong.column.or(Some(column)),
             ..wrong

@@ -1,5 +1,8 @@
 //! Finds the line with the column names, the separator and the decimal mark at the start of a file.
 
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
 use super::error::Cause;
 use super::number::{self, DecimalMark};
 use super::records::Records;
@@ -17,141 +20,140 @@ pub(super) struct Head {
     pub(super) decimal: DecimalMark,
     /// Whether a space follows each separator, as in files that people type.
     pub(super) spaced: bool,
-    /// The columns that are read.
-    pub(super) columns: &'static [&'static str],
-    /// The position of each column in the file; none if the file lacks it.
-    pub(super) places: Vec<Option<usize>>,
+    /// The names of the file's columns, up to the last one that has a name.
+    pub(super) names: Vec<String>,
     /// The number of columns in the file.
     pub(super) width: usize,
-    /// The number of columns up to the last one with a name.
-    pub(super) named: usize,
-}
-
-/// A line that may have the column names.
-struct Candidate {
-    line: u64,
-    separator: u8,
-    /// The fields in lower case, with `_` between words.
-    names: Vec<String>,
-    /// Whether a space follows each separator.
-    spaced: bool,
     /// Whether a line break ends the line.
     closed: bool,
+    /// The columns of the row type, each with its position in the file; none if the file lacks it.
+    pub(super) places: Vec<(&'static str, Option<usize>)>,
 }
 
-impl Candidate {
-    fn places(&self, column: &str) -> impl Iterator<Item = usize> {
-        let names = self.names.iter().enumerate();
-        names
-            .filter(move |(_, name)| *name == column)
-            .map(|(at, _)| at)
-    }
-
-    fn count(&self, columns: &[&str]) -> usize {
-        let there = |column: &&&str| self.places(column).next().is_some();
-        columns.iter().filter(there).count()
-    }
+/// Returns a column's name as it is compared: in lower case, with `_` between words.
+pub(crate) fn normal_name(name: &str) -> String {
+    name.trim().to_lowercase().replace([' ', '-'], "_")
 }
 
 impl Head {
-    /// Finds the line with the most column names in `sample`, the start of a file.
+    /// Finds the line with the most `known` column names in `sample`, the start of a file.
     ///
     /// # Errors
-    /// The line lacks a column. The error has the number of the line.
-    pub(super) fn find(
-        sample: &[u8],
-        columns: &'static [&'static str],
-        optional: &[&str],
-    ) -> Result<Head, (u64, Cause)> {
+    /// The file has no text.
+    pub(super) fn find(sample: &[u8], known: &[&str]) -> Result<Head, Cause> {
         let candidates = SEPARATORS
             .into_iter()
             .flat_map(|separator| candidates(sample, separator));
-        // Reversed, because `max_by_key` returns the last of equal candidates, and commas and
-        // earlier lines should win.
-        let candidates: Vec<Candidate> = candidates.collect();
-        let best = candidates.iter().rev().max_by_key(|one| one.count(columns));
-        let best = best.ok_or((1, Cause::Empty))?;
-        if best.count(columns) == 0 {
-            return Err(if sample.contains(&0) {
-                (1, Cause::NulBytes)
-            } else {
-                (1, Cause::NoHead(columns[0], columns.join(", ")))
-            });
+        // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
+        let best = candidates.min_by_key(|one| Reverse(one.count(known)));
+        let mut best = best.ok_or(Cause::Empty)?;
+        if best.count(known) == 0 && sample.contains(&0) {
+            return Err(Cause::NulBytes);
         }
-        let mut places = Vec::new();
+        best.decimal = decimal_mark(sample, &best);
+        Ok(best)
+    }
+
+    /// Finds the columns of the row type.
+    ///
+    /// # Errors
+    /// A column is there twice, or is missing and not `optional`.
+    pub(super) fn place(
+        &mut self,
+        columns: &[&'static str],
+        optional: &[&str],
+    ) -> Result<(), Cause> {
+        if self.count(columns) == 0 {
+            return Err(Cause::NoHead(columns[0], columns.join(", ")));
+        }
+        let names: Vec<String> = self.names.iter().map(|name| normal_name(name)).collect();
         for column in columns {
-            let mut there = best.places(column);
+            let mut there = (0..names.len()).filter(|at| names[*at] == *column);
             let place = there.next();
             if place.is_none() && !optional.contains(column) {
-                return Err((best.line, Cause::NoColumn(column)));
+                return Err(Cause::NoColumn(column));
             }
             if there.next().is_some() {
-                return Err((best.line, Cause::TwoColumns(column)));
+                return Err(Cause::TwoColumns(column));
             }
-            places.push(place);
+            self.places.push((column, place));
         }
-        if !best.closed {
-            return Err((best.line, Cause::HalfWritten));
+        if self.closed {
+            Ok(())
+        } else {
+            Err(Cause::HalfWritten)
         }
-        let last = best.names.iter().rposition(|name| !name.is_empty());
-        Ok(Head {
-            line: best.line,
-            separator: best.separator,
-            decimal: decimal_mark(sample, best),
-            spaced: best.spaced,
-            columns,
-            places,
-            width: best.names.len(),
-            named: last.map_or(0, |last| last + 1),
-        })
+    }
+
+    /// Counts the `known` names that the line has.
+    fn count(&self, known: &[&str]) -> usize {
+        let names: HashSet<String> = self.names.iter().map(|name| normal_name(name)).collect();
+        known.iter().filter(|name| names.contains(**name)).count()
     }
 }
 
 /// Splits the first lines of a file at a separator.
-fn candidates(sample: &[u8], separator: u8) -> Vec<Candidate> {
+fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
     let mut records = Records::new(sample, separator);
     let mut found = Vec::new();
     // Reading from memory does not fail.
-    while let Ok(Some((line, read))) = records.next()
+    while let Ok(Some((line, _))) = records.next()
         && found.len() <= MAX_TITLE_LINES
     {
         let record = records.record();
-        let fields: Vec<&str> = match read {
-            Ok(()) => (0..record.len())
-                .map(|at| record.field(at).and_then(Result::ok).unwrap_or_default())
-                .collect(),
-            Err(_) => Vec::new(),
-        };
-        let name = |field: &&str| field.trim().to_lowercase().replace([' ', '-'], "_");
-        found.push(Candidate {
+        let fields: Vec<&str> = (0..record.len()).map(|at| record.field(at)).collect();
+        let last = fields.iter().rposition(|name| !name.trim().is_empty());
+        let named = &fields[..last.map_or(0, |last| last + 1)];
+        found.push(Head {
             line,
             separator,
-            names: fields.iter().map(name).collect(),
+            decimal: None,
             spaced: fields.len() > 1 && fields[1..].iter().all(|field| field.starts_with(' ')),
+            names: named.iter().map(|name| name.trim().to_owned()).collect(),
+            width: fields.len(),
             closed: record.closed,
+            places: Vec::new(),
         });
     }
     found
 }
 
+/// What the fields of one column show about the decimal mark.
+#[derive(Clone, Default)]
+struct Evidence {
+    points: bool,
+    commas: bool,
+    /// The number of fields that begin like a number, minus that of the fields with other text.
+    numbers: i64,
+}
+
 /// Returns the decimal mark that all numbers at the start of a file agree on. If no number shows
 /// it, the mark is the point in files with commas as separators, and otherwise unknown.
-fn decimal_mark(sample: &[u8], head: &Candidate) -> DecimalMark {
+///
+/// Columns of text do not count: somebody may have sent the message `1,5`.
+fn decimal_mark(sample: &[u8], head: &Head) -> DecimalMark {
     let mut records = Records::new(sample, head.separator);
-    let (mut points, mut commas) = (false, false);
-    while let Ok(Some((line, read))) = records.next() {
-        if line <= head.line || read.is_err() {
+    let mut columns = vec![Evidence::default(); head.width];
+    while let Ok(Some((line, _))) = records.next() {
+        if line <= head.line {
             continue;
         }
         let record = records.record();
-        for field in (0..record.len()).filter_map(|at| record.field(at)?.ok()) {
-            match number::shown_mark(field) {
-                Some(',') => commas = true,
-                Some(_) => points = true,
-                None => {}
-            }
+        for (at, column) in columns.iter_mut().enumerate().take(record.len()) {
+            let field = record.field(at);
+            let mark = number::shown_mark(field);
+            column.points |= mark == Some('.');
+            column.commas |= mark == Some(',');
+            column.numbers += match field.trim_start().chars().next() {
+                None => 0,
+                Some('0'..='9' | '-') => 1,
+                Some(_) => -1,
+            };
         }
     }
+    columns.retain(|column| column.numbers >= 0);
+    let points = columns.iter().any(|column| column.points);
+    let commas = columns.iter().any(|column| column.commas);
     match (points, commas) {
         (true, false) => Some('.'),
         (false, true) => Some(','),

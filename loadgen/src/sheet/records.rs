@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
 use super::error::Cause;
+use super::utf8_or_windows_1252;
 
 /// The longest record in bytes. A message of 64 KiB fits, even if it consists of doubled quotation
 /// marks.
@@ -31,7 +32,9 @@ pub(super) struct Records<R> {
     line: u64,
     /// The current record's fields without separators and quotation marks.
     fields: Vec<u8>,
-    /// The end of each field in `fields`.
+    /// The same as text, once the record is checked.
+    decoded: String,
+    /// The end of each field in `fields`, and later in `decoded`.
     ends: Vec<usize>,
     /// The number of fields.
     count: usize,
@@ -43,9 +46,7 @@ pub(super) struct Records<R> {
 #[derive(Clone, Copy)]
 pub(super) struct Record<'r> {
     /// All fields, without anything between them.
-    pub(super) bytes: &'r [u8],
-    /// The same as text, if it is UTF-8.
-    text: Option<&'r str>,
+    pub(super) text: &'r str,
     ends: &'r [usize],
     /// Whether a line break ends it.
     pub(super) closed: bool,
@@ -62,6 +63,7 @@ impl<R: Read> Records<R> {
             at_end: false,
             line: 1,
             fields: Vec::new(),
+            decoded: String::new(),
             ends: vec![0; MAX_FIELDS],
             count: 0,
             closed: false,
@@ -81,23 +83,41 @@ impl<R: Read> Records<R> {
         let bytes = self.parse()?;
         let read = self.check(bytes);
         if read.is_ok() {
+            self.decode();
             self.pass(bytes)?;
         } else {
+            self.count = 0;
             self.parser.reset();
             self.pass_line()?;
         }
         Ok(Some((line, read)))
     }
 
-    /// Returns the record that was read last.
+    /// Returns the record that was read last. A bad one has no fields.
     pub(super) fn record(&self) -> Record<'_> {
-        let ends = &self.ends[..self.count];
-        let bytes = &self.fields[..ends.last().copied().unwrap_or(0)];
         Record {
-            bytes,
-            text: std::str::from_utf8(bytes).ok(),
-            ends,
+            text: &self.decoded,
+            ends: &self.ends[..self.count],
             closed: self.closed,
+        }
+    }
+
+    /// Decodes the current record. Each field has its own encoding, so that a damaged message does not
+    /// change the name beside it.
+    fn decode(&mut self) {
+        let ends = &mut self.ends[..self.count];
+        let bytes = &self.fields[..ends.last().copied().unwrap_or(0)];
+        self.decoded.clear();
+        if let Ok(text) = str::from_utf8(bytes)
+            && ends.iter().all(|end| text.is_char_boundary(*end))
+        {
+            return self.decoded.push_str(text);
+        }
+        let mut start = 0;
+        for end in ends {
+            self.decoded += &utf8_or_windows_1252(&bytes[start..*end]);
+            start = *end;
+            *end = self.decoded.len();
         }
     }
 
@@ -249,25 +269,17 @@ impl<'r> Record<'r> {
         self.ends.len()
     }
 
-    /// Returns a field; none if the record has fewer.
-    ///
-    /// # Errors
-    /// The field is not UTF-8.
-    pub(super) fn field(&self, at: usize) -> Option<Result<&'r str, Cause>> {
-        let end = *self.ends.get(at)?;
+    /// Returns a field; an empty one if the record has fewer.
+    pub(super) fn field(&self, at: usize) -> &'r str {
+        let Some(end) = self.ends.get(at) else {
+            return "";
+        };
         let start = at.checked_sub(1).map_or(0, |before| self.ends[before]);
-        Some(match self.text.and_then(|text| text.get(start..end)) {
-            Some(field) => Ok(field),
-            None => {
-                let bytes = &self.bytes[start..end];
-                std::str::from_utf8(bytes).map_err(|_| Cause::not_utf8(bytes))
-            }
-        })
+        &self.text[start..*end]
     }
 
     /// Whether the fields from `first` on are all blank.
     pub(super) fn is_blank_from(&self, first: usize) -> bool {
-        (first..self.len())
-            .all(|at| matches!(self.field(at), Some(Ok(text)) if text.trim().is_empty()))
+        (first..self.len()).all(|at| self.field(at).trim().is_empty())
     }
 }

@@ -84,11 +84,22 @@ fn the_byte_order_mark_determines_the_encoding() {
     let unmarked: Vec<u8> = SAMPLE.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let message = read(&unmarked).1.concat();
     assert!(message.starts_with("1: it has NUL bytes"), "{message}");
-    let latin = [&b"name,count,share\nZo"[..], b"\xeb,1,1\nada,1,1\n"].concat();
-    let (rows, wrong) = read(&latin);
-    assert_eq!(rows, [(3, line("ada", 1, 1.0, ""))]);
-    let message = "2: column name: \"Zo\u{fffd}\" is not UTF-8 text: save the file as UTF-8";
-    assert_eq!(wrong, [message]);
+}
+
+#[test]
+fn a_field_that_is_not_utf8_is_windows_1252() {
+    let text = b"name,count,share,note\nZo\xeb,1,1,5 \x80\nZo\xc3\xab,1,1,cut \xc3\n";
+    let expected = [line("Zoë", 1, 1.0, "5 €"), line("Zoë", 1, 1.0, "cut Ã")];
+    assert!(rows(text).iter().map(|(_, row)| row).eq(&expected));
+    // The end of one field and the start of the next would be a letter in UTF-8.
+    let text = b"name,note,count,share\n\xc3,\xa9,1,1\n";
+    assert_eq!(rows(text), [(2, line("Ã", 1, 1.0, "©"))]);
+}
+
+#[test]
+fn a_number_in_a_column_of_text_does_not_set_the_decimal_mark() {
+    let text = "name,count,share,note\na,1,1.250,how much\nb,1,2,\"1,5\"\na,1,3,thanks\n";
+    assert_eq!(rows(text)[0].1, line("a", 1, 1.25, "how much"));
 }
 
 #[test]
@@ -224,14 +235,15 @@ fn quotation_marks_that_are_not_doubled_are_refused() {
 }
 
 #[test]
-fn a_last_line_without_a_line_break_is_read_if_its_last_value_is_whole() {
+fn a_last_line_without_a_line_break_is_read_if_it_has_all_fields() {
     let half = "2: the last line is half-written, or lacks the line break at its end";
-    let whole = "name,count,share,note\nada,120,0.5,some text\n";
+    let whole = "name,count,share,note\nada,120,0.5,";
     for cut in 23..whole.len() {
         assert_eq!(wrong(&whole[..cut]), half, "{}", &whole[22..cut]);
     }
-    // The last quotation mark may be the first half of a doubled one.
-    assert_eq!(wrong("name,count,share,note\nada,120,0.5,\"some \""), half);
+    assert_eq!(rows(SAMPLE.trim_end()), sample());
+    assert_eq!(wrong("name,count,share,note\nada,120,0.5,\"some "), half);
+    assert_eq!(wrong("name,count,share\nada,120,4e-"), half);
     for text in [
         "note,name,share,count,\nx,ada,0.5,120,",
         "name,count,share,more\nada,120,0.5,mo",

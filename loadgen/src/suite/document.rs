@@ -337,9 +337,19 @@ impl<'a> Item<'a> {
         self.within(number, &bounds, note)
     }
 
-    /// Reads a share of a whole, from 0 to 1.
+    /// Reads a share of a whole: a number from 0 to 1, or a percentage.
     pub(super) fn share(&self) -> Result<f64, Invalid> {
-        self.number(0.0..=1.0, ": a share of all, as 0.9 for 90 %")
+        const NOTE: &str = ": a share of all, as 0.9 for 90 %";
+        let Some(text) = self.as_text().map(str::trim) else {
+            return self.number(0.0..=1.0, NOTE);
+        };
+        // Dividing by 100 could round differently, and "0.7%" would not have the hash of 0.007.
+        let share = match text.strip_suffix('%') {
+            Some(percent) => format!("{}e-2", percent.trim_end()).parse(),
+            None => text.parse(),
+        };
+        let share = share.map_err(|_| self.wrong_type("a share, as 0.001 or \"0.1%\""))?;
+        self.within(Some(share), &(0.0..=1.0), NOTE)
     }
 
     /// Checks a number against its bounds. `None` is a number that is too large for its type. NaN is
@@ -382,12 +392,12 @@ impl<'a> Item<'a> {
         Ok(text.parse().ok().expect("the text is one of the names"))
     }
 
-    /// Reads one of the `known` names.
-    pub(super) fn name_among(&self, what: &str, known: &[&str]) -> Result<&'a str, Invalid> {
+    /// Reads one of the `known` names, in any case.
+    pub(super) fn name_among<'k>(&self, what: &str, known: &[&'k str]) -> Result<&'k str, Invalid> {
         let joined = known.join(", ");
         let text = self.text(&format!("one of {joined}"))?;
-        if known.contains(&text) {
-            return Ok(text);
+        if let Some(name) = known.iter().find(|name| name.eq_ignore_ascii_case(text)) {
+            return Ok(name);
         }
         let near = did_you_mean(text, known.iter().copied());
         let stop = if near.is_empty() { "." } else { "" };

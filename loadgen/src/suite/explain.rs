@@ -6,6 +6,7 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 
 use super::forecast::{Rates, members, shares};
+use super::printable;
 use super::workload::{
     Arrival, Fault, FaultAction, FaultTarget, Popularity, Population, ReadPage, Sizes, Slo,
     Spacing, Think, Workload,
@@ -18,18 +19,11 @@ pub fn explain(workload: &Workload, warmup: Duration, duration: Duration) -> Str
     let mut out = Out(String::new());
     out.line(&workload.name);
     if !workload.description.is_empty() {
-        out.line(format_args!(
-            "  {}.",
-            workload.description.trim_end_matches('.')
-        ));
+        let description = printable(workload.description.trim_end());
+        out.line(format_args!("  {}.", description.trim_end_matches('.')));
     }
-    if let Arrival::Trace { file, .. } = &workload.arrival {
-        out.head("Who is there");
-        out.line(format_args!(
-            "  Whom the recording names: {}.",
-            file.display()
-        ));
-    } else {
+    // The users and rooms of a replay are described with its recording.
+    if !matches!(workload.arrival, Arrival::Trace { .. }) {
         out.population(&workload.population);
         out.messages(&workload.message_bytes);
     }
@@ -63,7 +57,7 @@ fn percent(share: f64) -> String {
 }
 
 /// `1 room`, `3 rooms`.
-fn counted(count: usize, what: &str) -> String {
+pub(crate) fn counted(count: usize, what: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} {what}{plural}")
 }
@@ -248,7 +242,7 @@ impl Out {
                 connections,
             } => self.line(format_args!(
                 "  As in {}{}; at most {connections} operations are open at a time.",
-                file.display(),
+                printable(&file.to_string_lossy()),
                 if *speed == 1.0 {
                     String::new()
                 } else {

@@ -44,7 +44,7 @@ pub use conditions::{ConditionOverrides, Conditions, Distance};
 pub(crate) use design::configuration_name;
 pub use design::{Configuration, Part, in_turn};
 pub use explain::explain;
-pub(crate) use explain::goals;
+pub(crate) use explain::{counted, goals};
 pub use load::{load, load_alone, load_with_note, load_workload};
 pub use names::UnknownName;
 pub(crate) use names::nearest;

@@ -121,8 +121,8 @@ impl Source {
         let origin = path.display().to_string();
         let text = text::decoded(&bytes).map_err(|error| SuiteError::Invalid {
             origin: origin.clone(),
-            line: error.line,
-            message: error.message,
+            line: 1,
+            message: error.to_string(),
         })?;
         let stem = path.file_stem().unwrap_or_default();
         Ok(Source {

@@ -4,43 +4,20 @@ use std::io::Read as _;
 
 use crate::sheet;
 
-/// An error in the encoding of a file.
-#[derive(Debug)]
-pub(super) struct EncodingError {
-    /// The line, from 1.
-    pub(super) line: usize,
-    /// What is wrong, and what to do about it.
-    pub(super) message: String,
-}
+/// The file has NUL bytes, which no text has.
+#[derive(Debug, thiserror::Error)]
+#[error("this is UTF-16 without a byte-order mark, or no text: save the file as UTF-8")]
+pub(super) struct NulBytes;
 
-/// Decodes a file in UTF-8, or in the encoding that its byte-order mark names. Lines end with `\n` in
-/// the result.
-///
-/// # Errors
-/// The file has another encoding, which is not guessed.
-pub(super) fn decoded(bytes: &[u8]) -> Result<String, EncodingError> {
+/// Decodes a file in UTF-8, in Windows-1252, or in the encoding that its byte-order mark names. Lines
+/// end with `\n` in the result.
+pub(super) fn decoded(bytes: &[u8]) -> Result<String, NulBytes> {
     let mut text = Vec::new();
     let read = sheet::decoded(bytes).read_to_end(&mut text);
     read.expect("a slice can be read");
-    let text = String::from_utf8(text).map_err(|error| {
-        let at = error.utf8_error().valid_up_to();
-        let byte = error.as_bytes()[at];
-        let before = unix_lines(&String::from_utf8_lossy(&error.as_bytes()[..at]));
-        EncodingError {
-            line: 1 + before.matches('\n').count(),
-            message: format!(
-                "the byte 0x{byte:02X} after {:?} is not UTF-8, which TOML is written in: save the \
-                 file as UTF-8",
-                last_letters(&before)
-            ),
-        }
-    })?;
+    let text = sheet::utf8_or_windows_1252(&text);
     if text.contains('\0') {
-        return Err(EncodingError {
-            line: 1,
-            message: "this is UTF-16 without a byte-order mark, or no text: save the file as UTF-8"
-                .to_owned(),
-        });
+        return Err(NulBytes);
     }
     Ok(unix_lines(&text))
 }
@@ -59,14 +36,6 @@ pub(crate) fn printable(text: &str) -> String {
 /// Converts the line ends of Windows (`\r\n`) and of old Macs (`\r`).
 fn unix_lines(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n")
-}
-
-/// Returns the end of the last line.
-fn last_letters(text: &str) -> &str {
-    const LETTERS: usize = 20;
-    let line = text.rsplit('\n').next().unwrap_or_default();
-    let from = line.char_indices().rev().nth(LETTERS - 1);
-    &line[from.map_or(0, |(at, _)| at)..]
 }
 
 /// Finds a character that only looks like TOML, as word processors and web pages write it, and
@@ -116,11 +85,6 @@ pub(super) fn look_alike(line: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn refused(bytes: &[u8]) -> (usize, String) {
-        let error = decoded(bytes).expect_err("no text");
-        (error.line, error.message)
-    }
-
     #[test]
     fn text_is_read_as_editors_save_it() {
         let text = "# Größe\nname = \"a\"\n";
@@ -132,6 +96,7 @@ mod tests {
         for bytes in [
             text.as_bytes().to_vec(),
             [b"\xef\xbb\xbf", text.as_bytes()].concat(),
+            b"# Gr\xf6\xdfe\nname = \"a\"\n".to_vec(),
             utf16([0xff, 0xfe], u16::to_le_bytes),
             utf16([0xfe, 0xff], u16::to_be_bytes),
             text.replace('\n', "\r\n").into_bytes(),
@@ -142,16 +107,9 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_are_refused_with_the_line() {
-        let (line, message) = refused(b"a = 1\r# Gr\xf6\xdfe\r");
-        assert_eq!(line, 2);
-        assert!(message.contains("0xF6 after \"# Gr\""), "{message}");
-        let without_mark: Vec<u8> = "a = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert!(
-            refused(&without_mark)
-                .1
-                .contains("UTF-16 without a byte-order mark")
-        );
+    fn utf16_without_a_byte_order_mark_is_refused() {
+        let bytes: Vec<u8> = "a = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert!(decoded(&bytes).is_err());
     }
 
     #[test]

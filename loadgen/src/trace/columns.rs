@@ -1,8 +1,9 @@
-//! The columns of a recording, and the text of their values.
+//! The columns that Telegraft writes, and the text of their values.
 
 use std::fmt::Write as _;
 
 use crate::plan::{Kind, Step};
+use crate::sheet::shown;
 use crate::suite::nearest;
 
 /// The columns in the order in which they are written.
@@ -19,7 +20,7 @@ const OPERATIONS: [(&str, Kind, bool); 6] = [
 ];
 
 /// A text that names no operation.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, PartialEq, thiserror::Error)]
 #[error("{text:?} is no operation{}: there are {}", suggestion(text), operation_names().join(", "))]
 pub(super) struct UnknownOperation {
     text: String,
@@ -40,9 +41,7 @@ pub(super) fn operation(text: &str) -> Result<(Kind, bool), UnknownOperation> {
     let known = OPERATIONS
         .iter()
         .find(|(name, _, _)| name.eq_ignore_ascii_case(text));
-    let (_, kind, latest) = known.ok_or_else(|| UnknownOperation {
-        text: text.to_owned(),
-    })?;
+    let (_, kind, latest) = known.ok_or_else(|| UnknownOperation { text: shown(text) })?;
     Ok((*kind, *latest))
 }
 

@@ -2,9 +2,14 @@
 
 use std::fmt;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use super::columns::{COLUMNS, UnknownOperation};
+use super::layout::LayoutError;
+use super::time::TimeError;
 use super::{MAX_LINES, MAX_NAME_BYTES, MAX_NAMES};
+use crate::sheet::{Cause, Failure};
+use crate::suite::printable;
 
 /// An error in reading a recording.
 #[derive(Debug)]
@@ -22,7 +27,7 @@ pub enum TraceError {
         path: PathBuf,
         /// The number of the line at which the record starts, from 1.
         line: u64,
-        /// The column, if the error is in one.
+        /// The column, if the error is in one that Telegraft writes. `reason` names any other one.
         column: Option<&'static str>,
         /// What is wrong, and what is allowed.
         reason: String,
@@ -60,23 +65,82 @@ impl std::error::Error for TraceError {
     }
 }
 
+/// A [`TraceError`] without the file's path.
+#[derive(Debug)]
+pub(super) enum ParseError {
+    Io(io::Error),
+    /// The line with this number is wrong.
+    Line(u64, LineError),
+}
+
+impl From<Failure> for ParseError {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Io(error) => ParseError::Io(error),
+            Failure::Line(line, wrong) => ParseError::Line(line, wrong.cause.into()),
+        }
+    }
+}
+
+impl ParseError {
+    pub(super) fn in_file(self, path: &Path) -> TraceError {
+        let path = path.to_owned();
+        let (line, error) = match self {
+            ParseError::Io(source) => return TraceError::Io { path, source },
+            ParseError::Line(line, error) => (line, error),
+        };
+        let (column, reason) = match &error {
+            LineError::Field(name, cause) if COLUMNS.contains(&name.as_str()) => (
+                COLUMNS.into_iter().find(|own| own == name),
+                cause.to_string(),
+            ),
+            _ => (None, error.to_string()),
+        };
+        TraceError::Line {
+            path,
+            line,
+            column,
+            reason,
+        }
+    }
+}
+
+/// What is wrong with a line.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LineError {
+    #[error(transparent)]
+    Csv(#[from] Cause),
+    #[error(transparent)]
+    Layout(#[from] LayoutError),
+    /// A value in the column with this name is wrong.
+    #[error("column {name}: {1}", name = printable(.0))]
+    Field(String, FieldError),
+    #[error("a recording has at most {0} lines")]
+    TooManyLines(u64),
+    #[error("there are no lines below the head of the file")]
+    NoLines,
+    #[error("no row has a user: name another column with --columns user=NAME")]
+    NoUsers,
+}
+
 /// A field whose value a recording does not allow.
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub(super) enum FieldError {
-    #[error("it is empty: every operation is some user's")]
-    NoUser,
+    #[error(transparent)]
+    Number(#[from] Cause),
+    #[error(transparent)]
+    Time(#[from] TimeError),
+    #[error(transparent)]
+    Operation(#[from] UnknownOperation),
     #[error("it is empty: sends, reads and joins have a room")]
     NoRoom,
     #[error("it has {0} bytes, and a name has at most {MAX_NAME_BYTES} (is a quote left open?)")]
     LongName(usize),
     #[error("there are more than {MAX_NAMES} of them")]
     TooManyNames,
-    /// The size is no number. The text says why.
-    #[error("{0}")]
-    NoSize(String),
     #[error("{size} is out of range: {what} from {min} to {max}, or it is left empty")]
     SizeOutOfRange {
-        size: u32,
+        size: u64,
         /// What the size counts.
         what: &'static str,
         min: u32,
@@ -129,7 +193,7 @@ impl RecordError {
     /// Returns a function that adds the failed action and the path to an I/O error.
     pub(super) fn io<'a>(
         action: &'static str,
-        path: &'a std::path::Path,
+        path: &'a Path,
     ) -> impl FnOnce(io::Error) -> RecordError + 'a {
         move |source| RecordError::Io {
             action,

@@ -1,6 +1,7 @@
-//! Recordings of chat traffic, which can be replayed.
+//! Recordings of chat traffic and exports of other chats, which can be replayed.
 //!
-//! A recording is a CSV file. The traffic of any chat can be exported to it:
+//! Both are CSV files; `docs/replay.md` has their format. A [`Recording`] writes these columns while a load
+//! runs:
 //!
 //! ```text
 //! offset,user,operation,room,size
@@ -9,27 +10,28 @@
 //! 0.250000,bob,inbox,,50
 //! ```
 //!
-//! - `offset`: the seconds from the start. They are written with 6 decimals, rounded down.
-//! - `user`, `room`: names, which may be any text. An `inbox` has no room. A `create-room` makes a new room,
-//!   so its room is ignored.
-//! - `operation`: `send`, `read` (the messages since the user's last read), `read-latest`, `inbox`, `join`
-//!   or `create-room`.
-//! - `size`: the bytes of a send, or the largest number of messages in the answer to a read or an inbox. The
-//!   defaults for an empty size are [`DEFAULT_SEND_BYTES`] and [`DEFAULT_PAGE`].
+//! [`Trace::read`] also reads any table that has a time and a user for each message:
 //!
-//! The columns may be in any order. Other columns are ignored. The lines need not be in order of time. The
-//! module `sheet` lists the encodings and separators that are allowed.
-//!
-//! [`Trace::read`] reads a recording. A [`Recording`] writes one while a load runs.
+//! | file | step |
+//! |---|---|
+//! | `layout.rs` | finds the meaning of each column, from its name or the user's [`Selection`] |
+//! | `row.rs`, `time.rs` | read the values of a row |
+//! | `parse.rs` | turns rows into steps in order of time, and names into numbers |
+//! | `busiest.rs` | keeps the busiest stretch |
+//! | `understood.rs` | tells the user how the file was read |
 
+mod busiest;
 mod columns;
 mod error;
+mod layout;
 mod merge;
 mod parse;
 mod record;
 mod row;
 mod selection;
 mod spool;
+mod time;
+mod understood;
 
 use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
@@ -39,6 +41,7 @@ pub use error::{RecordError, TraceError};
 pub use record::{Recording, RecordingPart, RecordingSummary};
 pub(crate) use selection::Meaning;
 pub use selection::{Columns, ColumnsError, Selection};
+pub(crate) use understood::Understood;
 
 use crate::plan::{Kind, Step};
 
@@ -49,7 +52,7 @@ pub const MAX_NAMES: usize = 100_000;
 /// The longest name of a user or a room, in bytes. Longer ones come from a quotation mark that is not
 /// closed.
 pub const MAX_NAME_BYTES: usize = 1024;
-/// The largest offset, in seconds: a year. Unix times, such as 1772368205, are above it.
+/// The largest offset, in seconds: a year. Larger numbers are Unix times, such as 1772368205.
 pub const MAX_OFFSET_S: u64 = 366 * 24 * 3600;
 /// The largest message, in bytes. A request, which may have 64 KiB, must hold it and the JSON around it.
 pub const MAX_SEND_BYTES: u32 = 60 << 10;
@@ -76,16 +79,26 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Reads a recording.
+    /// Reads a whole recording, or an export whose columns have usual names.
     ///
     /// # Errors
     /// The file cannot be read, a line is wrong, or there are no lines or too many.
     pub fn read(path: &Path) -> Result<Trace, TraceError> {
+        let (trace, _) = Trace::read_selected(path, &Selection::default(), DEFAULT_SEND_BYTES)?;
+        Ok(trace)
+    }
+
+    /// Reads the selected columns and stretch of a file. Sends without a size get `send_bytes`.
+    pub(crate) fn read_selected(
+        path: &Path,
+        selection: &Selection,
+        send_bytes: u32,
+    ) -> Result<(Trace, Understood), TraceError> {
         let file = File::open(path).map_err(|source| TraceError::Io {
             path: path.to_owned(),
             source,
         })?;
-        parse::parse(path, file, MAX_LINES)
+        parse::parse(file, selection, send_bytes, MAX_LINES).map_err(|error| error.in_file(path))
     }
 
     /// Returns the rooms that each user sends to or reads, in ascending order. The user must be a member of

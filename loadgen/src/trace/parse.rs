@@ -2,113 +2,148 @@
 
 use std::collections::HashMap;
 use std::io::{self, Read};
-use std::path::Path;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::columns::COLUMNS;
-use super::error::FieldError;
-use super::row::TraceRow;
-use super::{MAX_NAME_BYTES, MAX_NAMES, Trace, TraceError};
+use super::error::{FieldError, LineError, ParseError};
+use super::layout::{self, Layout};
+use super::row::Values;
+use super::time::Clock;
+use super::{
+    MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
+};
 use crate::body::MIN_BYTES;
 use crate::plan::{Kind, NO_ROOM, Step};
-use crate::sheet::{self, Cause, Failure, Wrong};
+use crate::sheet::{self, Row};
 
-/// Reads a recording of at most `max_lines` lines. `path` is for error messages.
-pub(super) fn parse(path: &Path, input: impl Read, max_lines: u64) -> Result<Trace, TraceError> {
-    steps(input, max_lines).map_err(|failure| match failure {
-        Failure::Io(source) => TraceError::Io {
-            path: path.to_owned(),
-            source,
-        },
-        Failure::Line(line, wrong) => TraceError::Line {
-            path: path.to_owned(),
-            line,
-            column: wrong.column,
-            reason: wrong.cause.to_string(),
-        },
-    })
-}
+/// The name of the room for messages that have none.
+const UNNAMED_ROOM: &str = "(no room)";
 
-fn steps(input: impl Read, max_lines: u64) -> Result<Trace, Failure> {
+/// Reads a file of at most `max_lines` operations. Sends without a size get `send_bytes`.
+pub(super) fn parse(
+    input: impl Read,
+    selection: &Selection,
+    send_bytes: u32,
+    max_lines: u64,
+) -> Result<(Trace, Understood), ParseError> {
     let mut input = Hashing {
         input,
         hash: Xxh3::new(),
     };
-    let mut sheet = sheet::open(&mut input, &COLUMNS, &[])?;
-    let mut population = Population::default();
-    let mut steps = Vec::new();
-    while let Some((line, row)) = sheet.next()? {
-        if steps.len() as u64 == max_lines {
-            let reason = format!("a recording has at most {max_lines} lines");
-            return Err(Failure::Line(line, Cause::Other(reason).into()));
-        }
-        let step = row.and_then(|row| population.step(row.read()?));
-        steps.push(step.map_err(|wrong| Failure::Line(line, wrong))?);
+    let known = layout::known_names(&selection.columns);
+    let known: Vec<&str> = known.iter().map(String::as_str).collect();
+    let mut sheet = sheet::open_any(&mut input, &known)?;
+    let (head_line, names) = sheet.head();
+    let layout = Layout::find(names, &selection.columns)
+        .map_err(|error| ParseError::Line(head_line, error.into()))?;
+    let mut rows = Rows {
+        understood: Understood::new(layout, send_bytes),
+        clock: None,
+        users: Names::default(),
+        rooms: Names::default(),
+        steps: Vec::new(),
+    };
+    while let Some((line, row)) = sheet.next().map_err(ParseError::Io)? {
+        let row = row.map_err(|wrong| wrong.cause.into());
+        let added = row.and_then(|row| rows.add(&row, line, max_lines));
+        added.map_err(|error| ParseError::Line(line, error))?;
     }
     drop(sheet);
-    if steps.is_empty() {
-        let reason = "there are no lines below the head of the file".to_owned();
-        return Err(Failure::Line(1, Cause::Other(reason).into()));
-    }
-    if !steps.is_sorted_by_key(|step: &Step| step.due_ns) {
-        steps.sort_by_key(|step| step.due_ns);
-    }
-    steps.shrink_to_fit();
-    Ok(Trace {
-        steps,
-        users: population.users.names,
-        rooms: population.rooms.names,
-        raised: population.raised,
-        hash: input.hash.digest(),
-    })
+    rows.finish(selection, input.hash.digest())
+        .map_err(|error| ParseError::Line(head_line, error))
 }
 
-/// The users and rooms of the rows so far.
-#[derive(Default)]
-struct Population {
+/// The rows so far.
+struct Rows {
+    understood: Understood,
+    /// The clock of the first row. All others must have the same.
+    clock: Option<Clock>,
     users: Names,
     rooms: Names,
-    /// See [`Trace::raised`].
-    raised: u64,
+    /// The operations, with the times and sizes that the file has.
+    steps: Vec<Step>,
 }
 
-impl Population {
-    fn step(&mut self, row: TraceRow<'_>) -> Result<Step, Wrong> {
-        let in_column = |column| {
-            move |error: FieldError| Wrong {
-                column: Some(column),
-                cause: Cause::Other(error.to_string()),
+impl Rows {
+    fn add(&mut self, row: &Row<'_>, line: u64, max_lines: u64) -> Result<(), LineError> {
+        row.check_width()?;
+        let understood = &mut self.understood;
+        let layout = &understood.layout;
+        understood.may_be_cut_off = layout.is_recording && row.lacks_line_break();
+        let values = Values { row, layout };
+        let Some(user) = values.name(Meaning::User) else {
+            understood.without_user.add(line);
+            return Ok(());
+        };
+        if self.steps.len() as u64 == max_lines {
+            return Err(LineError::TooManyLines(max_lines));
+        }
+        let due_ns = values.time_ns(&mut self.clock)?;
+        let user = self
+            .users
+            .number(user)
+            .map_err(layout.error_in(Meaning::User))?;
+        let (kind, latest) = values.operation()?;
+        let room = match (kind, values.name(Meaning::Room)) {
+            (Kind::Inbox | Kind::CreateRoom, _) => Ok(NO_ROOM),
+            (_, Some(room)) => self.rooms.number(room),
+            (_, None) if layout.is_recording => Err(FieldError::NoRoom),
+            (_, None) => {
+                understood.without_room.add(line);
+                self.rooms.number(UNNAMED_ROOM)
             }
         };
-        let (due_ns, kind, latest) = (row.offset.0, row.operation.kind, row.operation.latest);
-        if row.user.is_empty() {
-            return Err(in_column("user")(FieldError::NoUser));
-        }
-        let user = self.users.number(row.user).map_err(in_column("user"))?;
-        let room = match kind {
-            Kind::Inbox | Kind::CreateRoom => NO_ROOM,
-            Kind::Send | Kind::Read | Kind::Join if row.room.is_empty() => {
-                return Err(in_column("room")(FieldError::NoRoom));
-            }
-            Kind::Send | Kind::Read | Kind::Join => {
-                self.rooms.number(row.room).map_err(in_column("room"))?
-            }
-        };
-        let mut size = row.size().map_err(in_column("size"))?;
-        let min = u32::try_from(MIN_BYTES).expect("an id is short");
-        if kind == Kind::Send && size < min {
-            size = min;
-            self.raised += 1;
-        }
-        Ok(Step {
+        self.steps.push(Step {
             due_ns,
             kind,
             user,
-            room,
-            size,
+            room: room.map_err(layout.error_in(Meaning::Room))?,
+            size: values.size(kind, understood.send_bytes)?,
             latest,
-        })
+        });
+        Ok(())
+    }
+
+    /// Sorts the steps, keeps the selected ones, and fits their times and sizes to a run.
+    fn finish(self, selection: &Selection, hash: u64) -> Result<(Trace, Understood), LineError> {
+        let mut understood = self.understood;
+        let Some(clock) = self.clock else {
+            return Err(match understood.without_user.count {
+                0 => LineError::NoLines,
+                _ => LineError::NoUsers,
+            });
+        };
+        let mut trace = Trace {
+            steps: self.steps,
+            users: self.users.names,
+            rooms: self.rooms.names,
+            raised: 0,
+            hash,
+        };
+        if !trace.steps.is_sorted_by_key(|step| step.due_ns) {
+            trace.steps.sort_by_key(|step| step.due_ns);
+        }
+        understood.note_whole_file(&trace, clock);
+        if let Some(length) = selection.busiest {
+            busiest::keep(&mut trace, length);
+            understood.note_stretch(&trace, length);
+        }
+        // Offsets count from the start of their run, which may be before its first operation.
+        let start_ns = match (clock, selection.busiest) {
+            (Clock::Offset, None) => 0,
+            _ => trace.steps[0].due_ns,
+        };
+        let min = u32::try_from(MIN_BYTES).expect("an id is short");
+        for step in &mut trace.steps {
+            step.due_ns -= start_ns;
+            if step.kind == Kind::Send {
+                trace.raised += u64::from(step.size < min);
+                understood.lowered += usize::from(step.size > MAX_SEND_BYTES);
+                step.size = step.size.clamp(min, MAX_SEND_BYTES);
+            }
+        }
+        trace.steps.shrink_to_fit();
+        Ok((trace, understood))
     }
 }
 
@@ -154,10 +189,15 @@ impl<R: Read> Read for Hashing<R> {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
+    use crate::trace::TraceError;
 
     fn parsed(text: &str, max_lines: u64) -> Result<Trace, TraceError> {
-        parse(Path::new("chat.csv"), text.as_bytes(), max_lines)
+        let parsed = parse(text.as_bytes(), &Selection::default(), 128, max_lines);
+        let (trace, _) = parsed.map_err(|error| error.in_file(Path::new("chat.csv")))?;
+        Ok(trace)
     }
 
     #[test]

@@ -1,93 +1,120 @@
-//! A row of a recording, with the checks of its values.
+//! The values of a row, with their checks.
 
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer};
 use telegraft_cluster::http::MAX_LIMIT;
 
-use super::error::FieldError;
-use super::{DEFAULT_PAGE, DEFAULT_SEND_BYTES, MAX_OFFSET_S, MAX_SEND_BYTES, columns};
+use super::error::{FieldError, LineError};
+use super::layout::Layout;
+use super::time::{self, Clock, Moment, TimeError};
+use super::{DEFAULT_PAGE, MAX_SEND_BYTES, Meaning, columns};
 use crate::plan::Kind;
+use crate::sheet::{Cause, Row, shown};
 
-/// A row. The fields are in the order of [`COLUMNS`](columns::COLUMNS).
-#[derive(Deserialize)]
-pub(super) struct TraceRow<'a> {
-    pub(super) offset: Offset,
-    pub(super) user: &'a str,
-    pub(super) operation: Operation,
-    pub(super) room: &'a str,
-    size: Size,
+/// A row whose columns have meanings.
+pub(super) struct Values<'a> {
+    pub(super) row: &'a Row<'a>,
+    pub(super) layout: &'a Layout,
 }
 
-/// The nanoseconds from the start. The file has seconds.
-pub(super) struct Offset(pub(super) u64);
+impl<'a> Values<'a> {
+    /// Returns a field; none if the file has no such column.
+    fn text(&self, meaning: Meaning) -> Option<&'a str> {
+        self.layout.place(meaning).map(|at| self.row.text(at))
+    }
 
-impl<'de> Deserialize<'de> for Offset {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let seconds = f64::deserialize(deserializer)?;
-        if !(0.0..=MAX_OFFSET_S as f64).contains(&seconds) {
-            return Err(D::Error::custom(format!(
-                "{seconds} is out of range: an offset is the seconds from the beginning, 0 to \
-                 {MAX_OFFSET_S}"
-            )));
+    /// Returns the name of the user or the room, if there is one.
+    pub(super) fn name(&self, meaning: Meaning) -> Option<&'a str> {
+        let mut name = self.text(meaning)?;
+        if !self.layout.is_recording {
+            name = name.trim();
         }
-        // An `f64` is precise to a nanosecond for 52 days, and to a microsecond for a year.
-        let nanos = if seconds < 4e6 {
-            (seconds * 1e9).round()
+        (!name.is_empty()).then_some(name)
+    }
+
+    /// Returns the time in nanoseconds on the file's `clock`. The first row sets the clock.
+    pub(super) fn time_ns(&self, clock: &mut Option<Clock>) -> Result<u64, LineError> {
+        let (meaning, at) = [Meaning::Offset, Meaning::Time]
+            .into_iter()
+            .find_map(|meaning| Some((meaning, self.layout.place(meaning)?)))
+            .expect("a layout has a time");
+        let time_ns = self.moment(meaning, at).and_then(|moment| {
+            let first = *clock.get_or_insert(moment.clock);
+            if first == moment.clock {
+                return Ok(moment.ns);
+            }
+            let text = shown(self.row.text(at));
+            Err(TimeError::OtherClock(text, moment.clock, first).into())
+        });
+        time_ns.map_err(self.layout.error_in(meaning))
+    }
+
+    fn moment(&self, meaning: Meaning, at: usize) -> Result<Moment, FieldError> {
+        let text = self.row.text(at).trim();
+        let number = if text.contains(':') {
+            None
         } else {
-            (seconds * 1e6).round() * 1e3
+            match self.row.real(at) {
+                Ok(number) => Some(number),
+                Err(Cause::NoNumber(_)) => None,
+                Err(cause) => return Err(cause.into()),
+            }
         };
-        Ok(Offset(nanos as u64))
+        let moment = match (number, self.text(Meaning::Date)) {
+            (Some(number), _) if meaning == Meaning::Offset => time::offset(number, text),
+            (Some(number), _) => time::unix(number, text),
+            (None, Some(date)) if time::is_time_of_day(text) => {
+                time::calendar(&format!("{} {text}", date.trim()))
+            }
+            (None, _) => time::calendar(text),
+        };
+        Ok(moment?)
     }
-}
 
-/// The kind of operation, and [`Step::latest`](crate::plan::Step::latest).
-pub(super) struct Operation {
-    pub(super) kind: Kind,
-    pub(super) latest: bool,
-}
-
-impl<'de> Deserialize<'de> for Operation {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = <&str>::deserialize(deserializer)?;
-        let (kind, latest) = columns::operation(text).map_err(D::Error::custom)?;
-        Ok(Operation { kind, latest })
+    /// Returns the kind of operation, and [`Step::latest`](crate::plan::Step::latest).
+    pub(super) fn operation(&self) -> Result<(Kind, bool), LineError> {
+        let Some(text) = self.text(Meaning::Operation) else {
+            return Ok((Kind::Send, false));
+        };
+        let operation = columns::operation(text).map_err(FieldError::from);
+        operation.map_err(self.layout.error_in(Meaning::Operation))
     }
-}
 
-/// The size, or the error in it. The error counts only if the operation has a size.
-struct Size(Result<Option<u32>, FieldError>);
-
-impl<'de> Deserialize<'de> for Size {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let size = Option::deserialize(deserializer);
-        Ok(Size(
-            size.map_err(|error| FieldError::NoSize(error.to_string())),
-        ))
-    }
-}
-
-impl TraceRow<'_> {
     /// Returns the bytes of a send, the largest number of messages in the answer to a read or an inbox, or 0
-    /// for the other operations.
-    ///
-    /// # Errors
-    /// The size is no number, or out of range.
-    pub(super) fn size(self) -> Result<u32, FieldError> {
+    /// for the other operations. A send without a size has the length of its text, or else `send_bytes`.
+    pub(super) fn size(&self, kind: Kind, send_bytes: u32) -> Result<u32, LineError> {
         let max_page = u32::try_from(MAX_LIMIT).expect("a page is small");
-        let (what, default, min, max) = match self.operation.kind {
-            Kind::Send => ("a send has bytes", DEFAULT_SEND_BYTES, 0, MAX_SEND_BYTES),
+        let (what, default, min, max) = match kind {
+            Kind::Send => {
+                let bytes = self.text(Meaning::Text).map_or(send_bytes, text_bytes);
+                ("a send has bytes", bytes, 0, MAX_SEND_BYTES)
+            }
             Kind::Read | Kind::Inbox => ("a page has messages", DEFAULT_PAGE, 1, max_page),
             Kind::Join | Kind::CreateRoom => return Ok(0),
         };
-        let size = self.size.0?.unwrap_or(default);
-        if (min..=max).contains(&size) {
-            return Ok(size);
-        }
-        Err(FieldError::SizeOutOfRange {
-            size,
-            what,
-            min,
-            max,
-        })
+        let place = self.layout.place(Meaning::Size);
+        let Some(at) = place.filter(|at| !self.row.text(*at).trim().is_empty()) else {
+            return Ok(default);
+        };
+        let size = self
+            .row
+            .whole(at)
+            .map_err(FieldError::from)
+            .and_then(|size| {
+                let fitting = u32::try_from(size)
+                    .ok()
+                    .filter(|size| (min..=max).contains(size));
+                fitting.ok_or(FieldError::SizeOutOfRange {
+                    size,
+                    what,
+                    min,
+                    max,
+                })
+            });
+        size.map_err(self.layout.error_in(Meaning::Size))
     }
+}
+
+/// Returns the length of a message in UTF-8. It does not depend on how the file ends lines or pads fields.
+fn text_bytes(text: &str) -> u32 {
+    let text = text.trim();
+    u32::try_from(text.len() - text.matches("\r\n").count()).expect("a record is bounded")
 }

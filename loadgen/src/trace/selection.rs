@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use serde::Serialize;
-use strum::{Display, EnumString, IntoStaticStr, VariantNames};
+use strum::{Display, EnumCount, EnumString, IntoStaticStr, VariantNames};
 
 /// The columns and the stretch of a file to replay. The default is the whole file, with the usual
 /// column names.
@@ -35,6 +35,7 @@ impl Selection {
     Ord,
     Serialize,
     Display,
+    EnumCount,
     EnumString,
     IntoStaticStr,
     VariantNames,

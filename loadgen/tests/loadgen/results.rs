@@ -313,7 +313,8 @@ fn a_half_written_last_line_is_a_problem_and_stays_in_the_file() {
     let whole = fs::read(&path).unwrap();
     let second_row = whole.len() - (whole.len() - header_bytes(&whole)) / 2;
 
-    for cut in second_row + 1..whole.len() {
+    let last_comma = whole.iter().rposition(|byte| *byte == b',').unwrap();
+    for cut in second_row + 1..=last_comma {
         fs::write(&path, &whole[..cut]).unwrap();
         let (rows, problems) = read(&dir);
         assert_eq!(rows, [(2, plain.clone())]);
@@ -322,10 +323,13 @@ fn a_half_written_last_line_is_a_problem_and_stays_in_the_file() {
             ["runs.csv:3: the last line is half-written, or lacks the line break at its end"]
         );
     }
-    // It may also be a whole row whose line break an editor has removed.
+    // A row with all fields is read: an editor may have removed its line break.
     fs::write(&path, whole.trim_ascii_end()).unwrap();
-    let problems = dir.read_runs().unwrap().problems;
-    assert!(problems[0].is_half_written_line(), "{problems:?}");
+    let (rows, problems) = read(&dir);
+    assert_eq!(rows, [(2, plain.clone()), (3, plain.clone())]);
+    let warning = "runs.csv:3: the last line lacks the line break at its end: it was read, but its \
+                   last value may be cut off";
+    assert_eq!(problems, [warning]);
     let error = dir.append_run(&[plain]).unwrap_err().to_string();
     assert!(
         error.starts_with("runs.csv: the last line lacks the line break"),

@@ -145,10 +145,22 @@ fn the_hash_covers_the_bytes_of_the_file() {
 }
 
 #[test]
+fn the_columns_of_a_recording_win_over_other_usual_names() {
+    let trace = read(
+        b"offset,user,operation,room,size,ts,sent,author,channel,text,body\n\
+          5,ada,send,lobby,,x,x,x,x,x,x\n",
+    )
+    .unwrap();
+    assert_eq!(trace.steps, [step(5_000_000, Kind::Send, 0, 0, 128)]);
+    assert_eq!(trace.users, ["ada"]);
+    assert_eq!(trace.rooms, ["lobby"]);
+}
+
+#[test]
 fn errors_name_the_line_and_the_column() {
     let operations = "there are send, read, read-latest, inbox, join, create-room";
     let cases: &[(&str, &str)] = &[
-        ("x,a,send,r,9\n", "2: column offset: \"x\" is no number"),
+        ("x,a,send,r,9\n", "2: column offset: \"x\" is no time"),
         (",a,send,r,9\n", "2: column offset: it is empty"),
         (
             "-0.5,a,send,r,9\n",
@@ -158,8 +170,8 @@ fn errors_name_the_line_and_the_column() {
         ("NaN,a,send,r,9\n", "2: column offset: NaN is out of range"),
         ("inf,a,send,r,9\n", "2: column offset: inf is out of range"),
         (
-            "1772368205,a,send,r,9\n",
-            "2: column offset: 1772368205 is out of range",
+            "31622401,a,send,r,9\n",
+            "2: column offset: 31622401 is out of range",
         ),
         (
             "0,a,send,r,40\n0,a,Snd,r,9\n",
@@ -172,7 +184,7 @@ fn errors_name_the_line_and_the_column() {
         ("0,a,whatever,r,9\n", operations),
         ("0,a,whatever,r,9\n", "\"whatever\" is no operation: "),
         ("0,a,,r,9\n", "\"\" is no operation: "),
-        ("0,,send,r,9\n", "2: column user: it is empty"),
+        ("0,,send,r,9\n", "1: no row has a user"),
         ("0,a,send,,9\n", "2: column room: it is empty"),
         ("0,a,read-latest,,9\n", "2: column room: it is empty"),
         ("0,a,join,,\n", "2: column room: it is empty"),
@@ -190,7 +202,7 @@ fn errors_name_the_line_and_the_column() {
         ),
         ("", "1: there are no lines below the head of the file"),
         (
-            "0,a,send,r,40\n0,a,send,r,12",
+            "0,a,send,r,40\n0,a,send,r",
             "3: the last line is half-written, or lacks the line break at its end",
         ),
         (
@@ -207,16 +219,8 @@ fn errors_name_the_line_and_the_column() {
     let whole: &[(&[u8], &str)] = &[
         (b"", "1: it is empty"),
         (
-            b"offset,user,operation,size\n",
-            "1: there is no column room",
-        ),
-        (
             b"offset,user,operation,room,size,user\n",
-            "1: there are two columns user",
-        ),
-        (
-            b"offset,user,operation,room,size\n0,a\xff,send,r,40\n",
-            "2: column user: \"a\u{fffd}\" is not UTF-8 text",
+            "1: there are two columns \"user\"",
         ),
         (
             b"offset,operation,size,room,user\n0,send,40,r,a\n1,send,40,r,\"b\n2,send,40,r,a\n",
@@ -278,6 +282,11 @@ fn recordings_saved_by_spreadsheets_and_programs_are_accepted() {
     let cleared = format!("{text},,,,\n,,,,\n");
     for (how, saved) in [
         ("as Unicode text", utf16(text)),
+        ("without a last line break", text.trim_end().into()),
+        (
+            "in Windows-1252",
+            text.chars().map(|c| u8::try_from(c).unwrap()).collect(),
+        ),
         ("with tabs", utf16(&german.replace(';', "\t"))),
         ("in German", format!("\u{feff}{german}").into_bytes()),
         ("with rows that were cleared", cleared.into_bytes()),

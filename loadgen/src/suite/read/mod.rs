@@ -12,6 +12,7 @@ use std::path::Path;
 use super::bounds::{MAX_SIZES, MAX_WEIGHT, MESSAGE_BYTES, SIGMA};
 use super::document::{Invalid, Item, Table};
 use super::workload::{Arrival, Operations, Population, Sizes, Workload};
+use crate::trace::DEFAULT_SEND_BYTES;
 
 pub(super) use arrival::DEFAULT_CONNECTIONS;
 
@@ -34,7 +35,7 @@ pub(super) const KEYS: [&str; 11] = [
 pub(super) const MAX_ERRORS: f64 = 0.01;
 
 /// The default of `message_bytes` for a trace: the size of messages that the recording has no size for.
-pub(super) const RECORDED_BYTES: usize = 128;
+pub(super) const RECORDED_BYTES: usize = DEFAULT_SEND_BYTES as usize;
 
 /// Reads a workload. Relative paths in it start from `directory`.
 pub(super) fn workload(

@@ -92,7 +92,7 @@ fn popularity(item: &Item<'_>, rooms: usize) -> Result<Popularity, Invalid> {
         "{ zipf = 1.0 }",
         "{ hot = { rooms = 1, share = 0.9 } }",
     ];
-    match item.as_text() {
+    match item.as_text().map(str::to_ascii_lowercase).as_deref() {
         Some("uniform") => return Ok(Popularity::Uniform),
         Some("latest") => return Ok(Popularity::Latest(LATEST)),
         // These exist, but need a table with a number. Other texts get a suggestion.

@@ -162,8 +162,8 @@ fn files_that_are_no_workloads_are_refused() {
     };
     refused(b"", "mine.toml:1: missing `arrival`");
     refused(
-        b"message_bytes = 64\ndescription = \"\xff\"\n",
-        "mine.toml:2: the byte 0xFF after \"description = \\\"\" is not UTF-8",
+        b"a\0 \0=\0 \x001\0",
+        "mine.toml:1: this is UTF-16 without a byte-order mark",
     );
     refused(
         &b"# more than that is no workload\n".repeat(1 << 16),

@@ -7,6 +7,7 @@ mod overrides;
 mod parts;
 mod round_trip;
 mod short;
+mod spelling;
 mod sweeps;
 mod systems;
 
