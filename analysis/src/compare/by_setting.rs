@@ -87,7 +87,6 @@ fn pair(
     let mut pair = Pair {
         system: system + &distinction,
         names: Some(names(from, to, setting, &distinction)),
-        is_null: false,
         directories_differ: false,
         ..base.with(one)
     };

@@ -63,6 +63,25 @@ fn each_value_of_a_sweep_is_compared_with_the_lowest() {
 }
 
 #[test]
+fn the_answer_of_a_sweep_is_not_about_null() {
+    let dir = tempfile::tempdir().unwrap();
+    let null = |made| Made {
+        system: "null",
+        replicas: 0,
+        ..made
+    };
+    let sweep = [
+        swept("-clients-1", 1_000.0),
+        swept("-clients-8", 2_000.0),
+        null(swept("-clients-1", 2_000.0)),
+        null(swept("-clients-8", 16_000.0)),
+    ];
+    let suite = directory(&dir, "suite", &BEFORE, &sweep);
+    let comparison = compare::by(&suite, Setting::Clients, NOISE).unwrap();
+    assert!(comparison.sentence().starts_with("telegraft ×3"));
+}
+
+#[test]
 fn rates_sizes_and_sync_times_are_compared() {
     let dir = tempfile::tempdir().unwrap();
     let open = |suffix| Made {

@@ -10,7 +10,7 @@ const GAP: &str = "  ";
 
 /// A line of a table.
 pub(super) enum Line {
-    /// A line over all columns.
+    /// A text over all columns. It is never cut, because its end tells the values of a sweep apart.
     Heading(String),
     Cells(Vec<String>),
 }
@@ -34,7 +34,7 @@ pub(super) fn table(columns: &[Align], lines: &[Line]) -> String {
     let mut text = String::new();
     for (nth, line) in lines.iter().enumerate() {
         match line {
-            Line::Heading(heading) => text += &one_line(&shortened(heading, WIDTH)),
+            Line::Heading(heading) => text += wrapped("", heading).trim_end(),
             Line::Cells(cells) => {
                 let cells = cells.iter().zip(&widths).zip(columns);
                 let cells = cells.map(|((cell, width), align)| match align {
