@@ -27,7 +27,6 @@ const ROUNDING: f64 = 1e-9;
 ///
 /// Returns `None` if there is no ratio: for the throughput of an open loop, without any pair, or if
 /// a trial's value is 0 or beyond the timeout.
-#[allow(dead_code, reason = "for the ratios of the report")]
 pub(crate) fn difference(
     of: &Group<'_>,
     to: &Group<'_>,
@@ -102,7 +101,6 @@ impl Difference {
     }
 
     /// Whether the difference is neither chance nor within noise.
-    #[allow(dead_code, reason = "for the sentences of the report")]
     pub(crate) fn is_sure(&self) -> bool {
         matches!(self.verdict(), Verdict::Faster | Verdict::Slower)
     }
@@ -169,10 +167,6 @@ impl<'a> Pairs<'a> {
 
     /// Whether disturbed trials are compared because too few others remain. This may be so even if
     /// each group alone has enough.
-    #[allow(
-        dead_code,
-        reason = "for the warnings of the report and of comparisons"
-    )]
     pub(crate) fn keeps_disturbed(&self) -> bool {
         self.of.iter().chain(&self.to).any(|run| run.is_disturbed())
     }

@@ -97,13 +97,11 @@ impl<'a> Group<'a> {
     }
 
     /// The number of valid trials that the figures leave out because the host disturbed them.
-    #[allow(dead_code, reason = "for the first lines of the report")]
     pub(crate) fn disturbed_left_out(&self) -> usize {
         self.runs.iter().filter(|run| run.valid()).count() - self.valid().count()
     }
 
     /// The number of disturbed trials that the figures include because too few others remain.
-    #[allow(dead_code, reason = "for the first lines of the report")]
     pub(crate) fn disturbed_kept(&self) -> usize {
         self.valid().filter(|run| run.is_disturbed()).count()
     }
