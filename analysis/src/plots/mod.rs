@@ -36,8 +36,6 @@ pub(crate) mod timeline;
 pub(crate) mod trend;
 
 pub(crate) use style::Colour;
-// The plot of a comparison takes its `Estimate` from this path.
-pub(crate) use sweep as replicas;
 
 #[cfg(test)]
 mod gallery;

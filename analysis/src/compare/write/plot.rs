@@ -5,7 +5,7 @@ use crate::compare::pairs::name;
 use crate::compare::rows::Sample;
 use crate::compare::trend::{Trend, TrendRow};
 use crate::compare::trial::Metric;
-use crate::plots::replicas::Estimate;
+use crate::plots::sweep::Estimate;
 use crate::plots::trend::{self, Measurement, Series};
 use crate::plots::{Heading, Plot};
 
