@@ -70,8 +70,7 @@ impl<P: TypedValueParser<Value = Setting>> TypedValueParser for List<P> {
         if items.len() > 1 && items.iter().any(is_ambiguous) {
             let option = arg.and_then(Arg::get_long).unwrap_or_default();
             let message = format!(
-                "--{option} {text} is ambiguous: commas separate the values of a sweep, so write a number without them, \
-                 as 10000"
+                "--{option} {text} is ambiguous: commas separate the values of a sweep, so write a number without them"
             );
             return Err(command.clone().error(ErrorKind::ValueValidation, message));
         }

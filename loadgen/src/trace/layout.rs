@@ -7,7 +7,7 @@ use strum::EnumCount as _;
 use super::columns::COLUMNS;
 use super::error::{FieldError, LineError};
 use super::{Columns, Meaning};
-use crate::sheet::{normal_name, shown};
+use crate::sheet::{Row, normal_name, shown};
 use crate::suite::printable;
 
 /// The names that each meaning usually has.
@@ -129,6 +129,28 @@ impl Layout {
         }
         layout.is_recording = search.has_own_columns && layout.place(Meaning::Room).is_some();
         Ok(layout)
+    }
+
+    /// Returns the name of a column that looks like a time, if `offset` is used in its place.
+    pub(super) fn superseded_time(&self) -> Option<&str> {
+        self.place(Meaning::Offset)?;
+        let (_, usual) = USUAL_NAMES.iter().find(|(of, _)| *of == Meaning::Time)?;
+        let mut names = self.names.iter().map(String::as_str);
+        names.find(|name| usual.contains(&normal_name(name).as_str()))
+    }
+
+    /// Whether a field of the row has a line that looks like a row itself. A message that begins with a quote then has
+    /// swallowed the rows up to the next quote.
+    pub(super) fn hides_rows(&self, row: &Row<'_>) -> bool {
+        let time = self.place(Meaning::Offset).or(self.place(Meaning::Time));
+        let is_row = |line: &str| {
+            ['\t', ',', ';'].into_iter().any(|separator| {
+                let time = time.and_then(|at| line.split(separator).nth(at));
+                line.split(separator).count() == self.names.len()
+                    && time.is_some_and(|time| time.starts_with(|c: char| c.is_ascii_digit()))
+            })
+        };
+        (0..self.names.len()).any(|at| row.text(at).lines().skip(1).any(is_row))
     }
 
     /// Returns the position of the column with a meaning, if there is one.

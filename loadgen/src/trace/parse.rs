@@ -70,6 +70,9 @@ impl Rows {
         let understood = &mut self.understood;
         let layout = &understood.layout;
         understood.may_be_cut_off = layout.is_recording && row.lacks_line_break();
+        if !layout.is_recording && layout.hides_rows(row) {
+            understood.hides_rows.get_or_insert(line);
+        }
         let values = Values { row, layout };
         let Some(user) = values.name(Meaning::User) else {
             understood.without_user.add(line);
@@ -220,5 +223,24 @@ mod tests {
         assert_eq!(names.number("user-7"), Ok(7));
         let more = names.number("one more").expect_err("too many");
         assert_eq!(more, FieldError::TooManyNames);
+    }
+
+    fn warnings(text: &str) -> Vec<String> {
+        let read = parse(text.as_bytes(), &Selection::default(), 128, 100);
+        read.expect("it can be read").1.warnings()
+    }
+
+    #[test]
+    fn rows_that_a_quote_swallows_are_named() {
+        let start = "time\tuser\troom\ttext\n1772366401\ta\tr\t\"hello\n";
+        assert_eq!(warnings(&format!("{start}second line\"\n")), [""; 0]);
+        let found = warnings(&format!("{start}1772366402\tb\tr\tbye\"\n"));
+        assert!(found[0].starts_with("a quote in line 2 "), "{found:?}");
+    }
+
+    #[test]
+    fn an_offset_that_wins_over_a_time_is_named() {
+        let found = warnings("offset,timestamp,user,room,text\n100,1772366400,a,r,x\n");
+        assert!(found[0].contains("not those in \"timestamp\""), "{found:?}");
     }
 }

@@ -23,6 +23,8 @@ pub(crate) struct Understood {
     pub(super) send_bytes: u32,
     pub(super) without_user: RowCount,
     pub(super) without_room: RowCount,
+    /// The first line with a quoted field that seems to hold further rows.
+    pub(super) hides_rows: Option<u64>,
     /// The number of sends whose text is longer than a message may be.
     pub(super) lowered: usize,
     /// Whether the file is a recording whose last line has no line break.
@@ -65,6 +67,7 @@ impl Understood {
             send_bytes,
             without_user: RowCount::default(),
             without_room: RowCount::default(),
+            hides_rows: None,
             lowered: 0,
             may_be_cut_off: false,
             clock: Clock::Offset,
@@ -164,6 +167,18 @@ impl Understood {
         }
         if let Some(rows) = self.without_user.without(Meaning::User) {
             warnings.push(format!("skipped {rows}"));
+        }
+        if let Some(line) = self.hides_rows {
+            warnings.push(format!(
+                "a quote in line {line} makes one field of several lines that look like rows, so these are not replayed"
+            ));
+        }
+        if let (Clock::Offset, Some(time)) = (self.clock, self.layout.superseded_time())
+            && !self.layout.is_recording
+        {
+            warnings.push(format!(
+                "the times are the seconds in the column offset, not those in {time:?}. --columns offset= leaves it out"
+            ));
         }
         warnings.extend_from_slice(&self.alike);
         if self.lowered > 0 {

@@ -3,7 +3,7 @@
 use super::error::{Reason, Unreadable};
 use super::line::lines;
 use super::run::{Content, Run};
-use super::warning::Warning;
+use super::warning::{Gap, Warning};
 use super::{summary, unsupported, ycsb};
 
 /// Returns the runs in a file. There is at least one, and all are trials of one workload.
@@ -32,5 +32,46 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
     content
         .warnings
         .extend(unsupported.map(Warning::Unsupported));
+    let lacks_rate = |run: &Run| run.warnings.contains(&Gap::Throughput.into());
+    if !content.runs.iter().any(lacks_rate) {
+        content.warnings.extend(unfinished(text).map(Warning::Gap));
+    }
     Ok(content)
+}
+
+/// Finds a run that begins, and states no rate before the next one begins or the file ends.
+fn unfinished(text: &str) -> Option<Gap> {
+    const STARTS: [&str; 3] = ["Starting test.", "[OVERALL], RunTime(ms)", "Summary:"];
+    const RATES: [&str; 2] = ["Throughput(ops/sec)", "Requests/sec"];
+    let mut open: Option<(&str, u64)> = None;
+    for line in lines(text) {
+        if RATES.iter().any(|rate| line.text.contains(rate)) {
+            open = None;
+        } else if let Some(start) = STARTS.into_iter().find(|it| line.text.starts_with(it)) {
+            if open.is_some_and(|(earlier, _)| earlier == start) {
+                break;
+            }
+            open = open.or(Some((start, line.number)));
+        }
+    }
+    open.map(|(_, line)| Gap::Unfinished(line))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_without_a_rate_is_found_wherever_it_is() {
+        let whole =
+            "Starting test.\n[OVERALL], RunTime(ms), 1\n[OVERALL], Throughput(ops/sec), 9\n";
+        for (text, line) in [
+            (format!("{whole}{whole}"), None),
+            (format!("{whole}Starting test.\nException\n"), Some(4)),
+            (format!("Starting test.\nException\n{whole}"), Some(1)),
+            ("Summary:\nRequests/sec: 9\nSummary:\n".to_owned(), Some(3)),
+        ] {
+            assert_eq!(unfinished(&text), line.map(Gap::Unfinished), "{text}");
+        }
+    }
 }

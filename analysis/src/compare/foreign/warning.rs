@@ -48,6 +48,8 @@ pub(super) enum Gap {
     Unlisted { stated: f64, listed: f64 },
     #[error("line {0} has a figure that belongs to no run that could be read")]
     StrayFigure(u64),
+    #[error("the run that begins in line {0} has no result: it crashed, or the file is cut off")]
+    Unfinished(u64),
 }
 
 impl Warning {

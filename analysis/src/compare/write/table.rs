@@ -169,7 +169,9 @@ pub(super) fn value(metric: Metric, sample: &Sample) -> Cell {
     Cell::Number(if number.decimals > short.decimals + 1 {
         short
     } else {
-        number
+        // A very wide interval must leave the value one digit.
+        let decimals = number.decimals.max(short.decimals - 2);
+        Number { decimals, ..number }
     })
 }
 
