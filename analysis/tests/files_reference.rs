@@ -33,7 +33,11 @@ struct Field {
 
 /// The first table below a heading of the page.
 fn documented(heading: &str) -> Vec<Field> {
-    let page = read("docs/files.md");
+    documented_in("docs/files.md", heading)
+}
+
+fn documented_in(page: &str, heading: &str) -> Vec<Field> {
+    let page = read(page);
     let (_, section) = page
         .split_once(&format!("\n{heading}\n"))
         .expect("the heading exists");
@@ -291,7 +295,7 @@ fn the_page_has_the_columns_of_a_recording() {
     let user = |_| Cow::Borrowed("O'Hara, Scarlett");
     recording.finish(&user, &|_| Cow::Borrowed("Tara")).unwrap();
     let written = fs::read_to_string(path).unwrap();
-    let columns = names(&documented("## Recordings")).join(",");
+    let columns = names(&documented_in("docs/replay.md", "## Recordings")).join(",");
     assert_eq!(written.lines().next(), Some(columns.as_str()));
-    assert!(read("docs/files.md").contains(&written), "{written}");
+    assert!(read("docs/replay.md").contains(&written), "{written}");
 }
