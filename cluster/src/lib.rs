@@ -45,6 +45,8 @@
 //! disk, network, threads and randomness from an [`Env`](env::Env): the operating system's, or a simulated one.
 
 pub mod chat;
+#[doc(hidden)]
+pub mod client;
 pub mod codec;
 pub mod descriptors;
 pub mod env;

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use reqwest::Method;
+use telegraft_cluster::client::{AskError, ReplicaClient};
 use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::{MemberWanted, NewLeader};
+use telegraft_cluster::http::api::MemberWanted;
 
 use super::remote::{NO_WAY_TO_LEADER, Remote, RequestError};
 
@@ -46,7 +46,8 @@ impl Change {
         let mut may_be_made = false;
         let mut wrong_since = None;
         loop {
-            let refused = match self.request(remote).await {
+            let changed = remote.change(async |client, url| self.request(client, url).await);
+            let refused = match changed.await {
                 Ok(()) => return Ok(()),
                 Err(error) => error,
             };
@@ -85,20 +86,11 @@ impl Change {
         }
     }
 
-    async fn request(&self, remote: &Remote) -> Result<(), RequestError> {
-        let member = |id| format!("/v1/members/{id}");
+    async fn request(&self, client: &ReplicaClient, url: &str) -> Result<(), AskError> {
         match self {
-            Change::Put { id, wanted } => {
-                remote.change(Method::PUT, &member(*id), Some(wanted)).await
-            }
-            Change::Remove { id } => {
-                let nothing: Option<&()> = None;
-                remote.change(Method::DELETE, &member(*id), nothing).await
-            }
-            Change::Lead { id } => {
-                let body = NewLeader { id: *id };
-                remote.change(Method::POST, "/v1/leader", Some(&body)).await
-            }
+            Change::Put { id, wanted } => client.put_member(url, *id, wanted).await,
+            Change::Remove { id } => client.remove_member(url, *id).await,
+            Change::Lead { id } => client.transfer_leadership(url, *id).await,
         }
     }
 

@@ -19,7 +19,7 @@ const TOLD_AFTER: Duration = Duration::from_secs(2);
 
 /// Where a new replica is, and how long to wait for it.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Place {
+pub(crate) struct NewReplica {
     /// Address where the new replica listens for the other ones.
     ///
     /// Without it, `telegraft cluster` starts the replica, if the cluster runs with that.
@@ -30,7 +30,7 @@ pub(crate) struct Place {
     timeout: Duration,
 }
 
-impl Place {
+impl NewReplica {
     /// The address of the new replica. Without `--peer`, it is a free one on this machine, if the others are there too.
     fn address(&self, status: &NodeStatus, id: u64) -> Result<String, Failure> {
         if let Some(peer) = &self.peer {
@@ -95,7 +95,7 @@ pub(crate) async fn add(
     remote: &Remote,
     before: &FullStatus,
     id: Option<u64>,
-    place: &Place,
+    new: &NewReplica,
     replaced: Option<u64>,
 ) -> Result<String, Failure> {
     let StatusAnswer { status, next_id } = &before.answer;
@@ -103,7 +103,7 @@ pub(crate) async fn add(
     // Replicas of earlier versions name only the present members.
     let highest = status.members.iter().map(|member| member.id).max();
     let id = id.or(*next_id).unwrap_or(highest.unwrap_or(0) + 1);
-    let peer = place.address(status, id)?;
+    let peer = new.address(status, id)?;
     check_new(status, id, &peer, replaced)?;
     let old = replaced.map(|old| {
         member(old).ok_or_else(|| Failure::failed(format!("replica {old} is no member")))
@@ -133,7 +133,7 @@ pub(crate) async fn add(
             "\nThe cluster has had a replica {id} before. Only that one's data directory is accepted: a new replica needs a \
              new number."
         )
-    } else if is_new && place.peer.is_none() {
+    } else if is_new && new.peer.is_none() {
         "\nWithout --peer, only `telegraft cluster` can start the new replica.".to_owned()
     } else {
         String::new()
@@ -152,7 +152,7 @@ pub(crate) async fn add(
     let promotion = put(true, replaced);
     let promoted = tokio::select! {
         () = runtime::interrupt()? => return Err(Failure::Interrupted(stays)),
-        promoted = promote(remote, &promotion, id, place.timeout, explained) => promoted,
+        promoted = promote(remote, &promotion, id, new.timeout, explained) => promoted,
     };
     match (promoted, replaced) {
         (Ok(()), None) => Ok(format!("Replica {id} votes.")),

@@ -85,7 +85,7 @@ enum Command {
         #[arg(value_name = "ID", value_parser = id())]
         id: Option<u64>,
         #[command(flatten)]
-        place: join::Place,
+        new: join::NewReplica,
     },
     /// Put a new replica in the place of another one.
     ///
@@ -99,7 +99,7 @@ enum Command {
         #[arg(long, value_name = "NEW", value_parser = id())]
         with: Option<u64>,
         #[command(flatten)]
-        place: join::Place,
+        new: join::NewReplica,
     },
     /// Add a replica that gets all messages and does not vote.
     AddLearner {
@@ -183,9 +183,9 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
                 status.id
             )));
         }
-        Command::Add { id, place } => join::add(remote, &before, id, &place, None).await?,
-        Command::Replace { old, with, place } => {
-            join::add(remote, &before, with, &place, Some(old)).await?
+        Command::Add { id, new } => join::add(remote, &before, id, &new, None).await?,
+        Command::Replace { old, with, new } => {
+            join::add(remote, &before, with, &new, Some(old)).await?
         }
         Command::AddLearner { id, peer } => {
             join::check_new(status, id, &peer, None)?;

@@ -1,15 +1,10 @@
 //! Requests to a running cluster.
 
-use std::fmt::Write;
 use std::time::Duration;
 
-use reqwest::{Method, RequestBuilder, Response};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use telegraft_cluster::client::{AskError, ReplicaClient};
 use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::{DigestAnswer, FullStatus, Problem};
-use telegraft_loadgen::call;
-use tokio::task::JoinSet;
 
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -41,6 +36,15 @@ pub(crate) enum RequestError {
 }
 
 impl RequestError {
+    /// The error of a request to the replica at `url`, if no change is at stake.
+    fn of(url: &str, error: &AskError) -> Self {
+        match error.problem() {
+            Some(problem) => RequestError::Refused(Box::new(problem)),
+            None if error.was_answered() => RequestError::NotReplica(url.to_owned()),
+            None => RequestError::Unreachable(format!("\n  {url}: {}", error.cause())),
+        }
+    }
+
     /// Whether the replica has refused the request with this kind of problem.
     pub(crate) fn is(&self, kind: &str) -> bool {
         match self {
@@ -53,7 +57,7 @@ impl RequestError {
 /// A running cluster, as its clients see it.
 #[derive(Clone, Debug)]
 pub(crate) struct Remote {
-    http: reqwest::Client,
+    client: ReplicaClient,
     /// The replicas to ask, in this order.
     urls: Vec<String>,
 }
@@ -61,7 +65,7 @@ pub(crate) struct Remote {
 impl Remote {
     pub(crate) fn new(urls: Vec<String>) -> Self {
         Remote {
-            http: call::http_client(),
+            client: ReplicaClient::new(ANSWER_TIMEOUT),
             urls,
         }
     }
@@ -90,15 +94,10 @@ impl Remote {
 
     /// The targets that belong to another cluster than this one, with the id of theirs.
     pub(super) async fn strangers(&self, cluster_id: &str) -> Vec<(String, String)> {
-        let mut asked = JoinSet::new();
-        for url in self.urls.clone() {
-            let remote = self.clone();
-            asked.spawn(async move {
-                let full = remote.status_of(&url).await.ok()?;
-                Some((url, full.answer.status.cluster_id))
-            });
-        }
-        let found = asked.join_all().await.into_iter().flatten();
+        let statuses = self.client.statuses(&self.urls).await;
+        let answers = self.urls.iter().zip(statuses);
+        let found =
+            answers.filter_map(|(url, status)| Some((url.clone(), status.ok()?.cluster_id)));
         found.filter(|(_, other)| other != cluster_id).collect()
     }
 
@@ -109,7 +108,8 @@ impl Remote {
 
     /// The status of the replica at `url`.
     pub(crate) async fn status_of(&self, url: &str) -> Result<FullStatus, RequestError> {
-        self.get(url, "/v1/status").await
+        let status = self.client.full_status(url).await;
+        status.map_err(|error| RequestError::of(url, &error))
     }
 
     /// The digest of the replica at `url` after an entry.
@@ -118,92 +118,40 @@ impl Remote {
         url: &str,
         index: u64,
     ) -> Result<DigestAnswer, RequestError> {
-        self.get(url, &format!("/v1/digest?index={index}")).await
+        let digest = self.client.digest(url, index).await;
+        digest.map_err(|error| RequestError::of(url, &error))
     }
 
     /// Changes the members, through the first replica that reaches the leader.
-    pub(crate) async fn change(
+    pub(super) async fn change(
         &self,
-        method: Method,
-        path: &str,
-        body: Option<&impl Serialize>,
+        request: impl AsyncFn(&ReplicaClient, &str) -> Result<(), AskError>,
     ) -> Result<(), RequestError> {
         let (mut failures, mut last_refusal) = (String::new(), None);
         for url in &self.urls {
-            let mut request = self.http.request(method.clone(), format!("{url}{path}"));
-            if let Some(body) = body {
-                let body = serde_json::to_vec(body).expect("these types can be written in JSON");
-                request = request
-                    .header("content-type", "application/json")
-                    .body(body);
-            }
-            match send(request).await {
-                Ok(answer) if answer.status().is_success() => return Ok(()),
-                Ok(answer) => {
-                    let refused = refusal(url, answer).await;
-                    if !NO_WAY_TO_LEADER.iter().any(|kind| refused.is(kind)) {
-                        return Err(refused);
-                    }
-                    last_refusal = Some(refused);
-                }
-                Err(error) if error.is_connect() => note(&mut failures, url, &error),
+            let Err(error) = request(&self.client, url).await else {
+                return Ok(());
+            };
+            match RequestError::of(url, &error) {
                 // Another replica must not get it, because the first one may have begun it.
-                Err(error) => {
+                RequestError::Unreachable(_) if error.was_sent() => {
                     return Err(RequestError::Unknown {
                         url: url.clone(),
-                        reason: cause(&error),
+                        reason: error.cause().to_string(),
                     });
                 }
+                RequestError::Unreachable(why) => failures.push_str(&why),
+                refused if NO_WAY_TO_LEADER.iter().any(|kind| refused.is(kind)) => {
+                    last_refusal = Some(refused);
+                }
+                refused => return Err(refused),
             }
         }
         Err(last_refusal.unwrap_or(RequestError::Unreachable(failures)))
-    }
-
-    async fn get<T: DeserializeOwned>(&self, url: &str, path: &str) -> Result<T, RequestError> {
-        match send(self.http.get(format!("{url}{path}"))).await {
-            Ok(answer) => read(url, answer).await,
-            Err(error) => {
-                let mut failures = String::new();
-                note(&mut failures, url, &error);
-                Err(RequestError::Unreachable(failures))
-            }
-        }
     }
 }
 
 /// Whether a replica is among the members that it knows.
 pub(super) fn is_member(status: &NodeStatus) -> bool {
     status.members.iter().any(|member| member.id == status.id)
-}
-
-async fn send(request: RequestBuilder) -> Result<Response, reqwest::Error> {
-    request.timeout(ANSWER_TIMEOUT).send().await
-}
-
-async fn read<T: DeserializeOwned>(url: &str, answer: Response) -> Result<T, RequestError> {
-    if !answer.status().is_success() {
-        return Err(refusal(url, answer).await);
-    }
-    let bytes = answer.bytes().await.unwrap_or_default();
-    serde_json::from_slice(&bytes).map_err(|_| RequestError::NotReplica(url.to_owned()))
-}
-
-async fn refusal(url: &str, answer: Response) -> RequestError {
-    let bytes = answer.bytes().await.unwrap_or_default();
-    match serde_json::from_slice(&bytes) {
-        Ok(problem) => RequestError::Refused(Box::new(problem)),
-        Err(_) => RequestError::NotReplica(url.to_owned()),
-    }
-}
-
-fn note(failures: &mut String, url: &str, error: &reqwest::Error) {
-    let _ = write!(failures, "\n  {url}: {}", cause(error));
-}
-
-fn cause(error: &reqwest::Error) -> String {
-    if error.is_timeout() {
-        format!("no answer within {} s", ANSWER_TIMEOUT.as_secs())
-    } else {
-        call::cause(error)
-    }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::mailbox::Lanes;
-use super::metrics::Metrics;
+use super::metrics::{LastingCounters, Metrics};
 use super::state::{Fatal, Life, Shared};
 use crate::env::Env;
 use crate::raft::NodeId;
@@ -24,13 +24,13 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    pub(crate) fn new(id: NodeId, env: Env, lanes: Lanes) -> Self {
+    pub(crate) fn new(id: NodeId, env: Env, lanes: Lanes, lasting: LastingCounters) -> Self {
         Context {
             id,
             env,
             lanes,
             shared: Arc::default(),
-            metrics: Arc::new(Metrics::new()),
+            metrics: Arc::new(Metrics::new(lasting)),
             life: Life::default(),
             fatal: Fatal::new(),
         }

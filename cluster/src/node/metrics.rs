@@ -35,6 +35,15 @@ pub(crate) struct Reason {
     pub(crate) reason: &'static str,
 }
 
+/// The counters that a node keeps when it starts again inside its process. Clones are handles to the same counters.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LastingCounters {
+    /// How often the log's disk has become full.
+    pub(crate) disk_fulls: Counter,
+    /// Checkpoints that this replica has received completely.
+    pub(crate) checkpoints_received: Counter,
+}
+
 /// The counters, gauges and histograms of one replica.
 #[derive(Debug)]
 pub(crate) struct Metrics {
@@ -61,6 +70,7 @@ pub(crate) struct Metrics {
     pub(crate) elections: Counter,
     /// Changes of leader that this replica has seen.
     pub(crate) leader_changes: Counter,
+    pub(crate) lasting: LastingCounters,
     pub(crate) term: Gauge,
     pub(crate) commit_index: Gauge,
     pub(crate) applied_index: Gauge,
@@ -73,7 +83,7 @@ pub(crate) struct Metrics {
 }
 
 impl Metrics {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(lasting: LastingCounters) -> Self {
         let mut registry = Registry::with_prefix("telegraft");
         let stages = Family::<Stage, Histogram>::new_with_constructor(durations);
         let stage = |stage| stages.get_or_create(&Stage { stage }).clone();
@@ -90,6 +100,7 @@ impl Metrics {
             overloaded: Family::default(),
             elections: Counter::default(),
             leader_changes: Counter::default(),
+            lasting,
             term: Gauge::default(),
             commit_index: Gauge::default(),
             applied_index: Gauge::default(),
@@ -148,6 +159,16 @@ impl Metrics {
             "leader_changes",
             "Changes of leader that this replica has seen",
             metrics.leader_changes.clone(),
+        );
+        registry.register(
+            "disk_fulls",
+            "How often the disk of the log has become full",
+            metrics.lasting.disk_fulls.clone(),
+        );
+        registry.register(
+            "checkpoints_received",
+            "Checkpoints that this replica has received from a leader",
+            metrics.lasting.checkpoints_received.clone(),
         );
         for (name, help, gauge) in [
             ("term", "The current term", &metrics.term),

@@ -70,4 +70,3 @@ pub use recovery::Survivor;
 pub use run::{http_threads, run, run_in, run_with};
 pub use settings::{Limits, Mailbox, Retention, Settings};
 pub use start::{Running, start};
-pub use transfers::CHECKPOINT_RECEIVED;

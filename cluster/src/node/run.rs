@@ -15,6 +15,7 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::timeout;
 
+use super::metrics::LastingCounters;
 use super::start::{ClusterName, start_as};
 use super::{
     Advertise, Limits, MoreOptions, NodeError, NodeOptions, Retention, Running, Settings,
@@ -140,6 +141,7 @@ async fn run_until(
         (settings.cluster_id, name) = (found.cluster_id, ClusterName::FromDirectory);
     }
     let mut again_since: Option<Instant> = None;
+    let lasting = LastingCounters::default();
     loop {
         // A socket belongs to the runtime on which it was created.
         let socket = clients.try_clone();
@@ -149,7 +151,8 @@ async fn run_until(
         let peers = peers.try_clone().and_then(TcpListener::from_std);
         let peers = TcpAccept::new(peers.map_err(failed("peers", peer_listen))?);
         let (peers, leads_first) = (Box::new(peers), more.leads_first);
-        let ended = match start_as(env.clone(), settings.clone(), peers, name, leads_first).await {
+        let (settings, lasting) = (settings.clone(), lasting.clone());
+        let ended = match start_as(env.clone(), settings, peers, name, leads_first, lasting).await {
             Ok(running) => run_once(&env, &http, running, listener, &mut shutdown).await,
             Err(error) => Err(error),
         };

@@ -18,6 +18,7 @@ use super::context::Context;
 use super::handle::{Inner, Node};
 use super::local::Local;
 use super::mailbox::mailbox;
+use super::metrics::LastingCounters;
 use super::peers::Peers;
 use super::state::{Applied, Roster, View};
 use super::transfers::{self, Transfers};
@@ -80,7 +81,8 @@ pub async fn start(
     settings: Settings,
     listener: Box<dyn Listener>,
 ) -> Result<Running, NodeError> {
-    start_as(env, settings, listener, ClusterName::Certain, false).await
+    let (name, lasting) = (ClusterName::Certain, LastingCounters::default());
+    start_as(env, settings, listener, name, false, lasting).await
 }
 
 /// How sure the cluster id in the settings is.
@@ -99,6 +101,7 @@ pub(super) async fn start_as(
     listener: Box<dyn Listener>,
     name: ClusterName,
     leads_first: bool,
+    lasting: LastingCounters,
 ) -> Result<Running, NodeError> {
     let id = settings.id;
     let mut seeds = StdRng::seed_from_u64(env.seed);
@@ -143,7 +146,7 @@ pub(super) async fn start_as(
     let cluster_id = identity.cluster_id.clone();
 
     let (lanes, mailbox) = mailbox(settings.mailbox);
-    let context = Context::new(id, env, lanes);
+    let context = Context::new(id, env, lanes, lasting);
     context.shared.set_url(id, url.clone());
     let known_ids = known_peers.directories().keys();
     context.shared.note_ids(known_ids.chain([&id]));

@@ -25,8 +25,6 @@ use crate::log::{Ballast, CheckpointFile, Durability, LogReader, NewCheckpoint, 
 use crate::raft::{LogIndex, NodeId, Term};
 use crate::time::Time;
 
-/// A replica logs these words once for each checkpoint that it has received completely.
-pub const CHECKPOINT_RECEIVED: &str = "a checkpoint of replica";
 /// The most waiting messages. Others are lost, and the leader offers its checkpoint again.
 pub(crate) const QUEUE_CAPACITY: usize = 16;
 /// The length of a piece, in bytes.
@@ -280,7 +278,8 @@ impl Transfers {
             })
             .await?;
         if let Some(index) = index {
-            let reason = format!("{CHECKPOINT_RECEIVED} {leader} is here, up to entry {index}");
+            self.context.metrics.lasting.checkpoints_received.inc();
+            let reason = format!("a checkpoint of replica {leader} is here, up to entry {index}");
             self.context.fatal.start_again(reason);
         }
         Ok(())

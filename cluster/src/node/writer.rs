@@ -101,11 +101,12 @@ impl LogWriter {
             metrics.log_write.observe(done.since(at).as_secs_f64());
         }
         let full = self.log.out_of_space();
-        match (
-            self.context.shared.disk_full.swap(full, Ordering::Relaxed),
-            full,
-        ) {
-            (false, true) => tracing::warn!("the log's disk is full: entries wait for room"),
+        let was_full = self.context.shared.disk_full.swap(full, Ordering::Relaxed);
+        match (was_full, full) {
+            (false, true) => {
+                metrics.lasting.disk_fulls.inc();
+                tracing::warn!("the log's disk is full: entries wait for room");
+            }
             (true, false) => tracing::warn!("the log's disk has room again"),
             _ => {}
         }

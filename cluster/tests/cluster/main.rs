@@ -7,6 +7,7 @@
 
 mod chat_log;
 mod chat_sessions;
+mod client;
 mod front_page;
 mod http_forwarding;
 mod http_hostile;

@@ -471,6 +471,8 @@ fn a_replica_that_lacks_dropped_entries_gets_a_checkpoint() {
         cluster.boot(away, false).await;
         let reason = cluster.nodes[&away].0.failed().await;
         assert!(cluster.nodes[&away].0.starts_again(), "{reason}");
+        let metrics = cluster.nodes[&away].0.metrics();
+        assert!(metrics.contains("\ntelegraft_checkpoints_received_total 1\n"));
         cluster.crash(away);
         cluster.boot(away, false).await;
         let committed = cluster.settled().await;

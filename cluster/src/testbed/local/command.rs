@@ -1,6 +1,7 @@
 //! The command line of a replica.
 
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::Command;
 
 use super::layout::Known;
@@ -32,6 +33,19 @@ fn condition_arguments(conditions: &Conditions) -> Vec<String> {
 /// The name of a replica's process.
 pub(super) const NAME: &str = "telegraft";
 
+/// Returns a command without arguments that runs `binary`, in the replica's namespace if it has one.
+pub(super) fn telegraft(binary: &Path, id: NodeId, network: Option<&Network>) -> Command {
+    match network {
+        Some(network) => network.command_inside(id, binary),
+        None => {
+            let mut command = Command::new(binary);
+            // `ps` shows this name. The binary's path may be a number in `/proc`.
+            command.arg0(NAME);
+            command
+        }
+    }
+}
+
 /// Builds the command that starts `member`, one of `members`.
 pub(super) fn command(
     options: &LocalOptions,
@@ -41,15 +55,7 @@ pub(super) fn command(
     network: Option<&Network>,
 ) -> Command {
     let id = member.replica.id;
-    let mut command = match network {
-        Some(network) => network.command_inside(id, &options.binary),
-        None => {
-            let mut command = Command::new(&options.binary);
-            // `ps` shows this name. The binary's path may be a number in `/proc`.
-            command.arg0(NAME);
-            command
-        }
-    };
+    let mut command = telegraft(&options.binary, id, network);
     let listen = member.place.listen.to_string();
     let http_threads = options
         .http_threads

@@ -1,6 +1,6 @@
 //! Faults of links and disks, for clusters that were started with such links and disks.
 
-use super::links::{LinkCounts, LinkFault};
+use super::links::{FaultLinks, LinkCounts, LinkFault};
 use super::namespaces::Network;
 use super::{LocalCluster, LocalError};
 use crate::raft::NodeId;
@@ -13,7 +13,7 @@ impl LocalCluster {
     /// # Errors
     /// If there is no such link, if the fault's numbers are invalid, or if the cluster's links do
     /// not support the fault: direct links ([`Links::Direct`](super::Links::Direct)) support none,
-    /// and namespaces only cuts.
+    /// namespaces only cuts, and proxies that pass bytes no loss, duplication or reordering.
     pub fn set_link(
         &mut self,
         from: NodeId,
@@ -62,6 +62,26 @@ impl LocalCluster {
             (Some(links), _) => Ok(links.counts()),
             (None, Some(network)) => network.counts(),
             (None, None) => Ok(LinkCounts::default()),
+        }
+    }
+
+    /// The bytes that proxies which pass bytes have carried between replicas so far. It is 0 for all other links.
+    #[doc(hidden)]
+    pub fn carried_bytes(&self) -> u64 {
+        self.fault_links
+            .as_ref()
+            .map_or(0, FaultLinks::carried_bytes)
+    }
+
+    /// A line for an error if the proxies have refused connections, and otherwise nothing.
+    pub(super) fn unknown_dialers(&self) -> String {
+        let dialers = self.fault_links.as_ref().and_then(FaultLinks::dialers);
+        match dialers.map_or(0, |dialers| dialers.unknown()) {
+            0 => String::new(),
+            refused => format!(
+                "\nthe proxies refused {refused} connections, because /proc shows no replica's own process as their dialer. \
+                 Network namespaces (--netns) cut links without proxies"
+            ),
         }
     }
 

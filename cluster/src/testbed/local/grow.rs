@@ -83,9 +83,11 @@ impl LocalCluster {
 
     async fn leader_status(&self) -> Option<NodeStatus> {
         for member in self.members.iter().filter(|member| member.is_running()) {
-            let status = self.probe.leader(&member.replica.url).await;
-            if status.is_some() {
-                return status;
+            let status = self.client.status(&member.replica.url).await;
+            if let Ok(status) = status
+                && status.role == "leader"
+            {
+                return Some(status);
             }
         }
         None

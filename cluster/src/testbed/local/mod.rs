@@ -20,6 +20,9 @@ mod ready;
 mod steer;
 
 use std::path::PathBuf;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::task::JoinSet;
 
@@ -30,23 +33,26 @@ pub use lifeline::end_with_launcher;
 pub use links::{LinkCounts, LinkCut, LinkFault, Links};
 pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};
-pub use options::{LocalOptions, System, this_program};
+pub use options::{Extras, LocalOptions, System, this_program};
 pub use program::{NotReady, Program, become_companion};
 
 use disks::SmallDisk;
 use layout::Known;
-use links::FaultLinks;
+use links::{FaultLinks, Proxy};
 use namespaces::Network;
 use place::{Assigned, Place};
-use probe::Probe;
 use process::Process;
 use steer::{kill, stop_process};
 
+use crate::client::ReplicaClient;
 use crate::env::BoxFuture;
 use crate::raft::NodeId;
 use crate::usage;
 
 pub use crate::usage::{anonymous_memory_bytes, cpu_seconds};
+
+/// The time limit for a replica's answer. A stopped process does not answer.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// One replica of a local cluster.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -71,7 +77,7 @@ pub struct LocalCluster {
     members: Vec<Member>,
     fault_links: Option<FaultLinks>,
     network: Option<Network>,
-    probe: Probe,
+    client: ReplicaClient,
     /// What `cluster.json` records.
     known: Known,
 }
@@ -98,22 +104,25 @@ impl LocalCluster {
     /// leader serves in time.
     pub fn start(options: LocalOptions) -> BoxFuture<'static, Result<Self, LocalError>> {
         // A boxed future is compiled here, and not again in each crate that starts a cluster.
-        Box::pin(Self::start_replicas(options, false))
+        Box::pin(Self::start_replicas(options, Extras::default()))
     }
 
-    /// Like [`start`](Self::start), but if the data directory does not exist yet, replica 1 does not wait for an election
-    /// timeout. The binary must be of this version.
+    /// Like [`start`](Self::start), with more options.
     ///
     /// # Errors
     /// Those of [`start`](Self::start).
     #[doc(hidden)]
-    pub fn start_quickly(options: LocalOptions) -> BoxFuture<'static, Result<Self, LocalError>> {
-        Box::pin(Self::start_replicas(options, true))
+    pub fn start_with(
+        options: LocalOptions,
+        extras: Extras,
+    ) -> BoxFuture<'static, Result<Self, LocalError>> {
+        Box::pin(Self::start_replicas(options, extras))
     }
 
-    async fn start_replicas(options: LocalOptions, quickly: bool) -> Result<Self, LocalError> {
-        let elects_early =
-            quickly && options.system == System::Telegraft && !options.data_dir.exists();
+    async fn start_replicas(options: LocalOptions, extras: Extras) -> Result<Self, LocalError> {
+        let elects_early = extras.elects_early
+            && options.system == System::Telegraft
+            && !options.data_dir.exists();
         let options = options::absolute(options)?;
         let Assigned {
             places,
@@ -124,7 +133,12 @@ impl LocalCluster {
             Links::Faulty { seed } => {
                 let routes = places.iter().map(|(id, place)| place.route(*id));
                 let routes: Vec<_> = routes.collect();
-                Some(FaultLinks::start(seed, &routes)?)
+                let proxy = if extras.byte_proxies || options.program.is_some() {
+                    Proxy::Bytes(Arc::default())
+                } else {
+                    Proxy::Frames
+                };
+                Some(FaultLinks::start(seed, &routes, proxy)?)
             }
             Links::Direct | Links::Namespaces => None,
         };
@@ -136,7 +150,8 @@ impl LocalCluster {
             members.push(Member::new(&options, id, place)?);
         }
         let mut cluster = LocalCluster {
-            probe: Probe::new()?,
+            // A kept connection would tie the cluster to one runtime, and count among a replica's clients.
+            client: ReplicaClient::keeping(0, ANSWER_TIMEOUT).map_err(LocalError::HttpClient)?,
             known,
             options,
             members,
@@ -225,23 +240,23 @@ impl LocalCluster {
         self.spawn_as(index, false)
     }
 
-    fn spawn_as(&mut self, index: usize, leads_first: bool) -> Result<(), LocalError> {
-        let member = &self.members[index];
-        let network = self.network.as_ref();
-        let command = match &self.options.program {
-            Some(program) => {
-                let (telegraft, program) = (&self.options.binary, program.as_ref());
-                program::command(telegraft, program, &self.replicas(), &member.replica).map_err(
-                    LocalError::io(format!("prepare {}", member.replica.data_dir.display())),
-                )?
-            }
-            None => {
-                let (options, known) = (&self.options, &self.known);
-                let mut command = command::command(options, known, &self.members, member, network);
-                command.args(leads_first.then_some("--lead-first"));
-                command
-            }
+    fn command(&self, member: &Member, leads_first: bool) -> Result<Command, LocalError> {
+        let (options, network) = (&self.options, self.network.as_ref());
+        let Some(program) = &options.program else {
+            let mut command =
+                command::command(options, &self.known, &self.members, member, network);
+            command.args(leads_first.then_some("--lead-first"));
+            return Ok(command);
         };
+        let action = format!("prepare {}", member.replica.data_dir.display());
+        self.program_command(program.as_ref(), member)
+            .map_err(LocalError::io(action))
+    }
+
+    fn spawn_as(&mut self, index: usize, leads_first: bool) -> Result<(), LocalError> {
+        let command = self.command(&self.members[index], leads_first)?;
+        let dialers = self.fault_links.as_ref().and_then(FaultLinks::dialers);
+        let pids = dialers.map(|dialers| dialers.pids());
         let member = &mut self.members[index];
         let process = Process::spawn(command, &member.log).map_err(|error| {
             LocalError::io(format!(
@@ -251,6 +266,9 @@ impl LocalCluster {
                 member.log.display()
             ))(error)
         })?;
+        if let Some(mut pids) = pids {
+            pids.insert(member.replica.id, process.pid());
+        }
         member.replica.pid = process.pid();
         member.process = Some(process);
         Ok(())

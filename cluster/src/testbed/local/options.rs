@@ -57,7 +57,8 @@ pub struct LocalOptions {
     pub retention: Retention,
     /// The network and the disk that the replicas pretend to have.
     pub conditions: Conditions,
-    /// Another program that the processes run. Only `replicas`, `data_dir`, `base_port` and `ready_timeout` hold for it.
+    /// Another program that the processes run. Only `replicas`, `data_dir`, `base_port`, `ready_timeout` and `links` hold
+    /// for it.
     pub program: Option<Arc<dyn Program>>,
 }
 
@@ -82,6 +83,17 @@ impl LocalOptions {
             program: None,
         }
     }
+}
+
+/// More options of a local cluster, for benchmarks.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Extras {
+    /// If the data directory does not exist yet, replica 1 does not wait for an election timeout. The binary must be of this
+    /// version.
+    pub elects_early: bool,
+    /// With [`Links::Faulty`], the proxies pass bytes without knowing the protocol, as they do for a [`Program`].
+    pub byte_proxies: bool,
 }
 
 /// The path of this process's own program, for starting replicas. It refers to the running program

@@ -66,12 +66,13 @@ pub(super) struct Assigned {
 
 impl Assigned {
     /// The addresses of a cluster without `cluster.json`.
-    fn fresh(pairs: Vec<PortPair>) -> Self {
-        Assigned {
-            places: (1..).zip(on_loopback(pairs, Vec::new())).collect(),
-            network: None,
+    fn fresh(options: &LocalOptions, replicas: usize) -> Result<Self, LocalError> {
+        let (places, network) = reserve(options, None, replicas)?;
+        Ok(Assigned {
+            places: (1..).zip(places).collect(),
+            network,
             known: Known::default(),
-        }
+        })
     }
 }
 
@@ -79,8 +80,7 @@ impl Assigned {
 /// records. With [`Links::Namespaces`], also creates the network.
 pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
     if options.program.is_some() {
-        let pairs = ports::take_pairs(options.base_port, options.replicas)?;
-        return Ok(Assigned::fresh(pairs));
+        return Assigned::fresh(options, options.replicas);
     }
     if options.system == System::Null {
         if options.links != Links::Direct {
@@ -88,8 +88,7 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
                 "the null system has no links between replicas",
             ));
         }
-        let pairs = ports::take_pairs(options.base_port, 1)?;
-        return Ok(Assigned::fresh(pairs));
+        return Assigned::fresh(options, 1);
     }
     let dir = &options.data_dir;
     let known = layout::load(dir, options.replicas)?;
@@ -117,26 +116,7 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
         )));
     }
     let founders = known.as_ref().map(|known| known.founders.clone());
-    let (places, network) = if options.links == Links::Namespaces {
-        let (network, addresses) = Network::lease(founders, options.replicas)?;
-        let places = addresses.into_iter().map(|addresses| Place {
-            listen: addresses.listen,
-            peer: addresses.peer_listen,
-            peer_listen: addresses.peer_listen,
-            _leases: Vec::new(),
-        });
-        (places.collect(), Some(network))
-    } else {
-        let pairs = match founders {
-            Some(founders) => take_known(options, (1..).zip(&founders))?,
-            None => ports::take_pairs(options.base_port, options.replicas)?,
-        };
-        let behind_proxies = match options.links {
-            Links::Faulty { .. } => ports::take_inner(options.base_port, options.replicas)?,
-            Links::Direct | Links::Namespaces => Vec::new(),
-        };
-        (on_loopback(pairs, behind_proxies), None)
-    };
+    let (places, network) = reserve(options, founders, options.replicas)?;
     let mut places: BTreeMap<NodeId, Place> = (1..).zip(places).collect();
     let known = match known {
         Some(known) => {
@@ -161,6 +141,34 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
         network,
         known,
     })
+}
+
+/// Reserves the addresses of the `founders`, or new ones for so many `replicas`.
+fn reserve(
+    options: &LocalOptions,
+    founders: Option<Vec<Addresses>>,
+    replicas: usize,
+) -> Result<(Vec<Place>, Option<Network>), LocalError> {
+    if options.links == Links::Namespaces {
+        let (network, addresses) = Network::lease(founders, replicas)?;
+        let places = addresses.into_iter().map(|addresses| Place {
+            listen: addresses.listen,
+            peer: addresses.peer_listen,
+            peer_listen: addresses.peer_listen,
+            _leases: Vec::new(),
+        });
+        Ok((places.collect(), Some(network)))
+    } else {
+        let pairs = match founders {
+            Some(founders) => take_known(options, (1..).zip(&founders))?,
+            None => ports::take_pairs(options.base_port, replicas)?,
+        };
+        let behind_proxies = match options.links {
+            Links::Faulty { .. } => ports::take_inner(options.base_port, replicas)?,
+            Links::Direct | Links::Namespaces => Vec::new(),
+        };
+        Ok((on_loopback(pairs, behind_proxies), None))
+    }
 }
 
 fn on_loopback(pairs: Vec<PortPair>, behind_proxies: Vec<PortLease>) -> Vec<Place> {

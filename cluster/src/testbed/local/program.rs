@@ -6,16 +6,16 @@ use std::fmt::Debug;
 use std::fs;
 use std::io;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path;
 use std::process::Command;
 use std::time::Instant;
 
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 use tokio::time::sleep;
 
-use super::command::NAME;
+use super::command::telegraft;
 use super::ready::READY_POLL;
-use super::{LocalCluster, LocalError, Replica};
+use super::{LocalCluster, LocalError, Member, Replica};
 use crate::env::BoxFuture;
 
 /// Why a cluster of another program does not serve yet.
@@ -23,7 +23,12 @@ pub type NotReady = Box<dyn Error + Send + Sync>;
 
 /// Another program whose processes form a cluster.
 pub trait Program: Debug + Send + Sync {
-    /// Returns the command that starts `member`, one of `members`. Its data directory exists.
+    /// Returns the command that starts `member`, one of `members`. Its data directory exists. The process gets the command's
+    /// arguments and working directory, and the variables that it sets or removes by name.
+    ///
+    /// In `members`, each `peer` is the address that the others dial. `member.peer` is the address that this process binds.
+    /// The two differ only with [`Links::Faulty`](super::Links::Faulty), where the first one is a proxy. A process that tells its
+    /// peers an address must then tell them the one in `members`, or they get around the proxy.
     ///
     /// # Errors
     /// If a file that the program needs cannot be written.
@@ -31,25 +36,6 @@ pub trait Program: Debug + Send + Sync {
 
     /// Checks that the cluster serves.
     fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>>;
-}
-
-/// Returns the command that starts a member. The `telegraft` binary runs first and becomes the program, so that the
-/// program ends with this process.
-pub(super) fn command(
-    telegraft: &Path,
-    program: &dyn Program,
-    members: &[Replica],
-    member: &Replica,
-) -> io::Result<Command> {
-    fs::create_dir_all(&member.data_dir)?;
-    let own = program.command(members, member)?;
-    let mut command = Command::new(telegraft);
-    command
-        .arg0(NAME)
-        .args(["companion", "--of", &std::process::id().to_string(), "--"])
-        .arg(own.get_program())
-        .args(own.get_args());
-    Ok(command)
 }
 
 /// Replaces this process by another program, which the kernel kills when `launcher` ends. Returns only if that fails.
@@ -66,6 +52,41 @@ pub fn become_companion(launcher: u32, program: &OsString, arguments: &[OsString
 }
 
 impl LocalCluster {
+    /// Returns the command that starts a member. The `telegraft` binary runs first and becomes the program, so that the
+    /// program ends with this process.
+    pub(super) fn program_command(
+        &self,
+        program: &dyn Program,
+        member: &Member,
+    ) -> io::Result<Command> {
+        let replica = Replica {
+            peer: member.place.peer_listen.to_string(),
+            ..member.replica.clone()
+        };
+        fs::create_dir_all(&replica.data_dir)?;
+        let own = program.command(&self.replicas(), &replica)?;
+        let mut binary = self.options.binary.clone();
+        // A relative path would begin in the program's working directory. A mere name is searched in `PATH`.
+        if binary.components().count() > 1 {
+            binary = path::absolute(binary)?;
+        }
+        let mut command = telegraft(&binary, replica.id, self.network.as_ref());
+        command
+            .args(["companion", "--of", &std::process::id().to_string(), "--"])
+            .arg(own.get_program())
+            .args(own.get_args());
+        for (name, value) in own.get_envs() {
+            match value {
+                Some(value) => command.env(name, value),
+                None => command.env_remove(name),
+            };
+        }
+        if let Some(directory) = own.get_current_dir() {
+            command.current_dir(directory);
+        }
+        Ok(command)
+    }
+
     /// Waits until the other program's cluster serves.
     pub(super) async fn wait_for_program(&self, program: &dyn Program) -> Result<(), LocalError> {
         let timeout = self.options.ready_timeout;
@@ -81,7 +102,8 @@ impl LocalCluster {
             };
             if Instant::now() >= deadline {
                 return Err(LocalError::NotServing(format!(
-                    "the cluster does not serve after {timeout:?}: {why}\nits logs are {}",
+                    "the cluster does not serve after {timeout:?}: {why}{}\nits logs are {}",
+                    self.unknown_dialers(),
                     self.options.data_dir.join("node-<id>.log").display()
                 )));
             }

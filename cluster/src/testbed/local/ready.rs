@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use super::probe::{Health, Progress};
+use super::probe::{self, Health, Progress};
 use super::usage::read_bytes;
 use super::{LocalCluster, LocalError, System};
 use crate::raft::NodeId;
@@ -126,11 +126,11 @@ impl LocalCluster {
                 member.replica.url.clone(),
                 member.replica.pid,
             );
-            let probe = self.probe.clone();
+            let client = self.client.clone();
             let null = self.options.system == System::Null;
             asked.spawn(async move {
                 let mut health = if null {
-                    let ready = probe.ready(&url).await;
+                    let ready = client.ready(&url).await;
                     ready.map_or_else(
                         |why| Health::Not {
                             why,
@@ -139,7 +139,7 @@ impl LocalCluster {
                         |()| Health::Leads(0),
                     )
                 } else {
-                    probe.health(&url).await
+                    probe::health(&client, &url).await
                 };
                 if let Health::Not { progress, .. } = &mut health
                     && progress.is_none()
@@ -166,6 +166,7 @@ impl LocalCluster {
         for (_, end) in self.ended() {
             text.push_str(&format!("\n{end}"));
         }
+        text.push_str(&self.unknown_dialers());
         text.push_str(&format!(
             "\nthe replicas' logs are {}",
             self.options.data_dir.join("node-<id>.log").display()
@@ -176,18 +177,15 @@ impl LocalCluster {
 
 #[cfg(test)]
 mod tests {
-    use reqwest::StatusCode;
-
     use super::*;
-    use crate::testbed::local::probe::NotServing;
+    use crate::client::ReplicaClient;
 
-    #[test]
-    fn progress_of_a_replay_extends_the_deadline() {
+    #[tokio::test]
+    async fn progress_of_a_replay_extends_the_deadline() {
+        let client = ReplicaClient::new(Duration::ZERO);
+        let why = client.ready("").await.expect_err("this is no URL");
         let starts = |progress| {
-            let why = NotServing::Refused {
-                status: StatusCode::SERVICE_UNAVAILABLE,
-                text: "the log is being replayed".to_owned(),
-            };
+            let why = why.clone();
             [(1, Health::Not { why, progress })]
         };
         // A timeout of zero is over at once, unless progress starts it again.

@@ -1,5 +1,7 @@
 //! Kills, stops, pauses and restarts single replicas.
 
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
@@ -43,7 +45,8 @@ impl LocalCluster {
         self.spawn(index)
     }
 
-    /// Sends SIGTERM to a replica and waits until its process is gone.
+    /// Sends SIGTERM to a replica and waits until its process is gone. Another [`Program`](super::Program) has also
+    /// stopped cleanly if the signal ends it, or if it then exits with 1.
     ///
     /// # Errors
     /// If there is no such replica, if it does not stop cleanly, or if it does not stop in time and
@@ -53,7 +56,11 @@ impl LocalCluster {
         let Some(process) = self.members[index].process.take() else {
             return Ok(());
         };
-        stop_process(&self.members[index].replica, &process).await
+        if self.options.program.is_some() {
+            stop_program(id, &process).await
+        } else {
+            stop_process(&self.members[index].replica, &process).await
+        }
     }
 
     /// Stops a replica with SIGSTOP. Its connections stay open until [`resume`](Self::resume).
@@ -110,9 +117,28 @@ pub(super) async fn stop_process(replica: &Replica, process: &Process) -> Result
     // A paused process would not handle SIGTERM.
     signal(id, process, Signal::CONT)?;
     wait_until_sigterm_is_handled(process).await;
+    end_by_sigterm(id, process, |status| status.success()).await
+}
+
+/// Like [`stop_process`], for another program. Some raise the signal again after they have cleaned up, and some exit with 1.
+async fn stop_program(id: NodeId, process: &Process) -> Result<(), LocalError> {
+    let was_running = process.exited().is_none();
+    signal(id, process, Signal::CONT)?;
+    end_by_sigterm(id, process, |status| {
+        let obeyed = status.signal() == Some(Signal::TERM.as_raw()) || status.code() == Some(1);
+        status.success() || was_running && obeyed
+    })
+    .await
+}
+
+async fn end_by_sigterm(
+    id: NodeId,
+    process: &Process,
+    is_clean: impl FnOnce(ExitStatus) -> bool,
+) -> Result<(), LocalError> {
     signal(id, process, Signal::TERM)?;
     match process.wait(STOP_TIMEOUT).await {
-        Some(status) if status.success() => Ok(()),
+        Some(status) if is_clean(status) => Ok(()),
         Some(status) => Err(LocalError::Replica {
             id,
             problem: format!(

@@ -34,6 +34,7 @@ impl Cluster {
         for number in 0.. {
             if node.write(long(number), None, DEADLINE).await.is_err() {
                 assert!(node.disk_full());
+                assert!(node.metrics().contains("\ntelegraft_disk_fulls_total 1\n"));
                 return number;
             }
         }

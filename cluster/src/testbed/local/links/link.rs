@@ -1,7 +1,9 @@
 //! The link from one replica to another: its fault, its random numbers and its counters.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -10,6 +12,12 @@ use tokio::time::{Instant, sleep_until};
 
 use super::{LinkCounts, LinkCut, LinkFault};
 use crate::raft::NodeId;
+
+/// How much time a throttled link makes up for if the proxy has come late.
+const CATCH_UP: Duration = Duration::from_millis(20);
+
+/// The links by sender and receiver.
+pub(super) type LinkMap = BTreeMap<(NodeId, NodeId), Arc<Link>>;
 
 /// The counters of all links together.
 #[derive(Debug, Default)]
@@ -22,6 +30,8 @@ pub(super) struct Counters {
     pub(super) throttled: AtomicU64,
     pub(super) dropped_by_cuts: AtomicU64,
     pub(super) broken: AtomicU64,
+    /// The bytes that proxies which pass bytes have written to their receivers.
+    pub(super) carried_bytes: AtomicU64,
 }
 
 impl Counters {
@@ -68,6 +78,8 @@ pub(super) struct Way {
 pub(super) struct Link {
     fault: watch::Sender<LinkFault>,
     rng: Mutex<StdRng>,
+    /// When the last [turn](Self::take_turn) ends.
+    busy_until: Mutex<Option<Instant>>,
     pub(super) counters: Arc<Counters>,
 }
 
@@ -81,12 +93,39 @@ impl Link {
         Link {
             fault: watch::Sender::new(LinkFault::default()),
             rng: Mutex::new(StdRng::seed_from_u64(mixed)),
+            busy_until: Mutex::default(),
             counters,
         }
     }
 
     pub(super) fn set(&self, fault: LinkFault) {
+        // Waiting pieces take new turns under the new fault.
+        let mut busy_until = self
+            .busy_until
+            .lock()
+            .expect("no holder of this lock panics");
+        *busy_until = None;
         self.fault.send_replace(fault);
+    }
+
+    pub(super) fn fault(&self) -> LinkFault {
+        *self.fault.borrow()
+    }
+
+    pub(super) fn is_silent(&self) -> bool {
+        self.fault().cut == Some(LinkCut::Silent)
+    }
+
+    /// Takes the throttled link for a time of this `length`, from `ready` or after all earlier turns. Returns the turn's end.
+    pub(super) fn take_turn(&self, ready: Instant, length: Duration) -> Instant {
+        let mut busy_until = self
+            .busy_until
+            .lock()
+            .expect("no holder of this lock panics");
+        let free = busy_until.unwrap_or(ready);
+        count(&self.counters.throttled, usize::from(free > ready));
+        let earliest = Instant::now().checked_sub(CATCH_UP).unwrap_or(ready);
+        *busy_until.insert(free.max(ready).max(earliest) + length)
     }
 
     /// Returns the fault and notifies of its changes.

@@ -9,15 +9,21 @@
 //! from `from` to `to` therefore carries the hello and all frames on the connections that `from`
 //! dialed, and the welcome on those that `to` dialed. Faults apply to whole frames; a hello or a
 //! welcome is only cut or delayed.
+//!
+//! That is the proxy for frames (`frame_proxy`, `forward`, `queue`). Another one passes the bytes of any
+//! protocol (`byte_proxy`), and asks the kernel who has dialed (`dialers`).
 
+mod byte_proxy;
+mod dialers;
 mod forward;
+mod frame_proxy;
 mod link;
 mod proxy;
 mod queue;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -27,7 +33,9 @@ use tokio::sync::oneshot;
 
 use super::LocalError;
 use crate::raft::NodeId;
-use link::{Counters, Link};
+use dialers::Dialers;
+use link::{Counters, Link, LinkMap};
+pub(super) use proxy::Proxy;
 
 /// How the replicas of a local cluster are connected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -36,6 +44,10 @@ pub enum Links {
     #[default]
     Direct,
     /// Through proxies in this process, which have their own thread. See [`LinkFault`].
+    ///
+    /// For another [`Program`](super::Program), the proxies pass bytes without knowing the protocol. What one read returns
+    /// then counts as a frame, and nothing is lost, duplicated or reordered. These proxies refuse a connection unless `/proc`
+    /// shows that a replica's own process holds it. If a program dials from a child process, use [`Links::Namespaces`].
     Faulty {
         /// With the fault at that time, the seed determines what happens to the n-th frame of a
         /// link.
@@ -72,6 +84,7 @@ pub enum LinkCut {
     /// Open connections break, and so do new ones as soon as they are accepted.
     Reset,
     /// Everything sent vanishes without an error. A new connection waits for its hello or welcome.
+    /// Proxies that pass bytes hold them back instead, and deliver them when the link is mended.
     Silent,
 }
 
@@ -93,7 +106,7 @@ pub struct LinkCounts {
     /// counted as delayed.
     pub throttled: u64,
     /// Frames that vanished in a cut link, including those on their way when the cut began. In
-    /// namespaces: packets.
+    /// namespaces: packets. With proxies that pass bytes: pieces that a cut has held back.
     pub dropped_by_cuts: u64,
     /// Connections that a cut has broken. In namespaces: packets answered with a reset, including
     /// those that would have opened a connection.
@@ -109,14 +122,18 @@ impl LinkFault {
         }
     }
 
-    /// Fails if a number is out of its range.
-    pub(super) fn check(&self) -> Result<(), LocalError> {
-        let probabilities = [
+    /// The faults that need whole frames, with their names.
+    fn probabilities(&self) -> [(&'static str, f64); 3] {
+        [
             ("loss", self.loss),
             ("duplicate", self.duplicate),
             ("reorder", self.reorder),
-        ];
-        for (name, probability) in probabilities {
+        ]
+    }
+
+    /// Fails if a number is out of its range.
+    pub(super) fn check(&self) -> Result<(), LocalError> {
+        for (name, probability) in self.probabilities() {
             if !(0.0..=1.0).contains(&probability) {
                 let text = format!("a link's {name} of {probability} is not a probability");
                 return Err(LocalError::invalid(text));
@@ -136,6 +153,7 @@ impl LinkFault {
 pub(super) struct FaultLinks {
     links: Arc<LinkMap>,
     counters: Arc<Counters>,
+    proxy: Proxy,
     proxies: Option<Proxies>,
 }
 
@@ -147,9 +165,6 @@ struct Proxies {
     thread: JoinHandle<()>,
 }
 
-/// The links by sender and receiver.
-type LinkMap = BTreeMap<(NodeId, NodeId), Arc<Link>>;
-
 /// The addresses of a replica and its proxy.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Route {
@@ -160,7 +175,7 @@ pub(super) struct Route {
 
 impl FaultLinks {
     /// Starts the proxies.
-    pub(super) fn start(seed: u64, routes: &[Route]) -> Result<Self, LocalError> {
+    pub(super) fn start(seed: u64, routes: &[Route], proxy: Proxy) -> Result<Self, LocalError> {
         let mut listening = Vec::with_capacity(routes.len());
         for route in routes {
             let listener = TcpListener::bind(route.proxy).map_err(LocalError::io(format!(
@@ -169,10 +184,10 @@ impl FaultLinks {
             )))?;
             listening.push((listener, *route));
         }
-        FaultLinks::serve(seed, listening).map_err(LocalError::io("start the proxies"))
+        FaultLinks::serve(seed, listening, proxy).map_err(LocalError::io("start the proxies"))
     }
 
-    fn serve(seed: u64, listening: Vec<(TcpListener, Route)>) -> io::Result<Self> {
+    fn serve(seed: u64, listening: Vec<(TcpListener, Route)>, proxy: Proxy) -> io::Result<Self> {
         let counters = Arc::<Counters>::default();
         let ids: Vec<NodeId> = listening.iter().map(|(_, route)| route.id).collect();
         let links = ids.iter().flat_map(|from| {
@@ -187,16 +202,17 @@ impl FaultLinks {
 
         let (stop, stopped) = oneshot::channel();
         let (started, starting) = mpsc::channel();
-        let proxies_links = Arc::clone(&links);
+        let (proxies_links, kind) = (Arc::clone(&links), proxy.clone());
         let thread = std::thread::Builder::new()
             .name("link-proxies".to_owned())
-            .spawn(move || run(listening, &proxies_links, &started, stopped))?;
+            .spawn(move || run(listening, &proxies_links, &kind, &started, stopped))?;
         starting
             .recv()
             .map_err(|_| io::Error::other("their thread has ended"))??;
         Ok(FaultLinks {
             links,
             counters,
+            proxy,
             proxies: Some(Proxies { stop, thread }),
         })
     }
@@ -207,6 +223,14 @@ impl FaultLinks {
             let text = format!("there is no link from replica {from} to replica {to}");
             return Err(LocalError::invalid(text));
         };
+        let mut probabilities = fault.probabilities().into_iter();
+        if self.dialers().is_some()
+            && let Some((name, _)) = probabilities.find(|(_, probability)| *probability > 0.0)
+        {
+            return Err(LocalError::invalid(format!(
+                "a link's {name} needs whole frames, and these proxies pass bytes: they can only cut, delay and throttle"
+            )));
+        }
         link.set(fault);
         Ok(())
     }
@@ -220,6 +244,18 @@ impl FaultLinks {
     pub(super) fn counts(&self) -> LinkCounts {
         self.counters.read()
     }
+
+    pub(super) fn carried_bytes(&self) -> u64 {
+        self.counters.carried_bytes.load(Ordering::Relaxed)
+    }
+
+    /// The processes that may dial, if the proxies pass bytes.
+    pub(super) fn dialers(&self) -> Option<&Dialers> {
+        match &self.proxy {
+            Proxy::Frames => None,
+            Proxy::Bytes(dialers) => Some(dialers),
+        }
+    }
 }
 
 /// Runs the proxies on this thread until `stopped` completes. `started` receives the result of the
@@ -227,6 +263,7 @@ impl FaultLinks {
 fn run(
     listening: Vec<(TcpListener, Route)>,
     links: &Arc<LinkMap>,
+    proxy: &Proxy,
     started: &mpsc::Sender<io::Result<()>>,
     stopped: oneshot::Receiver<()>,
 ) {
@@ -236,7 +273,7 @@ fn run(
         for (listener, route) in listening {
             listener.set_nonblocking(true)?;
             let listener = tokio::net::TcpListener::from_std(listener)?;
-            runtime.spawn(proxy::run(listener, route, Arc::clone(links)));
+            runtime.spawn(proxy.clone().run(listener, route, Arc::clone(links)));
         }
         drop(inside);
         Ok(runtime)
@@ -264,6 +301,8 @@ impl Drop for FaultLinks {
     }
 }
 
+#[cfg(test)]
+mod byte_tests;
 #[cfg(test)]
 mod peers;
 #[cfg(test)]

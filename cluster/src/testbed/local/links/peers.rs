@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
-use super::{FaultLinks, LinkCounts, LinkFault, Route};
+use super::{FaultLinks, LinkCounts, LinkFault, Proxy, Route};
 use crate::node::wire::{self, Frame, Hello, Welcome};
 use crate::raft::{Body, Entry, Message, NodeId, Payload};
 
@@ -33,6 +33,10 @@ pub(super) struct Pair {
 
 impl Pair {
     pub(super) async fn new() -> Pair {
+        Pair::behind(Proxy::Frames).await
+    }
+
+    pub(super) async fn behind(kind: Proxy) -> Pair {
         let any = (Ipv4Addr::LOCALHOST, 0);
         let replica = TcpListener::bind(any).await.expect("a port");
         let mut listening = Vec::new();
@@ -47,7 +51,7 @@ impl Pair {
         }
         let proxy = listening[1].1.proxy;
         Pair {
-            links: FaultLinks::serve(1, listening).expect("they start"),
+            links: FaultLinks::serve(1, listening, kind).expect("they start"),
             proxy,
             replica,
         }

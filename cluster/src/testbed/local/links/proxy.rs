@@ -1,130 +1,58 @@
 //! The proxy in front of one replica.
 
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::BytesMut;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-use super::forward::{
-    Ways, discard_while_silent, forward, read_handshake, shake_hands, wait_for_end,
-};
-use super::link::count;
-use super::queue::Queue;
-use super::{LinkMap, Route};
-use crate::node::wire::Hello;
-use crate::raft::NodeId;
+use super::dialers::Dialers;
+use super::link::LinkMap;
+use super::{Route, byte_proxy, frame_proxy};
 
-/// The number of simultaneous connections through one proxy. A replica accepts as many.
-const MAX_CONNECTIONS: usize = 64;
-/// The time limit for a dialer's hello. A replica has the same limit.
-const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
-/// The time limit for connecting to the replica. Its peers have the same limit.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The number of simultaneous connections through one proxy. A replica accepts 64. Other programs open up to a dozen for each
+/// peer, and as many again while a cut hides that they have closed the first ones.
+const MAX_CONNECTIONS: usize = 256;
 /// The pause after a failed accept. The most likely cause is a lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Accepts connections until this future is dropped.
-pub(super) async fn run(listener: TcpListener, route: Route, links: Arc<LinkMap>) {
-    let mut connections = JoinSet::new();
-    loop {
-        let dialer = tokio::select! {
-            Some(_) = connections.join_next() => continue,
-            accepted = listener.accept() => match accepted {
-                Ok((dialer, _)) => dialer,
-                Err(_) => {
-                    sleep(ACCEPT_PAUSE).await;
-                    continue;
-                }
-            },
-        };
-        if connections.len() < MAX_CONNECTIONS {
-            let links = Arc::clone(&links);
-            connections.spawn(async move {
-                // Both ends notice when the connection breaks, and report it.
-                let _ = connect(dialer, route, &links).await;
-            });
+/// What a proxy passes.
+#[derive(Clone, Debug)]
+pub(in crate::testbed::local) enum Proxy {
+    /// The frames of Telegraft's replicas.
+    Frames,
+    /// The bytes of these processes, in any protocol.
+    Bytes(Arc<Dialers>),
+}
+
+impl Proxy {
+    /// Accepts connections until this future is dropped.
+    pub(super) async fn run(self, listener: TcpListener, route: Route, links: Arc<LinkMap>) {
+        let mut connections = JoinSet::new();
+        loop {
+            let dialer = tokio::select! {
+                Some(_) = connections.join_next() => continue,
+                accepted = listener.accept() => match accepted {
+                    Ok((dialer, _)) => dialer,
+                    Err(_) => {
+                        sleep(ACCEPT_PAUSE).await;
+                        continue;
+                    }
+                },
+            };
+            if connections.len() < MAX_CONNECTIONS {
+                let (proxy, links) = (self.clone(), Arc::clone(&links));
+                connections.spawn(async move {
+                    // Both ends notice when the connection breaks, and report it.
+                    let _ = match proxy {
+                        Proxy::Frames => frame_proxy::connect(dialer, route, &links).await,
+                        Proxy::Bytes(dialers) => {
+                            byte_proxy::connect(dialer, route, &links, dialers).await
+                        }
+                    };
+                });
+            }
         }
     }
-}
-
-/// Handles one connection from its hello to its end.
-async fn connect(mut dialer: TcpStream, route: Route, links: &LinkMap) -> io::Result<()> {
-    dialer.set_nodelay(true)?;
-    let mut input = BytesMut::new();
-    let hello = timeout(HELLO_TIMEOUT, read_handshake(&mut dialer, &mut input)).await??;
-    let from = sender(&hello)?;
-    let link = |from, to| {
-        links.get(&(from, to)).ok_or_else(|| {
-            io::Error::new(
-                io::ErrorKind::InvalidData,
-                "the hello names an unknown replica",
-            )
-        })
-    };
-    let (there, back) = (link(from, route.id)?, link(route.id, from)?);
-    let ways = Ways { there, back };
-
-    let reached = tokio::select! {
-        biased;
-        () = there.until_reset() => None,
-        () = back.until_reset() => None,
-        reached = connect_to_replica(ways, &mut dialer, route, &hello, &mut input) => Some(reached?),
-    };
-    let Some(mut replica) = reached else {
-        count(&there.counters.broken, 1);
-        return dialer.set_zero_linger();
-    };
-    let mut queue = Queue::default();
-    tokio::select! {
-        biased;
-        () = there.until_reset() => {}
-        ended = forward(ways, &mut dialer, &mut replica, &mut input, &mut queue) => return ended,
-    }
-    count(&there.counters.broken, 1);
-    queue.drop_all(there);
-    // Without a linger time, closing sends a reset.
-    dialer.set_zero_linger()?;
-    replica.set_zero_linger()
-}
-
-/// The replica that sent this hello.
-fn sender(hello: &BytesMut) -> io::Result<NodeId> {
-    match Hello::decode(&mut hello.clone()) {
-        Ok(Some(hello)) => Ok(hello.from),
-        Ok(None) => Err(io::ErrorKind::UnexpectedEof.into()),
-        Err(error) => Err(io::Error::new(io::ErrorKind::InvalidData, error)),
-    }
-}
-
-/// Connects to the replica and completes the handshake.
-async fn connect_to_replica(
-    ways: Ways<'_>,
-    dialer: &mut TcpStream,
-    route: Route,
-    hello: &[u8],
-    input: &mut BytesMut,
-) -> io::Result<TcpStream> {
-    let connecting = async {
-        ways.there.pass().await;
-        timeout(CONNECT_TIMEOUT, TcpStream::connect(route.replica)).await?
-    };
-    let connected = {
-        let (mut dialer, _) = dialer.split();
-        let connected = tokio::select! {
-            connected = connecting => connected,
-            error = wait_for_end(&mut dialer, input) => return Err(error),
-        };
-        if connected.is_err() {
-            discard_while_silent(ways.back, &mut dialer).await;
-        }
-        connected
-    };
-    let mut replica = connected?;
-    replica.set_nodelay(true)?;
-    shake_hands(ways, dialer, &mut replica, hello, input).await?;
-    Ok(replica)
 }

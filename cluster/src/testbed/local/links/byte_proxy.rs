@@ -1,0 +1,255 @@
+//! Passes a connection through a proxy without knowing its protocol.
+//!
+//! The bytes of each direction, and its close, travel in pieces along the link of that direction. A piece is what one read
+//! returns. As in TCP, a connection opens only if neither of its links is cut, and a reset of either breaks it. Opening takes
+//! no round trip.
+
+use std::future::pending;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{BufMut, Bytes, BytesMut};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::net::tcp::WriteHalf;
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, timeout};
+
+use super::dialers::Dialers;
+use super::link::{Link, LinkMap, count};
+use super::{LinkFault, Route};
+use crate::testbed::timer::Timer;
+
+/// The most bytes on their way in one direction of a connection. The sender waits if there are more. They allow 100 MB/s
+/// with a delay of 300 ms.
+const MAX_QUEUED_BYTES: usize = 32 << 20;
+/// The most pieces on their way. Small pieces need more memory than their bytes.
+const MAX_QUEUED_PIECES: usize = 64 << 10;
+/// The largest piece, in bytes, and the size of the buffers that pieces share.
+const MAX_PIECE_BYTES: usize = 64 << 10;
+/// The least number of bytes that a read asks for: about one packet.
+const MIN_READ_BYTES: usize = 1500;
+/// On a throttled link a piece has the bytes of a millisecond, so that the link's connections take turns often.
+const THROTTLED_PIECES_PER_S: u64 = 1000;
+/// The time limit for connecting to the replica, which is on this machine.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Handles one connection from its beginning to its end. ⚠ It resets a connection whose dialer it cannot find, because that one
+/// could get around a cut.
+pub(super) async fn connect(
+    mut dialer: TcpStream,
+    route: Route,
+    links: &LinkMap,
+    dialers: Arc<Dialers>,
+) -> io::Result<()> {
+    dialer.set_nodelay(true)?;
+    let (source, proxy) = (dialer.peer_addr()?, dialer.local_addr()?);
+    // The search takes milliseconds, which must not delay other connections.
+    let Some(from) = spawn_blocking(move || dialers.find(source, proxy)).await? else {
+        return dialer.set_zero_linger();
+    };
+    // Some programs dial their own address too. That is no link between replicas: it has no faults, and is not counted.
+    let own = Link::new(0, from, from, Arc::default());
+    let link = |from, to| links.get(&(from, to)).map_or(&own, Arc::as_ref);
+    let (there, back) = (link(from, route.id), link(route.id, from));
+
+    let mut replica = None;
+    let passing = pass(there, back, &mut dialer, route.replica, &mut replica);
+    tokio::select! {
+        biased;
+        () = there.until_reset() => count(&there.counters.broken, 1),
+        () = back.until_reset() => count(&back.counters.broken, 1),
+        passed = passing => if passed.is_ok() {
+            return Ok(());
+        },
+    }
+    // Without a linger time, closing sends a reset.
+    dialer.set_zero_linger()?;
+    replica.map_or(Ok(()), |replica| replica.set_zero_linger())
+}
+
+/// Connects to the replica at `address`, and carries both directions to their ends. After an error, both sides need a reset.
+async fn pass(
+    there: &Link,
+    back: &Link,
+    dialer: &mut TcpStream,
+    address: SocketAddr,
+    replica: &mut Option<TcpStream>,
+) -> io::Result<()> {
+    let early = wait_for_links(there, back, dialer).await?;
+    let replica = replica.insert(timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??);
+    replica.set_nodelay(true)?;
+    let (from_dialer, to_dialer) = dialer.split();
+    let (from_replica, to_replica) = replica.split();
+    let from_dialer = AsyncReadExt::chain(early.as_slice(), from_dialer);
+    tokio::try_join!(
+        carry(there, from_dialer, to_replica),
+        carry(back, from_replica, to_dialer)
+    )?;
+    Ok(())
+}
+
+/// Waits until neither link is cut silently, and returns what the dialer has sent meanwhile. Fails if the dialer closes first:
+/// otherwise its attempts during a long cut would take all of the proxy's connections.
+async fn wait_for_links(there: &Link, back: &Link, dialer: &mut TcpStream) -> io::Result<Vec<u8>> {
+    let mut early = Vec::new();
+    while let Some(cut) = [there, back].into_iter().find(|link| link.is_silent()) {
+        tokio::select! {
+            biased;
+            () = cut.until_not_silent() => {}
+            read = dialer.read_buf(&mut early), if early.len() < MAX_PIECE_BYTES => {
+                if read? == 0 {
+                    return Err(io::ErrorKind::UnexpectedEof.into());
+                }
+                count(&cut.counters.dropped_by_cuts, 1);
+            }
+        }
+    }
+    Ok(early)
+}
+
+/// The result of one read, on its way.
+struct Piece<'a> {
+    /// No bytes mean that the sender has closed, and an error that its connection is broken.
+    read: io::Result<Bytes>,
+    sent: Instant,
+    /// Whether the piece was counted as held back by a cut.
+    is_held: bool,
+    /// Its share of [`MAX_QUEUED_BYTES`].
+    _room: SemaphorePermit<'a>,
+}
+
+/// Carries one direction of a connection until its close has arrived, or its receiver is gone. Fails when the news arrives that
+/// the sender's connection is broken.
+async fn carry(link: &Link, from: impl AsyncRead + Unpin, to: WriteHalf<'_>) -> io::Result<()> {
+    let room = Semaphore::new(MAX_QUEUED_BYTES);
+    let (queue, queued) = mpsc::channel(MAX_QUEUED_PIECES);
+    tokio::select! {
+        biased;
+        delivered = deliver(link, queued, to) => delivered,
+        () = take(link, from, &room, queue) => Ok(()),
+    }
+}
+
+/// Queues the sender's pieces. It returns only if nobody takes them any more.
+async fn take<'a>(
+    link: &Link,
+    mut from: impl AsyncRead + Unpin,
+    room: &'a Semaphore,
+    queue: mpsc::Sender<Piece<'a>>,
+) {
+    let mut input = BytesMut::new();
+    loop {
+        if input.capacity() < MIN_READ_BYTES {
+            input.reserve(MAX_PIECE_BYTES);
+        }
+        let rate = link.fault().bytes_per_s.unwrap_or(u64::MAX);
+        let most = usize::try_from(rate / THROTTLED_PIECES_PER_S).unwrap_or(usize::MAX);
+        let mut limited = (&mut input).limit(most.clamp(MIN_READ_BYTES, MAX_PIECE_BYTES));
+        let read = from.read_buf(&mut limited).await;
+        let bytes = u32::try_from(input.len()).expect("a piece is short");
+        let Ok(room) = room.acquire_many(bytes).await else {
+            return;
+        };
+        let is_held = link.is_silent();
+        count(&link.counters.frames, usize::from(bytes > 0));
+        count(&link.counters.dropped_by_cuts, usize::from(is_held));
+        let piece = Piece {
+            read: read.map(|_| input.split().freeze()),
+            sent: Instant::now(),
+            is_held,
+            _room: room,
+        };
+        if queue.send(piece).await.is_err() {
+            return;
+        }
+        if bytes == 0 {
+            return pending().await;
+        }
+    }
+}
+
+/// Passes the pieces to the receiver in their order, each when it is due.
+async fn deliver(
+    link: &Link,
+    mut queued: mpsc::Receiver<Piece<'_>>,
+    mut to: WriteHalf<'_>,
+) -> io::Result<()> {
+    let mut schedule = Schedule {
+        link,
+        faults: link.watch(),
+        timer: Timer::new()?,
+        mended: None,
+    };
+    while let Some(mut piece) = queued.recv().await {
+        schedule.until_due(&mut piece).await?;
+        let bytes = piece.read?;
+        // If the receiver is gone, the opposite direction tells the sender, when its link allows.
+        if bytes.is_empty() {
+            let _ = to.shutdown().await;
+            break;
+        }
+        if to.write_all(&bytes).await.is_err() {
+            break;
+        }
+        count(&link.counters.carried_bytes, bytes.len());
+    }
+    Ok(())
+}
+
+/// Decides when the pieces of one direction are due. The current fault decides, not the one when a piece was sent.
+struct Schedule<'a> {
+    link: &'a Link,
+    faults: watch::Receiver<LinkFault>,
+    timer: Timer,
+    /// When the last cut that held a piece back has ended. Such pieces begin their way then.
+    mended: Option<Instant>,
+}
+
+impl Schedule<'_> {
+    async fn until_due(&mut self, piece: &mut Piece<'_>) -> io::Result<()> {
+        let bytes = piece.read.as_ref().map_or(0, Bytes::len);
+        loop {
+            let fault = *self.faults.borrow_and_update();
+            if fault.cut.is_some() {
+                if !std::mem::replace(&mut piece.is_held, true) {
+                    count(&self.link.counters.dropped_by_cuts, 1);
+                }
+                self.faults.changed().await.map_err(io::Error::other)?;
+                self.mended = Some(Instant::now());
+                continue;
+            }
+            let sent = piece.sent.max(self.mended.unwrap_or(piece.sent));
+            tokio::select! {
+                biased;
+                changed = self.faults.changed() => changed.map_err(io::Error::other)?,
+                arrived = travel(self.link, &mut self.timer, &fault, sent, bytes) => return arrived,
+            }
+        }
+    }
+}
+
+/// Waits as long as so many `bytes` need on a link with this fault. The delay comes before the throttle, so that all connections
+/// of the link queue for the throttle in the present.
+async fn travel(
+    link: &Link,
+    timer: &mut Timer,
+    fault: &LinkFault,
+    sent: Instant,
+    bytes: usize,
+) -> io::Result<()> {
+    let mut due = sent + fault.delay;
+    if !fault.jitter.is_zero() {
+        due += fault.jitter.mul_f64(link.draw(fault).ways[0].jitter);
+    }
+    timer.until(due).await?;
+    if let Some(bytes_per_s) = fault.bytes_per_s {
+        let length = Duration::from_secs_f64(bytes as f64 / bytes_per_s as f64);
+        timer.until(link.take_turn(due, length)).await?;
+    }
+    count(&link.counters.delayed, usize::from(due > sent));
+    Ok(())
+}

@@ -1,0 +1,118 @@
+//! Finds the replica that has dialed a connection: its process holds the socket at the other end.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use crate::raft::NodeId;
+
+/// The kernel's tables of sockets, in the order in which they are searched. A socket of IPv6 can dial an address of IPv4. A
+/// table may skip a line if it changes while it is read, so the search is repeated.
+const TABLES: [&str; 4] = [
+    "/proc/net/tcp",
+    "/proc/net/tcp6",
+    "/proc/net/tcp",
+    "/proc/net/tcp6",
+];
+
+/// The processes that may dial the proxies.
+#[derive(Debug, Default)]
+pub(in crate::testbed::local) struct Dialers {
+    pids: Mutex<BTreeMap<NodeId, u32>>,
+    /// The number of connections whose dialer was not found.
+    unknown: AtomicU64,
+}
+
+impl Dialers {
+    /// The process of each replica. ⚠ Hold this lock from before a process starts until its id is noted: the process may dial
+    /// at once, and the search then waits.
+    pub(in crate::testbed::local) fn pids(&self) -> MutexGuard<'_, BTreeMap<NodeId, u32>> {
+        self.pids.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The number of connections whose dialer was not found.
+    pub(in crate::testbed::local) fn unknown(&self) -> u64 {
+        self.unknown.load(Ordering::Relaxed)
+    }
+
+    /// Returns the replica that has dialed `proxy` from `source`, if it still holds the socket. Blocks.
+    pub(super) fn find(&self, source: SocketAddr, proxy: SocketAddr) -> Option<NodeId> {
+        let mut tables = TABLES.into_iter();
+        let inode = tables.find_map(|table| inode(table, source, proxy).ok().flatten());
+        let found = inode.and_then(|inode| {
+            let socket = PathBuf::from(format!("socket:[{inode}]"));
+            let holds = |pid: u32| {
+                let files = fs::read_dir(format!("/proc/{pid}/fd"));
+                let mut files = files.into_iter().flatten().flatten();
+                files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target == socket))
+            };
+            let mut pids = self.pids().clone().into_iter();
+            pids.find_map(|(id, pid)| holds(pid).then_some(id))
+        });
+        if found.is_none() {
+            self.unknown.fetch_add(1, Ordering::Relaxed);
+        }
+        found
+    }
+}
+
+/// Returns the inode of the socket that connects `local` with `remote`. It is 0 if no process holds the socket any more.
+fn inode(table: &str, local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u64>> {
+    // An address of IPv4 is at the end of its form in IPv6.
+    let (SocketAddr::V4(local), SocketAddr::V4(remote)) = (local, remote) else {
+        return Ok(None);
+    };
+    let [local, remote] = [local, remote].map(|address| {
+        let host = u32::from_ne_bytes(address.ip().octets());
+        format!("{host:08X}:{:04X}", address.port())
+    });
+    for line in BufReader::new(File::open(table)?).lines() {
+        let line = line?;
+        // The fields are the line's number, the two addresses, six others, and the inode: see proc_net(5).
+        let mut fields = line.split_ascii_whitespace().skip(1);
+        let mut next_is = |address| fields.next().is_some_and(|it| it.ends_with(address));
+        if next_is(&local) && next_is(&remote) {
+            return Ok(fields.nth(6).and_then(|inode| inode.parse().ok()));
+        }
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{Ipv4Addr, TcpListener, TcpStream};
+    use std::os::fd::OwnedFd;
+    use std::process::{Child, Command};
+
+    use super::*;
+
+    /// A process that holds a connection, and ends when the other side closes it.
+    fn dialer(proxy: SocketAddr) -> (Child, SocketAddr) {
+        let socket = TcpStream::connect(proxy).expect("it listens");
+        let source = socket.local_addr().expect("it is connected");
+        let child = Command::new("cat").stdin(OwnedFd::from(socket)).spawn();
+        (child.expect("there is a cat"), source)
+    }
+
+    #[test]
+    fn a_connection_belongs_to_the_replica_whose_latest_process_holds_it() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
+        let proxy = listener.local_addr().expect("it is bound");
+        let [one, two, restarted] = [(); 3].map(|()| dialer(proxy));
+        let dialers = Dialers::default();
+        dialers.pids().extend([(1, one.0.id()), (2, two.0.id())]);
+        let found = || [&one, &two, &restarted].map(|(_, source)| dialers.find(*source, proxy));
+        assert_eq!(found(), [Some(1), Some(2), None]);
+        dialers.pids().insert(1, restarted.0.id());
+        assert_eq!(found(), [None, Some(2), Some(1)]);
+        assert_eq!(dialers.unknown(), 2);
+        for (mut child, _) in [one, two, restarted] {
+            child.kill().expect("it is our child");
+            child.wait().expect("it ends");
+        }
+    }
+}
