@@ -6,12 +6,12 @@ use bytes::Bytes;
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
-use super::MAX_MESSAGE_BYTES;
 use super::api::{NewMessage, NewRoom, NewUser};
-use super::backend::Refusal;
+use super::limits::MAX_MESSAGE_BYTES;
 use super::memory::UNCOUNTED_BYTES;
 use super::number::ID_BOUND;
 use super::problem::{self, Failure};
+use super::refusal::Refusal;
 use super::route::Write;
 use crate::chat::Action;
 

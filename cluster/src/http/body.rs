@@ -7,7 +7,7 @@ use http_body_util::BodyExt;
 use hyper::body::{Body, Incoming};
 use tokio::time::timeout;
 
-use super::MAX_BODY_BYTES;
+use super::limits::MAX_BODY_BYTES;
 use super::memory::{Held, Memory, UNCOUNTED_BYTES};
 use super::problem::{self, Failure, seconds};
 

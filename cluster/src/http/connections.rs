@@ -18,12 +18,12 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
-use super::MAX_HEAD_BYTES;
-use super::answer::Reply;
 use super::handler::Handler;
 use super::io::{ClientIo, refusal};
+use super::limits::MAX_HEAD_BYTES;
 use super::phase::{Phase, Progress, Stage};
 use super::problem::Failure;
+use super::reply::Reply;
 use crate::descriptors;
 use crate::env::BoxFuture;
 
@@ -55,7 +55,7 @@ async fn run(
 ) -> io::Result<()> {
     let options = handler.options;
     let server = Arc::new(Server {
-        handler,
+        handler: Arc::new(handler),
         now_ms: Arc::default(),
         max_connections: possible_connections(options.max_connections),
         open: Mutex::default(),
@@ -147,7 +147,7 @@ impl Clock {
 type Open = HashMap<u64, (Arc<Phase>, Option<AbortHandle>)>;
 
 struct Server {
-    handler: Handler,
+    handler: Arc<Handler>,
     /// The time of the last sweep. This is precise enough for the timeouts.
     now_ms: Arc<AtomicU64>,
     max_connections: usize,
@@ -175,12 +175,13 @@ impl Server {
             open.insert(number, (Arc::clone(&phase), None));
         }
         counters.open.fetch_add(1, Ordering::Relaxed);
+        let (now_ms, handler) = (Arc::clone(&self.now_ms), Arc::clone(&self.handler));
+        let io = ClientIo::new(stream, Arc::clone(&phase), now_ms, handler);
         let connection = Arc::new(Connection {
             server: Arc::clone(self),
             phase,
             number,
         });
-        let io = ClientIo::new(stream, Arc::clone(&connection));
         let serving = http.serve_connection(
             io,
             service_fn(move |request| {
@@ -291,8 +292,8 @@ fn abort(closed: Vec<AbortHandle>) {
     }
 }
 
-/// One connection. Its socket and its requests share it.
-pub(super) struct Connection {
+/// One connection. Its requests share it.
+struct Connection {
     server: Arc<Server>,
     phase: Arc<Phase>,
     number: u64,
@@ -316,22 +317,6 @@ impl Connection {
         };
         self.phase.advance(Stage::Busy, stage, self.now_ms());
         Ok(reply)
-    }
-
-    /// Records that bytes were received.
-    pub(super) fn received(&self) {
-        self.phase.advance(Stage::Idle, Stage::Head, self.now_ms());
-    }
-
-    /// Records that the whole answer was sent.
-    pub(super) fn flushed(&self) {
-        self.phase
-            .advance(Stage::Answering, Stage::Idle, self.now_ms());
-    }
-
-    /// The leader's URL as a header, if it is known.
-    pub(super) fn leader_url(&self) -> Option<hyper::header::HeaderValue> {
-        self.server.handler.leader_url()
     }
 
     fn now_ms(&self) -> u64 {

@@ -17,11 +17,10 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use tokio::time::timeout;
 
-use super::answer::Reply;
 use super::api::{FORWARDED_HEADER, IDEMPOTENCY_HEADER, TIMEOUT_HEADER};
-use super::handler::LEADER;
 use super::outgoing::Outgoing;
 use super::problem::{self, Failure, seconds};
+use super::reply::{LEADER, Reply};
 use crate::env::Transport;
 
 /// How much longer than the leader's own deadline to wait for its answer.

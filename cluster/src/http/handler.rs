@@ -7,32 +7,31 @@ use std::time::Duration;
 use bytes::Bytes;
 use hyper::Request;
 use hyper::body::Incoming;
-use hyper::header::{CONNECTION, HeaderName, HeaderValue};
+use hyper::header::{CONNECTION, HeaderValue};
 use hyper::http::request::Parts;
 
-use super::action;
-use super::answer::{self, Reply};
-use super::api::{DigestAnswer, LEADER_HEADER};
-use super::backend::{AnyBackend, Refusal};
+use super::api::{DigestAnswer, FullStatus, StatusAnswer};
+use super::backend::{AnyBackend, ChangeRefused};
 use super::body::{self, RequestBodies};
 use super::forward::{Forwarder, redirect};
 use super::headers::{self, RequestHeaders};
+use super::limits::{HttpOptions, MAX_URI_BYTES};
 use super::metrics::{self, Counters};
 use super::pages::Pages;
 use super::parameters::Parameters;
 use super::problem::{self, Failure};
 use super::read_answer::ReadAnswer;
-use super::route::{Read, Route, Write};
-use super::{HttpOptions, MAX_URI_BYTES};
+use super::refusal::Refusal;
+use super::reply::{self, LEADER, Reply};
+use super::route::{Read, Route, Target, Write};
+use super::{action, answer, members};
 use crate::chat::DigestAt;
 use crate::env::Transport;
 use crate::raft::LogIndex;
 
-pub(super) const LEADER: HeaderName = HeaderName::from_static(LEADER_HEADER);
-
 /// Handles the requests of all connections.
 pub(super) struct Handler {
-    pub(super) backend: Arc<dyn AnyBackend>,
+    backend: Arc<dyn AnyBackend>,
     pub(super) options: HttpOptions,
     pub(super) counters: Counters,
     /// Whether the server is stopping. Each connection is then closed after its current answer.
@@ -103,7 +102,7 @@ impl Handler {
             ));
         }
         let route = Route::of(&head.method, head.uri.path())?;
-        let parameters = Parameters::parse(head.uri.query(), route.parameters())?;
+        let parameters = Parameters::parse(head.uri.query(), route)?;
         let headers = RequestHeaders::parse(&head.headers)?;
         match route {
             Route::Write(write) => {
@@ -125,9 +124,9 @@ impl Handler {
             Route::Status => self.status().await,
             Route::Digest => self.digest(parameters.index).await,
             // The process can answer, and nothing else matters here.
-            Route::Healthz => Ok(answer::ok()),
+            Route::Healthz => Ok(reply::ok()),
             Route::Readyz => match self.backend.ready() {
-                Ok(()) => Ok(answer::ok()),
+                Ok(()) => Ok(reply::ok()),
                 Err(reason) => Err(Failure::new(problem::NOT_READY, reason.to_string())),
             },
             Route::Metrics => Ok(metrics::answer(
@@ -138,7 +137,7 @@ impl Handler {
         }
     }
 
-    pub(super) fn deadline(&self, headers: &RequestHeaders) -> Duration {
+    fn deadline(&self, headers: &RequestHeaders) -> Duration {
         let longest = self.options.deadline;
         headers.timeout.map_or(longest, |own| own.min(longest))
     }
@@ -165,7 +164,7 @@ impl Handler {
         match self.backend.digest(index).await? {
             (index, DigestAt::Known(digest)) => {
                 let digest = digest.to_string();
-                Ok(answer::json(200, &DigestAnswer { index, digest }))
+                Ok(reply::json(200, &DigestAnswer { index, digest }))
             }
             (index, DigestAt::NotYet) => Err(Failure::new(
                 problem::NOT_YET_APPLIED,
@@ -198,8 +197,38 @@ impl Handler {
         self.pass_to_leader(head, headers, bytes, deadline).await
     }
 
+    /// Reports the state of this replica, and the members that it knows.
+    async fn status(&self) -> Result<Reply, Failure> {
+        let status = self.backend.status().await?;
+        let next_id = self.backend.next_id();
+        let status = FullStatus {
+            answer: StatusAnswer { status, next_id },
+            details: self.backend.status_details(),
+        };
+        Ok(reply::json(200, &status))
+    }
+
+    /// Changes the members, or lets the leader do it.
+    async fn change_members(
+        &self,
+        target: Target,
+        head: &Parts,
+        headers: &RequestHeaders,
+        bytes: Bytes,
+    ) -> Result<Reply, Failure> {
+        let change = members::parse(target, &bytes)?;
+        let deadline = self.deadline(headers);
+        match self.backend.change_members(change, deadline).await {
+            Ok(()) => Ok(reply::no_content()),
+            Err(ChangeRefused::NotLeader) => {
+                self.pass_to_leader(head, headers, bytes, deadline).await
+            }
+            Err(refused) => Err(refused.into()),
+        }
+    }
+
     /// Forwards a request that only the leader can carry out.
-    pub(super) async fn pass_to_leader(
+    async fn pass_to_leader(
         &self,
         head: &Parts,
         headers: &RequestHeaders,

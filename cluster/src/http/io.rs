@@ -1,8 +1,9 @@
-//! A client's socket. It tells the connection when bytes were received or sent.
+//! A client's socket. It moves the connection's phase on when bytes were received or sent.
 
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::SystemTime;
 
@@ -12,23 +13,40 @@ use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 
-use super::connections::Connection;
+use super::handler::Handler;
+use super::limits::{MAX_HEAD_BYTES, MAX_URI_BYTES};
+use super::phase::{Phase, Stage};
 use super::problem::{self, Failure};
 
 pub(super) struct ClientIo {
     socket: TokioIo<TcpStream>,
-    connection: Arc<Connection>,
+    phase: Arc<Phase>,
+    /// The server's time, as of its last sweep.
+    now_ms: Arc<AtomicU64>,
+    handler: Arc<Handler>,
     /// The rest of an answer that replaces one of hyper's.
     replacement: Option<Bytes>,
 }
 
 impl ClientIo {
-    pub(super) fn new(socket: TcpStream, connection: Arc<Connection>) -> Self {
+    pub(super) fn new(
+        socket: TcpStream,
+        phase: Arc<Phase>,
+        now_ms: Arc<AtomicU64>,
+        handler: Arc<Handler>,
+    ) -> Self {
         ClientIo {
             socket: TokioIo::new(socket),
-            connection,
+            phase,
+            now_ms,
+            handler,
             replacement: None,
         }
+    }
+
+    fn advance(&self, from: Stage, to: Stage) {
+        self.phase
+            .advance(from, to, self.now_ms.load(Ordering::Relaxed));
     }
 }
 
@@ -39,7 +57,7 @@ impl Read for ClientIo {
         buffer: ReadBufCursor<'_>,
     ) -> Poll<io::Result<()>> {
         ready!(Pin::new(&mut self.socket).poll_read(context, buffer))?;
-        self.connection.received();
+        self.advance(Stage::Idle, Stage::Head);
         Poll::Ready(Ok(()))
     }
 }
@@ -54,7 +72,7 @@ impl Write for ClientIo {
         if this.replacement.is_none()
             && let Some(failure) = unreadable(bytes)
         {
-            this.replacement = Some(refusal(&failure, this.connection.leader_url()).into());
+            this.replacement = Some(refusal(&failure, this.handler.leader_url()).into());
         }
         let Some(replacement) = &mut this.replacement else {
             return Pin::new(&mut this.socket).poll_write(context, bytes);
@@ -72,7 +90,7 @@ impl Write for ClientIo {
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(Pin::new(&mut self.socket).poll_flush(context))?;
-        self.connection.flushed();
+        self.advance(Stage::Answering, Stage::Idle);
         Poll::Ready(Ok(()))
     }
 
@@ -93,14 +111,11 @@ fn unreadable(bytes: &[u8]) -> Option<Failure> {
     Some(match head.get(..2) {
         Some("31") => Failure::new(
             problem::HEADERS_TOO_LARGE,
-            format!(
-                "a request's head has {} bytes and 100 fields at most",
-                super::MAX_HEAD_BYTES
-            ),
+            format!("a request's head has {MAX_HEAD_BYTES} bytes and 100 fields at most"),
         ),
         Some("14") => Failure::new(
             problem::URI_TOO_LONG,
-            format!("path and query have {} bytes at most", super::MAX_URI_BYTES),
+            format!("path and query have {MAX_URI_BYTES} bytes at most"),
         ),
         _ => Failure::bad_request("this is not a request of HTTP/1.1"),
     })

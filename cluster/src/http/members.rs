@@ -1,105 +1,55 @@
 //! Changes of the cluster's members: what a request asks for, and why one is refused.
 
 use bytes::Bytes;
-use hyper::http::request::Parts;
 
 use super::action::{check_no_body, from_json, text};
-use super::answer::{self, Reply};
-use super::api::{FullStatus, MemberWanted, NewLeader, StatusAnswer};
+use super::api::{MemberWanted, NewLeader};
 use super::backend::{ChangeRefused, MemberChange};
-use super::handler::Handler;
-use super::headers::RequestHeaders;
 use super::number::ID_BOUND;
 use super::problem::{self, Failure, shown};
+use super::route::Target;
 use crate::raft::NodeId;
 
 /// The longest address of a member, in bytes. The longest name of a host and a port fit.
 const MAX_ADDRESS_BYTES: usize = 260;
 
-/// What a path and method change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Target {
-    PutMember(NodeId),
-    RemoveMember(NodeId),
-    Leader,
-}
-
-impl Target {
-    /// Whether the request has a JSON body.
-    pub(super) fn has_body(self) -> bool {
-        !matches!(self, Target::RemoveMember(_))
-    }
-
-    /// Parses and checks the body of a change.
-    pub(super) fn parse(self, body: &Bytes) -> Result<MemberChange, Failure> {
-        let text = text(body)?;
-        Ok(match self {
-            Target::PutMember(id) => {
-                let MemberWanted {
-                    peer,
-                    voter,
-                    replaces,
-                } = from_json(text)?;
-                check_id("the node's id", id)?;
-                if let Some(replaced) = replaces {
-                    check_id("replaces", replaced)?;
-                }
-                if replaces == Some(id) {
-                    return Err(Failure::bad_request(
-                        "a node cannot replace itself: the new one needs an id of its own",
-                    ));
-                }
-                check_address(&peer)?;
-                MemberChange::Put {
-                    id,
-                    peer,
-                    voter,
-                    replaces,
-                }
+/// Parses and checks the body of a change.
+pub(super) fn parse(target: Target, body: &Bytes) -> Result<MemberChange, Failure> {
+    let text = text(body)?;
+    Ok(match target {
+        Target::PutMember(id) => {
+            let MemberWanted {
+                peer,
+                voter,
+                replaces,
+            } = from_json(text)?;
+            check_id("the node's id", id)?;
+            if let Some(replaced) = replaces {
+                check_id("replaces", replaced)?;
             }
-            Target::RemoveMember(id) => {
-                check_no_body(text)?;
-                MemberChange::Remove { id }
+            if replaces == Some(id) {
+                return Err(Failure::bad_request(
+                    "a node cannot replace itself: the new one needs an id of its own",
+                ));
             }
-            Target::Leader => {
-                let NewLeader { id } = from_json(text)?;
-                check_id("id", id)?;
-                MemberChange::Lead { id }
+            check_address(&peer)?;
+            MemberChange::Put {
+                id,
+                peer,
+                voter,
+                replaces,
             }
-        })
-    }
-}
-
-impl Handler {
-    /// Reports the state of this replica, and the members that it knows.
-    pub(super) async fn status(&self) -> Result<Reply, Failure> {
-        let status = self.backend.status().await?;
-        let next_id = self.backend.next_id();
-        let status = FullStatus {
-            answer: StatusAnswer { status, next_id },
-            details: self.backend.status_details(),
-        };
-        Ok(answer::json(200, &status))
-    }
-
-    /// Changes the members, or lets the leader do it.
-    pub(super) async fn change_members(
-        &self,
-        target: Target,
-        head: &Parts,
-        headers: &RequestHeaders,
-        bytes: Bytes,
-    ) -> Result<Reply, Failure> {
-        let change = target.parse(&bytes)?;
-        let deadline = self.deadline(headers);
-        match self.backend.change_members(change, deadline).await {
-            Ok(()) => Ok(answer::no_content()),
-            Err(ChangeRefused::NotLeader) => {
-                self.pass_to_leader(head, headers, bytes, deadline).await
-            }
-            Err(refused) => Err(refused.into()),
         }
-    }
+        Target::RemoveMember(id) => {
+            check_no_body(text)?;
+            MemberChange::Remove { id }
+        }
+        Target::Leader => {
+            let NewLeader { id } = from_json(text)?;
+            check_id("id", id)?;
+            MemberChange::Lead { id }
+        }
+    })
 }
 
 fn check_id(what: &str, id: NodeId) -> Result<(), Failure> {

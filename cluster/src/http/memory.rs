@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::problem::Failure;
+use super::refusal::Refusal;
 
 /// Bodies up to this length are not counted: the number of connections bounds them.
 pub(super) const UNCOUNTED_BYTES: usize = 64 << 10;
@@ -34,11 +34,11 @@ impl Memory {
     }
 
     /// Takes `bytes`, but no more than there are in all.
-    pub(super) fn take(&self, bytes: usize) -> Result<Held, Failure> {
+    pub(super) fn take(&self, bytes: usize) -> Result<Held, Refusal> {
         let bytes = u32::try_from(bytes.min(self.bytes)).unwrap_or(u32::MAX);
         Arc::clone(&self.free)
             .try_acquire_many_owned(bytes)
             .map(Held)
-            .map_err(|_| Failure::overloaded(self.refusal))
+            .map_err(|_| Refusal::Overloaded(self.refusal))
     }
 }

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use hyper::header::{ACCEPT, HeaderMap, HeaderValue};
 
-use super::answer::{self, Reply};
 use super::process;
+use super::reply::{self, Reply};
 
 /// The server's counters.
 #[derive(Debug, Default)]
@@ -84,7 +84,7 @@ pub(super) fn answer(mut backend: String, server: &Counters, request: &HeaderMap
         text = plain(&text);
         "text/plain; version=0.0.4; charset=utf-8"
     };
-    answer::with_body(
+    reply::with_body(
         200,
         HeaderValue::from_static(content_type),
         text.into_bytes(),

@@ -12,10 +12,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 
-use super::MAX_MESSAGE_BYTES;
 use super::api::{LeaderInfo, MemberStatus, NodeStatus};
-use super::backend::{Backend, Consistency, Refusal};
+use super::backend::{Backend, Consistency};
+use super::limits::MAX_MESSAGE_BYTES;
 use super::read_answer::ReadResult;
+use super::refusal::Refusal;
 use crate::chat::{
     Action, Answer, ChatMessage, Digest, DigestAt, Outcome, Page, Query, QueryError, SessionKey,
     WriteError,

@@ -6,9 +6,9 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use hyper::body::{Body, Frame, SizeHint};
 
-use super::backend::Refusal;
 use super::memory::Held;
 use super::phase::Progress;
+use super::refusal::Refusal;
 
 /// The largest frame, in bytes. hyper copies each frame, and keeps a buffer of this size.
 const FRAME_BYTES: usize = 64 << 10;

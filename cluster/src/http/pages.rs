@@ -10,13 +10,13 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::answer::{self, Reply, SMALL, put_json};
 use super::api::{InboxMessage, Message};
-use super::backend::Refusal;
 use super::memory::{Memory, UNCOUNTED_BYTES};
 use super::outgoing::{NextPiece, Outgoing, Piece};
 use super::problem::Failure;
 use super::read_answer::{MessageStream, Messages};
+use super::refusal::Refusal;
+use super::reply::{self, Reply, SMALL, put_json};
 use crate::chat::ChatMessage;
 use crate::raft::LogIndex;
 
@@ -67,11 +67,11 @@ impl Pages {
             .await
             .map_err(|_| Refusal::DeadlineExceeded)??;
         if piece.next.is_none() {
-            return self.hold(answer::with_body(200, answer::JSON, piece.bytes));
+            return self.hold(reply::with_body(200, reply::JSON, piece.bytes));
         }
         let held = self.memory.take(MAX_PIECE_BYTES + page.held_bytes)?;
         let body = Outgoing::long(piece, held);
-        Ok(answer::with_body(200, answer::JSON, body))
+        Ok(reply::with_body(200, reply::JSON, body))
     }
 
     /// Counts the memory of an answer, unless it is short.
@@ -96,7 +96,7 @@ pub(super) fn short(
     for message in messages {
         page.put(message);
     }
-    answer::with_body(200, answer::JSON, page.finish(applied_index))
+    reply::with_body(200, reply::JSON, page.finish(applied_index))
 }
 
 /// Makes the next piece on a thread that may block.

@@ -4,10 +4,10 @@ use strum::{Display, EnumString};
 
 use super::action::check_name;
 use super::backend::Consistency;
+use super::limits::{DEFAULT_LIMIT, MAX_LIMIT};
 use super::number::id;
 use super::problem::{Failure, shown};
-use super::route::Read;
-use super::{DEFAULT_LIMIT, MAX_LIMIT};
+use super::route::{Read, Route};
 use crate::chat::{Page, Query};
 
 /// The name of a query parameter.
@@ -23,6 +23,27 @@ pub(super) enum Parameter {
     Index,
 }
 
+impl Parameter {
+    /// The query parameters that a route accepts.
+    fn accepted_by(route: Route) -> &'static [Parameter] {
+        use Parameter::{After, Before, Consistency, Index, Limit, MinIndex, Name};
+        match route {
+            Route::Read(Read::User | Read::Room) => &[Name, Consistency, MinIndex],
+            Route::Read(Read::Members { .. } | Read::Inbox { .. }) => {
+                &[After, Limit, Consistency, MinIndex]
+            }
+            Route::Read(Read::Messages { .. }) => &[After, Before, Limit, Consistency, MinIndex],
+            Route::Digest => &[Index],
+            Route::Write(_)
+            | Route::Change(_)
+            | Route::Status
+            | Route::Healthz
+            | Route::Readyz
+            | Route::Metrics => &[],
+        }
+    }
+}
+
 /// The values of a request's query parameters.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Parameters {
@@ -36,12 +57,13 @@ pub(super) struct Parameters {
 }
 
 impl Parameters {
-    /// Parses the query of a URI. Refuses parameters that are not `allowed`.
-    pub(super) fn parse(query: Option<&str>, allowed: &[Parameter]) -> Result<Self, Failure> {
+    /// Parses the query of a URI. Refuses parameters that the route does not accept.
+    pub(super) fn parse(query: Option<&str>, route: Route) -> Result<Self, Failure> {
         let mut parameters = Parameters::default();
         let Some(query) = query.filter(|query| !query.is_empty()) else {
             return Ok(parameters);
         };
+        let allowed = Parameter::accepted_by(route);
         for pair in query.split('&') {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let parameter = name.parse().ok();

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use hyper::header::{ALLOW, HeaderValue, RETRY_AFTER};
 
-use super::answer::{self, Reply};
 use super::api::{PROBLEM_PREFIX, Problem};
-use super::backend::Refusal;
+use super::refusal::Refusal;
+use super::reply::{self, Reply};
 use crate::chat::{QueryError, WriteError};
 use crate::raft::LogIndex;
 
@@ -205,12 +205,12 @@ impl Failure {
             first_seq: self.first_seq,
             cursor: self.cursor.map(|cursor| cursor.to_string()),
         };
-        (self.kind.status, answer::to_json(&problem))
+        (self.kind.status, reply::to_json(&problem))
     }
 
     pub(super) fn into_response(self) -> Reply {
         let (status, body) = self.document();
-        let mut response = answer::with_body(status, answer::PROBLEM_JSON, body);
+        let mut response = reply::with_body(status, reply::PROBLEM_JSON, body);
         if status == 503 {
             response
                 .headers_mut()

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::Refusal;
+use super::refusal::Refusal;
 use crate::chat::{Answer, ChatMessage, QueryError};
 use crate::raft::LogIndex;
 

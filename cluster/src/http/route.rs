@@ -5,10 +5,9 @@
 
 use hyper::Method;
 
-use super::members::Target;
 use super::number::id;
-use super::parameters::Parameter;
 use super::problem::{self, Failure, shown};
+use crate::raft::NodeId;
 
 /// What the server does for a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +56,14 @@ pub(super) enum Write {
     CreateRoom,
     JoinRoom { room_id: u64, user_id: u64 },
     SendMessage { room_id: u64 },
+}
+
+/// A change of the cluster's members. Its body has the rest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Target {
+    PutMember(NodeId),
+    RemoveMember(NodeId),
+    Leader,
 }
 
 /// The methods that a path supports, with their routes. HEAD goes with GET.
@@ -150,24 +157,12 @@ impl Route {
         };
         route.ok_or_else(|| Failure::method_not_allowed(method, allow))
     }
+}
 
-    /// The query parameters that the route accepts.
-    pub(super) fn parameters(self) -> &'static [Parameter] {
-        use Parameter::{After, Before, Consistency, Index, Limit, MinIndex, Name};
-        match self {
-            Route::Read(Read::User | Read::Room) => &[Name, Consistency, MinIndex],
-            Route::Read(Read::Members { .. } | Read::Inbox { .. }) => {
-                &[After, Limit, Consistency, MinIndex]
-            }
-            Route::Read(Read::Messages { .. }) => &[After, Before, Limit, Consistency, MinIndex],
-            Route::Digest => &[Index],
-            Route::Write(_)
-            | Route::Change(_)
-            | Route::Status
-            | Route::Healthz
-            | Route::Readyz
-            | Route::Metrics => &[],
-        }
+impl Target {
+    /// Whether the request has a JSON body.
+    pub(super) fn has_body(self) -> bool {
+        !matches!(self, Target::RemoveMember(_))
     }
 }
 

@@ -41,7 +41,7 @@ pub(super) struct SegmentIndex {
 
 /// Where to start reading for an entry.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct ReadStart {
     pub(super) segment: SegmentId,
     /// The offset of the record of entry `index`.
     pub(super) offset: u64,
@@ -92,7 +92,7 @@ impl Index {
     }
 
     /// The place from which to read entry `index`; none if the log does not hold it.
-    pub(super) fn find(&self, index: LogIndex) -> Option<Place> {
+    pub(super) fn find(&self, index: LogIndex) -> Option<ReadStart> {
         if index <= self.base || index > self.limit {
             return None;
         }
@@ -114,7 +114,7 @@ impl Index {
             .into_iter()
             .flatten()
             .fold(self.limit, |until, first| until.min(first - 1));
-        Some(Place {
+        Some(ReadStart {
             segment: segment.id,
             offset: u64::from(anchor.offset),
             index: anchor.index,

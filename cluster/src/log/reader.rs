@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use super::LogError;
 use super::files::Window;
-use super::index::{Beginning, Index, Place, SPACING_BYTES};
+use super::index::{Beginning, Index, ReadStart, SPACING_BYTES};
 use super::segment::{self, BATCH_HEADER_BYTES, BatchHeader, Record, RecordHeader, starts_batch};
 use crate::env::{Disk, DiskFile};
 use crate::raft::{Entry, LogIndex, Term};
@@ -107,8 +107,8 @@ impl LogReader {
         let mut epoch = None;
         while walk.next <= last && !walk.full {
             // This is a separate statement, so that the lock is released before the file is read.
-            let place = self.shared.index().find(walk.next);
-            let Some(place) = place else {
+            let start = self.shared.index().find(walk.next);
+            let Some(start) = start else {
                 if walk.entries.is_empty() {
                     return Err(LogError::NotThere(first));
                 }
@@ -116,15 +116,15 @@ impl LogReader {
             };
             // Entries were superseded since the last look-up, so the next ones may not continue those
             // that were already read.
-            if *epoch.get_or_insert(place.epoch) != place.epoch && !walk.entries.is_empty() {
+            if *epoch.get_or_insert(start.epoch) != start.epoch && !walk.entries.is_empty() {
                 break;
             }
-            epoch = Some(place.epoch);
+            epoch = Some(start.epoch);
             let path = self
                 .shared
                 .dir
-                .join(segment::file_name(place.segment.sequence));
-            let file = match self.shared.file(place.segment.sequence, &path) {
+                .join(segment::file_name(start.segment.sequence));
+            let file = match self.shared.file(start.segment.sequence, &path) {
                 // The segment was removed since the look-up.
                 Err(LogError::Io { source, .. })
                     if source.kind() == ErrorKind::NotFound
@@ -134,7 +134,7 @@ impl LogReader {
                 }
                 file => file?,
             };
-            walk.read_segment(file.as_ref(), &path, &place)?;
+            walk.read_segment(file.as_ref(), &path, &start)?;
         }
         Ok(walk.entries)
     }
@@ -184,27 +184,27 @@ impl Walk {
         &mut self,
         file: &dyn DiskFile,
         path: &Path,
-        place: &Place,
+        start: &ReadStart,
     ) -> Result<(), LogError> {
         let corrupt = |offset: u64, what: String| LogError::Corrupt {
             path: path.to_owned(),
             offset,
             what,
         };
-        let salt = place.segment.salt;
+        let salt = start.segment.salt;
         let unit = self
             .bytes_left
             .saturating_add(MIN_READ_BYTES)
             .min(MAX_READ_BYTES);
-        let mut window = Window::new(file, path, place.end, unit);
-        let mut offset = place.offset;
-        let mut expected = place.index;
-        let last = self.last.min(place.until);
+        let mut window = Window::new(file, path, start.end, unit);
+        let mut offset = start.offset;
+        let mut expected = start.index;
+        let last = self.last.min(start.until);
         while expected <= last {
             let too_short = || corrupt(offset, format!("entry {expected} is cut off"));
-            let start = window.peek(offset, RecordHeader::BYTES)?;
-            let start = start.ok_or_else(too_short)?;
-            if starts_batch(start) {
+            let bytes = window.peek(offset, RecordHeader::BYTES)?;
+            let bytes = bytes.ok_or_else(too_short)?;
+            if starts_batch(bytes) {
                 let header = window.peek(offset, BATCH_HEADER_BYTES)?;
                 if BatchHeader::parse(salt, header.ok_or_else(too_short)?).is_none() {
                     let what = format!("the batch before entry {expected} has a bad header");
@@ -213,7 +213,7 @@ impl Walk {
                 offset += BATCH_HEADER_BYTES as u64;
                 continue;
             }
-            let header = RecordHeader::parse(start);
+            let header = RecordHeader::parse(bytes);
             let record = window.get(offset, header.record_bytes())?;
             let content = record.ok_or_else(too_short)?.split_off(RecordHeader::BYTES);
             if !header.verifies(salt, &content) {

@@ -56,7 +56,7 @@ pub(super) fn command(
 ) -> Command {
     let id = member.replica.id;
     let mut command = telegraft(&options.binary, id, network);
-    let listen = member.place.listen.to_string();
+    let listen = member.reservation.listen.to_string();
     let http_threads = options
         .http_threads
         .unwrap_or_else(|| http_threads(members.len()));
@@ -68,7 +68,7 @@ pub(super) fn command(
             command
                 .args(["node", "--id", &id.to_string()])
                 .args(["--listen", &listen])
-                .args(["--peer-listen", &member.place.peer_listen.to_string()]);
+                .args(["--peer-listen", &member.reservation.peer_listen.to_string()]);
             if known.joined.contains_key(&id) {
                 let others = members.iter().filter(|other| other.replica.id != id);
                 let urls: Vec<&str> = others.map(|other| other.replica.url.as_str()).collect();

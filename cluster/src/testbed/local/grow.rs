@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use super::place::Place;
 use super::ports::{self, PortLease, PortPair};
+use super::reservation::Reservation;
 use super::steer::stop_process;
 use super::{Links, LocalCluster, LocalError, Member, Replica, System, layout};
 use crate::http::NodeStatus;
@@ -106,11 +106,11 @@ impl LocalCluster {
                 "replicas can only join a cluster of telegraft with direct links",
             ));
         }
-        let place = Place::of_pair(pair, None);
+        let reservation = Reservation::of_pair(pair, None);
         self.known.removed.remove(&id);
-        self.known.joined.insert(id, place.addresses());
+        self.known.joined.insert(id, reservation.addresses());
         layout::store(&options.data_dir, &self.known)?;
-        self.members.push(Member::new(options, id, place)?);
+        self.members.push(Member::new(options, id, reservation)?);
         let index = self.members.len() - 1;
         self.spawn(index)?;
         Ok(self.members[index].replica.clone())

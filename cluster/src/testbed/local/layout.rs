@@ -26,10 +26,10 @@ struct Version {
 struct Layout {
     schema_version: u32,
     /// The replicas with which the cluster began.
-    replicas: Vec<Place>,
+    replicas: Vec<RecordedReplica>,
     /// Those that joined later. Earlier versions do not start them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    joined: Vec<Place>,
+    joined: Vec<RecordedReplica>,
     /// Those that were removed. They are not started any more.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     removed: BTreeSet<NodeId>,
@@ -46,8 +46,9 @@ pub(super) struct Known {
     pub(super) removed: BTreeSet<NodeId>,
 }
 
+/// A replica in the file.
 #[derive(Debug, Serialize, Deserialize)]
-struct Place {
+struct RecordedReplica {
     id: NodeId,
     listen: SocketAddr,
     peer_listen: SocketAddr,
@@ -77,21 +78,23 @@ pub(super) fn load(dir: &Path, replicas: usize) -> Result<Option<Known>, LocalEr
     }
     let layout: Layout = serde_json::from_slice(&bytes).map_err(invalid)?;
     check(&layout, &path, replicas)?;
-    let addresses = |place: &Place| Addresses {
-        listen: place.listen,
-        peer_listen: place.peer_listen,
+    let addresses = |recorded: &RecordedReplica| Addresses {
+        listen: recorded.listen,
+        peer_listen: recorded.peer_listen,
     };
     let joined = layout.joined.iter();
     Ok(Some(Known {
         founders: layout.replicas.iter().map(addresses).collect(),
-        joined: joined.map(|place| (place.id, addresses(place))).collect(),
+        joined: joined
+            .map(|recorded| (recorded.id, addresses(recorded)))
+            .collect(),
         removed: layout.removed,
     }))
 }
 
 /// Writes the addresses of the replicas in `dir`.
 pub(super) fn store(dir: &Path, known: &Known) -> Result<(), LocalError> {
-    let place = |(id, addresses): (NodeId, &Addresses)| Place {
+    let recorded = |(id, addresses): (NodeId, &Addresses)| RecordedReplica {
         id,
         listen: addresses.listen,
         peer_listen: addresses.peer_listen,
@@ -99,8 +102,8 @@ pub(super) fn store(dir: &Path, known: &Known) -> Result<(), LocalError> {
     let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
     let layout = Layout {
         schema_version: SCHEMA_VERSION,
-        replicas: (1..).zip(&known.founders).map(place).collect(),
-        joined: joined.map(place).collect(),
+        replicas: (1..).zip(&known.founders).map(recorded).collect(),
+        joined: joined.map(recorded).collect(),
         removed: known.removed.clone(),
     };
     let text = serde_json::to_vec_pretty(&layout).expect("a layout is plain data");
@@ -142,7 +145,7 @@ fn check(layout: &Layout, path: &Path, replicas: usize) -> Result<(), LocalError
     }
     if !(1..)
         .zip(&layout.replicas)
-        .all(|(id, place)| place.id == id)
+        .all(|(id, recorded)| recorded.id == id)
     {
         let text = format!("{}: the replicas are not numbered from 1", path.display());
         return Err(LocalError::invalid(text));
@@ -173,10 +176,10 @@ mod tests {
 
     #[test]
     fn the_first_format_is_read_and_a_later_one_is_refused_with_its_version() {
-        let places = load_text(FORMAT_1).expect("it is read").expect("it exists");
-        assert_eq!(places.founders[0].listen.port(), 8351);
-        assert_eq!(places.founders[0].peer_listen.port(), 9351);
-        assert!(places.joined.is_empty() && places.removed.is_empty());
+        let known = load_text(FORMAT_1).expect("it is read").expect("it exists");
+        assert_eq!(known.founders[0].listen.port(), 8351);
+        assert_eq!(known.founders[0].peer_listen.port(), 9351);
+        assert!(known.joined.is_empty() && known.removed.is_empty());
         let later = r#"{"schema_version": 2, "members": []}"#;
         let error = load_text(later).expect_err("it is of a later version");
         for part in [

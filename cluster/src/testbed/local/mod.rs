@@ -11,12 +11,12 @@ mod links;
 mod lock;
 mod namespaces;
 mod options;
-mod place;
 mod ports;
 mod probe;
 mod process;
 mod program;
 mod ready;
+mod reservation;
 mod steer;
 
 use std::path::PathBuf;
@@ -40,8 +40,8 @@ use disks::SmallDisk;
 use layout::Known;
 use links::{FaultLinks, Proxy};
 use namespaces::Network;
-use place::{Assigned, Place};
 use process::Process;
+use reservation::{Assigned, Reservation};
 use steer::{kill, stop_process};
 
 use crate::client::ReplicaClient;
@@ -89,7 +89,7 @@ struct Member {
     process: Option<Process>,
     /// Declared after `process`, which writes to this disk, so that it is dropped later.
     disk: Option<SmallDisk>,
-    place: Place,
+    reservation: Reservation,
     log: PathBuf,
     /// Whether the cluster has named it as a member.
     was_member: bool,
@@ -125,13 +125,15 @@ impl LocalCluster {
             && !options.data_dir.exists();
         let options = options::absolute(options)?;
         let Assigned {
-            places,
+            reservations,
             network,
             known,
-        } = place::assign(&options)?;
+        } = reservation::assign(&options)?;
         let fault_links = match options.links {
             Links::Faulty { seed } => {
-                let routes = places.iter().map(|(id, place)| place.route(*id));
+                let routes = reservations
+                    .iter()
+                    .map(|(id, reservation)| reservation.route(*id));
                 let routes: Vec<_> = routes.collect();
                 let proxy = if extras.byte_proxies || options.program.is_some() {
                     Proxy::Bytes(Arc::default())
@@ -145,9 +147,9 @@ impl LocalCluster {
         if options.disk.is_some() {
             disks::remove_stale();
         }
-        let mut members = Vec::with_capacity(places.len());
-        for (id, place) in places {
-            members.push(Member::new(&options, id, place)?);
+        let mut members = Vec::with_capacity(reservations.len());
+        for (id, reservation) in reservations {
+            members.push(Member::new(&options, id, reservation)?);
         }
         let mut cluster = LocalCluster {
             // A kept connection would tie the cluster to one runtime, and count among a replica's clients.
@@ -276,20 +278,24 @@ impl LocalCluster {
 }
 
 impl Member {
-    fn new(options: &LocalOptions, id: NodeId, place: Place) -> Result<Self, LocalError> {
+    fn new(
+        options: &LocalOptions,
+        id: NodeId,
+        reservation: Reservation,
+    ) -> Result<Self, LocalError> {
         let data_dir = options.data_dir.join(format!("node-{id}"));
         let disk = options.disk.map(|limit| SmallDisk::mount(&data_dir, limit));
         Ok(Member {
             replica: Replica {
                 id,
-                url: format!("http://{}", place.listen),
-                peer: place.peer.to_string(),
+                url: format!("http://{}", reservation.listen),
+                peer: reservation.peer.to_string(),
                 pid: 0,
                 data_dir,
             },
             process: None,
             disk: disk.transpose()?,
-            place,
+            reservation,
             log: options.data_dir.join(format!("node-{id}.log")),
             was_member: false,
         })

@@ -60,7 +60,7 @@ impl LocalCluster {
         member: &Member,
     ) -> io::Result<Command> {
         let replica = Replica {
-            peer: member.place.peer_listen.to_string(),
+            peer: member.reservation.peer_listen.to_string(),
             ..member.replica.clone()
         };
         fs::create_dir_all(&replica.data_dir)?;
@@ -109,5 +109,93 @@ impl LocalCluster {
             }
             sleep(READY_POLL).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+    use std::sync::{Arc, Mutex};
+
+    use super::*;
+    use crate::testbed::local::{Links, LocalOptions};
+
+    /// Shells that write what they were given into a file, and then run a script.
+    #[derive(Debug)]
+    struct Shells {
+        directory: PathBuf,
+        /// For each start, the address that the peers dial and the one to bind.
+        addresses: Mutex<Vec<(String, String)>>,
+    }
+
+    impl Program for Shells {
+        fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
+            let listed = members.iter().find(|listed| listed.id == member.id);
+            let dialed = listed.expect("it is a member").peer.clone();
+            let mut addresses = self.addresses.lock().expect("nobody has panicked");
+            addresses.push((dialed, member.peer.clone()));
+            let on_sigterm = ["-", "'exit 1'", "'exit 2'"][member.id as usize - 1];
+            let script = format!(
+                "trap {on_sigterm} TERM; echo \"$GIVEN ${{HOME-none}}\" > new-{0}; mv new-{0} given-{0}; \
+                 while :; do sleep 0.01; done",
+                member.id
+            );
+            let mut command = Command::new("sh");
+            command.args(["-c", &script]).current_dir(&self.directory);
+            command.env("GIVEN", "set").env_remove("HOME");
+            Ok(command)
+        }
+
+        fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
+            Box::pin(async move {
+                for member in members {
+                    fs::metadata(self.directory.join(format!("given-{}", member.id)))?;
+                }
+                Ok(())
+            })
+        }
+    }
+
+    #[tokio::test]
+    async fn a_program_gets_its_surroundings_and_addresses_and_can_be_steered() {
+        let directory = tempfile::tempdir().expect("a directory");
+        // The shell stands in for the binary, and reads its subcommand as a script.
+        let companion = directory.path().join("companion");
+        fs::write(companion, "shift 3; exec \"$@\"").expect("it is writable");
+        let shells = Arc::new(Shells {
+            directory: directory.path().to_owned(),
+            addresses: Mutex::default(),
+        });
+        let options = LocalOptions {
+            links: Links::Faulty { seed: 1 },
+            program: Some(shells.clone()),
+            ..LocalOptions::new("sh", directory.path().join("data"))
+        };
+        let mut cluster = LocalCluster::start(options).await.expect("it starts");
+        let given = fs::read_to_string(directory.path().join("given-1"));
+        assert_eq!(given.expect("it is ready"), "set none\n");
+
+        cluster.pause(1).await.expect("it runs");
+        cluster.resume(1).await.expect("it runs");
+        cluster.kill(1).await.expect("it runs");
+        cluster.restart(1).await.expect("it is gone");
+        let addresses = shells
+            .addresses
+            .lock()
+            .expect("nobody has panicked")
+            .clone();
+        assert!(addresses.iter().all(|(dialed, bound)| dialed != bound));
+        assert_eq!(addresses[3], addresses[0]);
+        let dialers = cluster.fault_links.as_ref().and_then(|it| it.dialers());
+        let noted = dialers.expect("the proxies pass bytes").pids()[&1];
+        assert_eq!(noted, cluster.replicas()[0].pid);
+
+        cluster.terminate(1).await.expect("the signal ends it");
+        cluster.terminate(2).await.expect("it exits with 1");
+        let error = cluster.terminate(3).await.expect_err("it exits with 2");
+        assert!(
+            error.to_string().contains("did not stop cleanly"),
+            "{error}"
+        );
     }
 }

@@ -13,7 +13,7 @@ use crate::raft::NodeId;
 /// The addresses of a replica. They are reserved as long as the cluster exists, even while the
 /// replica is down.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct Reservation {
     /// The address for clients.
     pub(super) listen: SocketAddr,
     /// The address that its peers use: its own, or that of its proxy.
@@ -23,10 +23,10 @@ pub(super) struct Place {
     _leases: Vec<PortLease>,
 }
 
-impl Place {
+impl Reservation {
     pub(super) fn of_pair(pair: PortPair, behind_proxy: Option<PortLease>) -> Self {
         let peer = pair.peer_listen.address();
-        Place {
+        Reservation {
             listen: pair.listen.address(),
             peer,
             peer_listen: behind_proxy.as_ref().map_or(peer, PortLease::address),
@@ -58,7 +58,7 @@ impl Place {
 #[derive(Debug)]
 pub(super) struct Assigned {
     /// Those of the replicas to start.
-    pub(super) places: Vec<(NodeId, Place)>,
+    pub(super) reservations: Vec<(NodeId, Reservation)>,
     pub(super) network: Option<Network>,
     /// What `cluster.json` records.
     pub(super) known: Known,
@@ -67,9 +67,9 @@ pub(super) struct Assigned {
 impl Assigned {
     /// The addresses of a cluster without `cluster.json`.
     fn fresh(options: &LocalOptions, replicas: usize) -> Result<Self, LocalError> {
-        let (places, network) = reserve(options, None, replicas)?;
+        let (reservations, network) = reserve(options, None, replicas)?;
         Ok(Assigned {
-            places: (1..).zip(places).collect(),
+            reservations: (1..).zip(reservations).collect(),
             network,
             known: Known::default(),
         })
@@ -97,7 +97,7 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
         let founders = &known.founders;
         if founders
             .iter()
-            .any(|place| place.peer_listen.ip().is_loopback() == in_namespaces)
+            .any(|founder| founder.peer_listen.ip().is_loopback() == in_namespaces)
         {
             return Err(LocalError::invalid(format!(
                 "{} belongs to a cluster {} network namespaces, and its logs hold the addresses: \
@@ -116,20 +116,20 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
         )));
     }
     let founders = known.as_ref().map(|known| known.founders.clone());
-    let (places, network) = reserve(options, founders, options.replicas)?;
-    let mut places: BTreeMap<NodeId, Place> = (1..).zip(places).collect();
+    let (reservations, network) = reserve(options, founders, options.replicas)?;
+    let mut reservations: BTreeMap<NodeId, Reservation> = (1..).zip(reservations).collect();
     let known = match known {
         Some(known) => {
-            places.retain(|id, _| !known.removed.contains(id));
+            reservations.retain(|id, _| !known.removed.contains(id));
             let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
             let pairs = take_known(options, joined)?;
             let joined = known.joined.keys().copied();
-            places.extend(joined.zip(on_loopback(pairs, Vec::new())));
+            reservations.extend(joined.zip(on_loopback(pairs, Vec::new())));
             known
         }
         None => {
             let known = Known {
-                founders: places.values().map(Place::addresses).collect(),
+                founders: reservations.values().map(Reservation::addresses).collect(),
                 ..Known::default()
             };
             layout::store(dir, &known)?;
@@ -137,7 +137,7 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
         }
     };
     Ok(Assigned {
-        places: places.into_iter().collect(),
+        reservations: reservations.into_iter().collect(),
         network,
         known,
     })
@@ -148,16 +148,16 @@ fn reserve(
     options: &LocalOptions,
     founders: Option<Vec<Addresses>>,
     replicas: usize,
-) -> Result<(Vec<Place>, Option<Network>), LocalError> {
+) -> Result<(Vec<Reservation>, Option<Network>), LocalError> {
     if options.links == Links::Namespaces {
         let (network, addresses) = Network::lease(founders, replicas)?;
-        let places = addresses.into_iter().map(|addresses| Place {
+        let reservations = addresses.into_iter().map(|addresses| Reservation {
             listen: addresses.listen,
             peer: addresses.peer_listen,
             peer_listen: addresses.peer_listen,
             _leases: Vec::new(),
         });
-        Ok((places.collect(), Some(network)))
+        Ok((reservations.collect(), Some(network)))
     } else {
         let pairs = match founders {
             Some(founders) => take_known(options, (1..).zip(&founders))?,
@@ -171,11 +171,11 @@ fn reserve(
     }
 }
 
-fn on_loopback(pairs: Vec<PortPair>, behind_proxies: Vec<PortLease>) -> Vec<Place> {
+fn on_loopback(pairs: Vec<PortPair>, behind_proxies: Vec<PortLease>) -> Vec<Reservation> {
     let mut behind_proxies = behind_proxies.into_iter();
-    let places = pairs.into_iter();
-    places
-        .map(|pair| Place::of_pair(pair, behind_proxies.next()))
+    let reservations = pairs.into_iter();
+    reservations
+        .map(|pair| Reservation::of_pair(pair, behind_proxies.next()))
         .collect()
 }
 
@@ -183,8 +183,8 @@ fn take_known<'a>(
     options: &LocalOptions,
     known: impl Iterator<Item = (NodeId, &'a Addresses)>,
 ) -> Result<Vec<PortPair>, LocalError> {
-    let take = |(id, place): (NodeId, &Addresses)| {
-        ports::take_exactly(place.listen, place.peer_listen).map_err(|taken| {
+    let take = |(id, known): (NodeId, &Addresses)| {
+        ports::take_exactly(known.listen, known.peer_listen).map_err(|taken| {
             LocalError::unavailable(format!(
                 "replica {id} needs its address {taken} again (see {}), but that is taken: by this \
                  cluster, which already runs, by another cluster or by another program",
