@@ -11,8 +11,8 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_loadgen::results::BuildInfo;
 use telegraft_loadgen::suite::{ConditionOverrides, Overrides, System, Targets};
-use telegraft_loadgen::trace::Columns;
-use telegraft_loadgen::values::{
+use telegraft_loadgen::workload::trace::Columns;
+use telegraft_loadgen::workload::units::{
     ValueError, parse_count, parse_duration, parse_number, parse_size,
 };
 
@@ -206,7 +206,11 @@ pub(crate) fn build() -> BuildInfo {
 
 /// Parses one of Telegraft's own systems. Describes the choices in the help.
 pub(crate) fn system() -> impl TypedValueParser<Value = System> {
-    among(System::ALL.into_iter().filter(|system| !system.is_other()))
+    among(
+        System::ALL
+            .into_iter()
+            .filter(|system| system.driver().package().is_none()),
+    )
 }
 
 /// Parses a system to measure. Describes the choices in the help.
@@ -215,16 +219,9 @@ pub(crate) fn all_systems() -> impl TypedValueParser<Value = System> {
 }
 
 fn among(systems: impl IntoIterator<Item = System>) -> impl TypedValueParser<Value = System> {
-    let names = systems.into_iter().map(|system| {
-        PossibleValue::new(system.name()).help(match system {
-            System::Telegraft => "The chat cluster",
-            System::Null => {
-                "The same HTTP server with nothing behind it: the highest rate possible"
-            }
-            System::Etcd => "A cluster of etcd, if it is installed",
-            System::Nats => "A cluster of NATS with JetStream, if it is installed",
-        })
-    });
+    let described =
+        |system: System| PossibleValue::new(system.name()).help(system.driver().description());
+    let names = systems.into_iter().map(described);
     PossibleValuesParser::new(names).try_map(|name| name.parse::<System>())
 }
 

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use telegraft_loadgen::bench::{self, Job, Outcome};
+use telegraft_loadgen::driver::Programs;
+use telegraft_loadgen::jobs::bench::{self, Job, Outcome};
 use telegraft_loadgen::suite::{Overrides, System};
-use telegraft_loadgen::systems::Programs;
 
 use crate::args::{self, LoadArgs, ReplicaArgs};
 use crate::conditions::ConditionArgs;

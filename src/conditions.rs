@@ -8,7 +8,7 @@ use telegraft_cluster::testbed::conditions::{
     Conditions, MAX_ROUND_TRIP, MAX_SYNC_TIME, MIN_BYTES_PER_S,
 };
 use telegraft_loadgen::suite::{self, ConditionOverrides, Distance};
-use telegraft_loadgen::values::{ValueError, duration_text, parse_duration, parse_size};
+use telegraft_loadgen::workload::units::{ValueError, duration_text, parse_duration, parse_size};
 
 /// What replicas pretend to have. Without these options, they have the network and the disk of this machine.
 #[derive(Clone, Copy, Debug, clap::Args)]

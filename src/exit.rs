@@ -9,8 +9,8 @@ use telegraft_cluster::local::LocalError;
 use telegraft_cluster::node::NodeError;
 use telegraft_cluster::say;
 use telegraft_history::export::ExportError;
-use telegraft_loadgen::job::JobError;
-use telegraft_loadgen::stress::StressError;
+use telegraft_loadgen::jobs::JobError;
+use telegraft_loadgen::jobs::stress::StressError;
 
 use crate::admin::RequestError;
 

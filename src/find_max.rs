@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use telegraft_analysis::report::Draft;
-use telegraft_loadgen::find_max::Limit;
-use telegraft_loadgen::find_max::job::{self, Job, Outcome};
+use telegraft_loadgen::driver::telegraft::target::parse_target;
+use telegraft_loadgen::jobs::find_max::Limit;
+use telegraft_loadgen::jobs::find_max::job::{self, Job, Outcome};
 use telegraft_loadgen::suite::System;
-use telegraft_loadgen::target::parse_target;
-use telegraft_loadgen::values::parse_duration;
+use telegraft_loadgen::workload::units::parse_duration;
 
 use crate::args::{self, Format, ReplicaArgs, RunArgs};
 use crate::conditions::ConditionArgs;

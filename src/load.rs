@@ -2,13 +2,13 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use telegraft_loadgen::audit;
-use telegraft_loadgen::job;
-use telegraft_loadgen::load::{self, Job, Outcome};
-use telegraft_loadgen::plan::Share;
+use telegraft_loadgen::check::audit;
+use telegraft_loadgen::driver::telegraft::target::parse_target;
+use telegraft_loadgen::jobs;
+use telegraft_loadgen::jobs::load::{self, Job, Outcome};
 use telegraft_loadgen::results::utc;
 use telegraft_loadgen::suite::System;
-use telegraft_loadgen::target::parse_target;
+use telegraft_loadgen::workload::plan::Share;
 
 use crate::args::{self, LoadArgs};
 use crate::exit::{Exit, Failure};
@@ -109,7 +109,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let workload = args.workload.unwrap_or_else(|| "write-heavy".to_owned());
     if args.explain {
         let suite = load::single_run_suite(&workload, &overrides).map_err(Failure::usage)?;
-        output::print(&job::explain(&suite, &overrides)?)?;
+        output::print(&jobs::explain(&suite, &overrides)?)?;
         return Ok(Exit::Done);
     }
     let quiet = args.output.quiet;

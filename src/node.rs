@@ -10,8 +10,8 @@ use telegraft_cluster::http::api::FullStatus;
 use telegraft_cluster::log::{Durability, LogError};
 use telegraft_cluster::node::{self, Mailbox, MoreOptions, NodeError, NodeOptions};
 use telegraft_cluster::testbed::conditions::Conditions;
-use telegraft_loadgen::target::parse_target;
-use telegraft_loadgen::values::parse_duration;
+use telegraft_loadgen::driver::telegraft::target::parse_target;
+use telegraft_loadgen::workload::units::parse_duration;
 use tokio::runtime::Handle;
 
 use crate::admin::{Remote, RequestError};

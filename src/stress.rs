@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::node::Mailbox;
-use telegraft_loadgen::stress::{self, FaultKind, Job, Judgement, MoreOptions, Outcome};
-use telegraft_loadgen::values::parse_duration;
+use telegraft_loadgen::jobs::stress::{self, FaultKind, Job, Judgement, MoreOptions, Outcome};
+use telegraft_loadgen::workload::units::parse_duration;
 
 use crate::args::{self, Format};
 use crate::exit::{Exit, Failure};

@@ -15,7 +15,7 @@ use crate::timeline::Timeline;
 /// Precedes the missing rows and shards in a verdict.
 pub(crate) const INCOMPLETE: &str = "incomplete: ";
 
-pub(crate) use telegraft_loadgen::run::MUCH_STOLEN;
+pub(crate) use telegraft_loadgen::jobs::run::MUCH_STOLEN;
 
 /// A run.
 #[derive(Clone, Debug)]

@@ -22,7 +22,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::{self, Report};
-use telegraft_loadgen::find_max::ProbeRow;
+use telegraft_loadgen::jobs::find_max::ProbeRow;
 use telegraft_loadgen::results::{
     ClusterRow, EventKind, EventRow, LatencyUs, ResultDir, SCHEMA_VERSION, StageRow,
 };

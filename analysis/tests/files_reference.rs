@@ -11,12 +11,12 @@ use std::path::Path;
 use serde::Serialize;
 use serde_json::Value;
 use telegraft_history::{Completion, Consistency, Op, Writer};
+use telegraft_loadgen::jobs::stress::StressVerdict;
 use telegraft_loadgen::plan::{Kind, Step};
 use telegraft_loadgen::results::{
     ClusterRow, Environment, EventRow, IntervalRow, LaterEnvironment, ProbeRow, Row, RunRow,
     StageRow,
 };
-use telegraft_loadgen::stress::StressVerdict;
 use telegraft_loadgen::trace::Recording;
 
 /// A file of the project.

@@ -27,16 +27,16 @@ use hyper_util::rt::TokioIo;
 use telegraft_cluster::http::api::IDEMPOTENCY_HEADER;
 use telegraft_cluster::http::{HttpOptions, Null, serve};
 use telegraft_cluster::local::cpu_seconds;
-use telegraft_loadgen::call::key;
-use telegraft_loadgen::client::Client;
+use telegraft_loadgen::driver::Endpoint;
+use telegraft_loadgen::driver::telegraft::call::key;
+use telegraft_loadgen::engine::client::Client;
+use telegraft_loadgen::engine::recorder::Window;
+use telegraft_loadgen::engine::world::Checks;
 use telegraft_loadgen::engine::{DRAIN, Stop};
-use telegraft_loadgen::plan::Share;
-use telegraft_loadgen::recorder::Window;
+use telegraft_loadgen::jobs::run::{Run, Scenario, Site};
 use telegraft_loadgen::results::{LogStorage, ReplicaMailbox, ResultDir};
-use telegraft_loadgen::routes::Endpoint;
-use telegraft_loadgen::run::{Place, Run, Scenario};
 use telegraft_loadgen::suite::{Overrides, System, load_workload};
-use telegraft_loadgen::world::Checks;
+use telegraft_loadgen::workload::plan::Share;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
@@ -150,6 +150,7 @@ impl Setting {
             durability: LogStorage::NoLog,
             mailbox: ReplicaMailbox::NoMailbox,
             cluster_conditions: None,
+            delay_by: None,
             client_rtt: Duration::ZERO,
             trial: 1,
             seed: 1,
@@ -162,8 +163,8 @@ impl Setting {
         }
     }
 
-    fn place(&self) -> Place<'_> {
-        Place {
+    fn site(&self) -> Site<'_> {
+        Site {
             endpoints: std::slice::from_ref(&self.endpoint),
             scraped: false,
             results: &self.results,
@@ -172,19 +173,19 @@ impl Setting {
     }
 
     async fn clients(&self, run: &Run) -> Vec<Client> {
-        let place = self.place();
-        let set_up = run.set_up(&self.scenario, &place, Instant::now());
+        let site = self.site();
+        let set_up = run.set_up(&self.scenario, &site, Instant::now());
         set_up.await.unwrap()
     }
 
     /// Runs the engine's closed loop with everything that it records.
     fn engine(&self) -> Speed {
         let run = self.run(WINDOW);
-        let place = self.place();
+        let site = self.site();
         let measured = runtime().block_on(async {
             let clients = self.clients(&run).await;
             let start = Instant::now();
-            run.load(&self.scenario, &place, clients, start, None, |_, _| {})
+            run.load(&self.scenario, &site, clients, start, None, |_, _| {})
                 .await
                 .unwrap()
         });

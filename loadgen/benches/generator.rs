@@ -10,14 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use telegraft_loadgen::call::Tries;
-use telegraft_loadgen::client::Outcome;
-use telegraft_loadgen::plan::{Kind, Source, Timeline};
-use telegraft_loadgen::recorder::{Recorder, Times, Window};
+use telegraft_loadgen::driver::Tries;
+use telegraft_loadgen::engine::client::Outcome;
+use telegraft_loadgen::engine::recorder::{Recorder, Times, Window};
 use telegraft_loadgen::run::Scenario;
 use telegraft_loadgen::stop::Stop;
 use telegraft_loadgen::suite::{Overrides, load_workload};
-use telegraft_loadgen::trace::{Recording, Trace};
+use telegraft_loadgen::workload::plan::{Kind, Source, Timeline};
+use telegraft_loadgen::workload::trace::{Recording, Trace};
 use tokio::time::Instant;
 
 /// An open workload with sends, reads and inboxes.

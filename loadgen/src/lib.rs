@@ -1,23 +1,6 @@
 //! The load generator of Telegraft. It runs chat workloads against a cluster, measures every operation,
 //! checks the answers, and writes the results.
 //!
-//! # The way of a run
-//!
-//! 1. [`suite`] reads the workload from its file and applies the options of the command line.
-//! 2. [`plan`] derives the operations from the workload and a seed: the user, room, size and due time of
-//!    each. The random numbers come from [`draw`]. A replay takes the operations from a recording ([`trace`]).
-//! 3. [`setup`] creates users, rooms, memberships and the first messages, and opens a session for each client.
-//! 4. [`engine`] runs the clients on several threads. A [`client`] does its operations one after the other and
-//!    checks every answer. [`routes`] chooses the replica, and [`call`] sends the request and retries it.
-//! 5. [`recorder`] counts and measures the operations on each thread. [`collect`] adds up the threads second by
-//!    second, while [`scrape`] asks the replicas for their metrics.
-//! 6. [`audit`] reads every message from every replica, and compares them with those that were acknowledged.
-//! 7. [`run`] decides whether the run counts, with the help of [`steady`] and [`slo`], and writes the rows to the
-//!    result directory ([`results`]).
-//!
-//! Each command has a module that decides which runs to make: [`bench`](mod@bench), [`load`], [`find_max`] and
-//! [`stress`]. [`job`] has what they share.
-//!
 //! # Entry points for other programs
 //!
 //! | item | purpose | example |
@@ -28,45 +11,79 @@
 //! | [`results::ResultDir`] | read the results | `load_cluster` |
 //! | [`trace::Trace`] | read a recording | `read_recording` |
 //!
-//! The examples are in `loadgen/examples/`. These items stay compatible with them. All others are public for
+//! The examples are in `loadgen/examples/`. These items stay compatible with them. Hidden items are public for
 //! the `telegraft` program, the analysis and the tests, and may change.
+//!
+//! # Modules
+//!
+//! Each module uses only those above it in this table. `ARCHITECTURE.md` follows a run through them.
+//!
+//! | module | subject |
+//! |---|---|
+//! | `csv_reader`, `stop` | CSV files as people save them; the signal that ends a load early |
+//! | `workload` | what clients do and when: settings, plans, random draws, recordings |
+//! | `driver` | the systems: how each starts, sends and reads, and what it promises |
+//! | `launch` | the processes of a cluster, and their links |
+//! | [`suite`] | the files that say which systems run which workloads |
+//! | [`results`] | the result files |
+//! | `scrape` | the replicas' metrics during a load |
+//! | `engine` | the clients, their threads, and the measurements |
+//! | `check` | the audit, the sync check, steadiness and SLOs |
+//! | `faults` | schedules of faults, and the injector |
+//! | `jobs` | the lifecycle of a run; `bench`, `load`, `find-max` and `stress` |
 
 #![warn(
     clippy::print_stderr,
     reason = "it panics when stderr cannot be written: use `say!`"
 )]
 
-pub mod audit;
-pub mod bench;
-pub mod body;
-pub mod call;
-pub mod client;
-pub mod collect;
-pub mod connections;
-pub mod descriptors;
-pub mod draw;
+#[doc(hidden)]
+pub mod check;
+mod csv_reader;
+#[doc(hidden)]
+pub mod driver;
+#[doc(hidden)]
 pub mod engine;
-pub mod find_max;
-pub mod findings;
-pub mod job;
-pub mod ledger;
-pub mod load;
-mod members;
-pub mod plan;
-pub mod recorder;
+mod faults;
+#[doc(hidden)]
+pub mod jobs;
+mod launch;
 pub mod results;
-pub mod routes;
-pub mod run;
+#[doc(hidden)]
 pub mod scrape;
-pub mod setup;
-mod sheet;
-pub mod slo;
-pub mod steady;
-pub mod stop;
-pub mod stress;
+mod stop;
 pub mod suite;
-pub mod systems;
-pub mod target;
-pub mod trace;
-pub mod values;
-pub mod world;
+#[doc(hidden)]
+pub mod workload;
+
+/// The result of the audit after a load.
+pub mod audit {
+    pub use crate::check::audit::Verdict;
+    pub use crate::engine::findings::Findings;
+}
+
+/// The errors of a load.
+pub mod job {
+    pub use crate::jobs::JobError;
+}
+
+/// One run on a cluster that is already up.
+pub mod load {
+    pub use crate::jobs::load::{Job, Outcome, run};
+}
+
+/// The operations of a workload.
+pub mod plan {
+    pub use crate::workload::plan::{Kind, Share, Step, Timeline};
+}
+
+/// A workload that is ready to run, and the verdict of a run.
+pub mod run {
+    pub use crate::jobs::run::{Flaw, Judgement, RunError};
+    pub use crate::workload::{Scenario, ScenarioError};
+}
+
+/// Recordings of chat traffic.
+pub mod trace {
+    pub use crate::workload::trace::{Columns, Selection, Trace, TraceError};
+}

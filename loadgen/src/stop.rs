@@ -49,6 +49,14 @@ impl Stop {
         work.await
     }
 
+    /// Returns the output of `work`, or `None` if the load is stopped first.
+    pub(crate) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            done = work => Some(done),
+            () = self.stopped() => None,
+        }
+    }
+
     /// Completes once the load is stopped.
     pub async fn stopped(&self) {
         let mut notified = pin!(self.0.waiters.notified());

@@ -22,9 +22,9 @@ use std::time::Duration;
 use harness::{OtherProcesses, Plan, Ran, SleepProbe, alone, due, run, scenario};
 use hdrhistogram::Histogram;
 use server::Server;
-use telegraft_loadgen::draw::fit::{ks_distance, ks_p_value};
-use telegraft_loadgen::plan::Step;
 use telegraft_loadgen::results::LatencyUs;
+use telegraft_loadgen::workload::draw::fit::{ks_distance, ks_p_value};
+use telegraft_loadgen::workload::plan::Step;
 
 const SEED: u64 = 42;
 /// How long open operations may take after the window. No test here needs longer.

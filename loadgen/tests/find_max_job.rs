@@ -12,9 +12,9 @@ use telegraft_cluster::http::{
     Backend, Consistency, HttpOptions, LeaderInfo, NodeStatus, Null, ReadResult, Refusal, serve,
 };
 use telegraft_cluster::raft::LogIndex;
-use telegraft_loadgen::find_max::job::{Job, Outcome, run};
-use telegraft_loadgen::find_max::{Limit, ProbeRow};
-use telegraft_loadgen::job::JobError;
+use telegraft_loadgen::jobs::JobError;
+use telegraft_loadgen::jobs::find_max::job::{Job, Outcome, run};
+use telegraft_loadgen::jobs::find_max::{Limit, ProbeRow};
 use telegraft_loadgen::results::{BuildInfo, ResultDir};
 use telegraft_loadgen::suite::{Overrides, System};
 use tempfile::TempDir;

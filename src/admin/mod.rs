@@ -13,7 +13,7 @@ use serde::Serialize;
 use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::http::{MemberStatus, NodeStatus};
 use telegraft_cluster::say;
-use telegraft_loadgen::target::parse_target;
+use telegraft_loadgen::driver::telegraft::target::parse_target;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};

@@ -7,8 +7,8 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use telegraft_analysis::export;
-use telegraft_loadgen::find_max::job::Outcome;
-use telegraft_loadgen::find_max::{FoundMax, Limit, Probe};
+use telegraft_loadgen::jobs::find_max::job::Outcome;
+use telegraft_loadgen::jobs::find_max::{FoundMax, Limit, Probe};
 use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 

@@ -8,8 +8,8 @@ use std::process::Command;
 use rustix::process::Signal;
 use telegraft_cluster::local::can_mount;
 use telegraft_history::{CheckOptions, check_file};
+use telegraft_loadgen::jobs::stress::{FaultKind, Judgement, StressVerdict};
 use telegraft_loadgen::results::EventKind;
-use telegraft_loadgen::stress::{FaultKind, Judgement, StressVerdict};
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};

@@ -5,8 +5,8 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use telegraft_loadgen::jobs::stress::StressVerdict;
 use telegraft_loadgen::results::{Problem, ResultsError, SCHEMA_VERSION};
-use telegraft_loadgen::stress::StressVerdict;
 
 use super::{Directory, check_file};
 use crate::stress::{Picture, Stress};

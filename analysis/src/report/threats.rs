@@ -12,8 +12,8 @@ use crate::pairing::{Pairs, pairs};
 use crate::run::MUCH_STOLEN;
 use crate::stats::MIN_TRIALS;
 use crate::summary::Group;
+use telegraft_loadgen::jobs::stress::FaultKind;
 use telegraft_loadgen::results::LogStorage;
-use telegraft_loadgen::stress::FaultKind;
 use telegraft_loadgen::suite::System;
 
 /// The duration from which on the load generator checks whether a run was steady.

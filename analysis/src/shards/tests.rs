@@ -1,8 +1,8 @@
 //! Compares merged rows with the row that a single generator would have written.
 
 use hdrhistogram::Histogram;
+use telegraft_loadgen::engine::recorder::Counts;
 use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::recorder::Counts;
 use telegraft_loadgen::results::{
     LogStorage, Operation, ReadConsistency, ReplicaMailbox, SteadyResult, latency_histogram,
 };

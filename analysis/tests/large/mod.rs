@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 use hdrhistogram::Histogram;
-use telegraft_loadgen::recorder::Counts;
+use telegraft_loadgen::engine::recorder::Counts;
 use telegraft_loadgen::results::{
     ArrivalModel, AuditResult, ClusterRow, IntervalRow, LogStorage, Operation, ReadConsistency,
     ReplicaMailbox, ResultDir, Row as _, RunRow, RunVerdict, SCHEMA_VERSION, SteadyResult, Tenths,

@@ -69,4 +69,4 @@ pub use options::{
 pub use recovery::Survivor;
 pub use run::{http_threads, run, run_in, run_with};
 pub use settings::{Limits, Mailbox, Retention, Settings};
-pub use start::{Running, start};
+pub use start::{ELECTION_TIMEOUT, Running, start};

@@ -34,7 +34,8 @@ use crate::raft::{Config, NodeId, Raft, Restored, Role, SparePace};
 /// How long a follower waits for its leader before it starts an election, at least. A failover may take
 /// two seconds, even if the first election is split. A busy machine delays messages by far less than
 /// this.
-pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
+#[doc(hidden)]
+pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// How often a leader sends heartbeats. Five of them may be late before a follower starts an election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between the pre-votes of a replica that its launcher has chosen as the first leader. Its peers are still

@@ -6,23 +6,31 @@
 //! that time it goes to an idle client; without one it waits (`queue.rs`). The queue stores no
 //! operations, because it can compute the due times again.
 
+pub mod client;
+pub mod collect;
+pub mod findings;
+pub mod ledger;
 mod queue;
+pub mod recorder;
+mod set_up;
 mod thread;
+pub mod world;
 
 use std::io;
 use std::time::Duration;
 
+pub use set_up::set_up;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
 use self::thread::Part;
-use crate::call::OPERATION_DEADLINE;
-use crate::client::Client;
-use crate::plan::{ClientPlan, Share, Timeline};
-use crate::recorder::{Second, Timing, Window, Writes};
+use crate::driver::OPERATION_DEADLINE;
+use crate::engine::client::Client;
+use crate::engine::recorder::{Second, Timing, Window, Writes};
 pub use crate::stop::Stop;
-use crate::trace::RecordingPart;
+use crate::workload::plan::{ClientPlan, Share, Timeline};
+use crate::workload::trace::RecordingPart;
 
 /// How long open operations may take after the window: each has an outcome by its deadline.
 pub const DRAIN: Duration = OPERATION_DEADLINE.saturating_add(Duration::from_secs(1));

@@ -1,6 +1,6 @@
 //! The due operations of one thread in an open loop, and its idle clients.
 
-use crate::plan::{Kind, Step, Timeline};
+use crate::workload::plan::{Kind, Step, Timeline};
 
 /// The queue between due times and clients. It stores no operations: two readers go through the same
 /// timeline, one to count what is due and one to take it. The operations between them are waiting.
@@ -116,9 +116,9 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::draw::Draws;
-    use crate::plan::{NO_ROOM, Source};
-    use crate::trace::Trace;
+    use crate::workload::draw::Draws;
+    use crate::workload::plan::{NO_ROOM, Source};
+    use crate::workload::trace::Trace;
 
     /// Creates a queue with operations that are due at these times: alternately sends and reads, each
     /// by another user.

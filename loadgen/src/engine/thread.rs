@@ -14,11 +14,11 @@ use tokio::time::{Instant, sleep_until};
 
 use super::queue::{Next, Queue};
 use super::{LoadError, Loaded, Stop};
-use crate::client::Client;
-use crate::connections::Connections;
-use crate::plan::{ClientPlan, Step, Timeline};
-use crate::recorder::{Recorder, Second, Times, Window};
-use crate::trace::RecordingPart;
+use crate::driver::Pool;
+use crate::engine::client::Client;
+use crate::engine::recorder::{Recorder, Second, Times, Window};
+use crate::workload::plan::{ClientPlan, Step, Timeline};
+use crate::workload::trace::RecordingPart;
 
 /// How long open operations may take after an interruption, when the user does not want to wait.
 const INTERRUPTED_DRAIN: Duration = Duration::from_secs(1);
@@ -100,7 +100,7 @@ impl Part {
     }
 
     async fn run(self) -> Result<Loaded, LoadError> {
-        let connections = Connections::default();
+        let pool = Pool::default();
         let timer = || Timer::new().map_err(LoadError::Timer);
         let recorder = Recorder::new(self.window, self.stop.clone(), self.timeline.is_some());
         let shared = Arc::new(Shared {
@@ -123,7 +123,7 @@ impl Part {
         }
         let mut running = JoinSet::new();
         for (place, (client, plan)) in self.clients.into_iter().enumerate() {
-            let client = client.moved_to(connections.clone());
+            let client = client.moved_to(&pool);
             running.spawn(client_main(client, plan, place, Arc::clone(&shared)));
         }
 

@@ -13,10 +13,9 @@ use super::environment::Environment;
 use super::error::{Problem, ResultsError};
 use super::hlog::{Hlog, HlogInterval, HlogRest, HlogWriter};
 use super::lock::DirectoryLock;
-use super::read;
 use super::rows::{ClusterRow, EventRow, IntervalRow, ProbeRow, RunRow, StageRow};
 use super::table::{self, Row, Rows};
-use super::{SCHEMA_VERSION, utc};
+use super::{SCHEMA_VERSION, read, utc};
 
 /// The most directories of one suite that can be created in one second.
 const MAX_SAME_SECOND: u32 = 100;

@@ -3,9 +3,8 @@
 use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::process;
-use std::thread;
 use std::time::{Duration, Instant, SystemTime};
+use std::{process, thread};
 
 use rustix::fs::{FallocateFlags, fallocate, fdatasync, statfs};
 use serde::{Deserialize, Serialize};

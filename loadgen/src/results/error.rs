@@ -1,11 +1,10 @@
 //! Errors of result files.
 
-use std::fmt;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fmt, io};
 
 use super::SCHEMA_VERSION;
-use crate::sheet::{Cause, Wrong};
+use crate::csv_reader::{Cause, Wrong};
 
 /// Why a result file could not be written, or not be read at all.
 #[derive(Debug, thiserror::Error)]

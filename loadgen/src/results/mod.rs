@@ -5,7 +5,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `directory.rs` | a result directory |
-//! | `rows/`, `words.rs` | the rows of the CSV files, and the words in their columns |
+//! | `rows/`, `keywords.rs` | the rows of the CSV files, and the words in their columns |
 //! | `table.rs`, `read.rs` | writing and reading the CSV files |
 //! | `hlog/` | the histogram logs |
 //! | `latencies.rs` | histograms in little memory |
@@ -19,6 +19,7 @@ mod directory;
 mod environment;
 mod error;
 mod hlog;
+mod keywords;
 mod latencies;
 mod later;
 mod lock;
@@ -28,7 +29,6 @@ mod resume;
 mod rows;
 mod table;
 pub mod utc;
-mod words;
 
 pub use directory::ResultDir;
 pub(crate) use environment::PROBE_FILE;
@@ -38,6 +38,10 @@ pub use hlog::{
     Hlog, HlogInterval, HlogRest, HlogWriter, MAX_LATENCY_US, SERVICE_SUFFIX, add,
     latency_histogram,
 };
+pub use keywords::{
+    ArrivalModel, AuditResult, DelayBy, EventKind, LogStorage, Operation, OrOther, ReadConsistency,
+    ReplicaMailbox, ReplicaRole, RunVerdict, SloResult, SteadyResult, Word,
+};
 pub use latencies::{Buckets, Latencies};
 pub use later::LaterEnvironment;
 pub use resume::Recorded;
@@ -45,10 +49,8 @@ pub use rows::{
     ClusterRow, EventRow, IntervalRow, LatencyUs, ProbeRow, RunRow, Shard, StageRow, Tenths,
 };
 pub use table::{BadValue, Row, Rows};
-pub use words::{
-    ArrivalModel, AuditResult, EventKind, LogStorage, Operation, OrOther, ReadConsistency,
-    ReplicaMailbox, ReplicaRole, RunVerdict, SloResult, SteadyResult, Word,
-};
+
+pub use crate::driver::{Promise, Promises};
 
 /// The format version of every file. Files of later versions are refused.
 pub const SCHEMA_VERSION: u32 = 1;

@@ -7,7 +7,7 @@ use std::path::Path;
 use super::error::{Problem, Reason, ResultsError, newer};
 use super::table::{Row, Rows};
 use super::{RunRow, SCHEMA_VERSION};
-use crate::sheet::{self, Cause, Failure, Wrong};
+use crate::csv_reader::{self, Cause, Failure, Wrong};
 
 /// The largest `runs.csv`, in bytes. Reports keep all its rows in memory. The largest suite writes
 /// 60,000 rows of about 430 bytes, a tenth of this.
@@ -115,15 +115,14 @@ fn rows<T: Row>(
     let path = directory.join(T::FILE);
     let failed = |error| ResultsError::io("read", &path)(error);
     let file = open(T::FILE, &path)?;
-    let mut sheet =
-        sheet::open(file, T::columns(), T::optional_columns()).map_err(
-            |failure| match failure {
-                Failure::Io(error) => failed(error),
-                Failure::Line(line, wrong) => ResultsError::unreadable(T::FILE, Some(line), wrong),
-            },
-        )?;
+    let mut sheet = csv_reader::open(file, T::columns(), T::optional_columns()).map_err(
+        |failure| match failure {
+            Failure::Io(error) => failed(error),
+            Failure::Line(line, wrong) => ResultsError::unreadable(T::FILE, Some(line), wrong),
+        },
+    )?;
     while let Some((line, row)) = sheet.next().map_err(failed)? {
-        let may_be_cut_off = row.as_ref().is_ok_and(sheet::Row::may_be_cut_off);
+        let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::Row::may_be_cut_off);
         let row = row.map_err(Fault::Wrong).and_then(|row| parse(&row));
         let warn = may_be_cut_off && row.is_ok();
         each(line, row)?;
@@ -134,7 +133,7 @@ fn rows<T: Row>(
     Ok(())
 }
 
-fn parse<T: Row>(row: &sheet::Row<'_>) -> Result<T, Fault> {
+fn parse<T: Row>(row: &csv_reader::Row<'_>) -> Result<T, Fault> {
     // The version is the first column of every file. The other columns of a later version may differ.
     if let Some(version) = row.first_number()
         && version > u64::from(SCHEMA_VERSION)

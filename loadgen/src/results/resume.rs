@@ -12,10 +12,10 @@ use std::path::{Path, PathBuf};
 
 use super::directory::{ResultDir, sync_directory};
 use super::error::{Problem, Reason, ResultsError};
+use super::keywords::{Operation, RunVerdict};
 use super::rows::{ClusterRow, EventRow, IntervalRow, RunRow, StageRow};
 use super::table::Row;
-use super::words::{Operation, RunVerdict};
-use crate::sheet::{Cause, Wrong};
+use crate::csv_reader::{Cause, Wrong};
 
 /// The directory that has a numbered directory for each resume that changed a file.
 const KEPT: &str = "before-resume";

@@ -24,18 +24,18 @@ use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
+use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::MAX_MEMBERS;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use self::leaders::{Changes, leader};
-use self::replica::{Addresses, Scrape, unreachable};
+use self::replica::{Scrape, unreachable};
 use self::stages::Stages;
-use crate::call::http_client;
+use crate::driver::telegraft::routes::{Routes, RoutesError};
 use crate::results::{ClusterRow, EventRow, StageRow};
-use crate::routes::{Routes, RoutesError};
-use crate::suite::Targets;
+use crate::workload::Targets;
 
 /// The usual time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);
@@ -52,8 +52,8 @@ const MAX_SECONDS: u32 = 3600;
 #[derive(Debug)]
 pub struct Scraper {
     run_id: String,
-    http: reqwest::Client,
-    replicas: Vec<Addresses>,
+    client: ReplicaClient,
+    replicas: Vec<String>,
     /// The members that were there at first, and those that were added to `replicas` since; none before the first answer.
     members: Option<BTreeSet<u64>>,
     leader: watch::Sender<Option<u64>>,
@@ -72,15 +72,6 @@ pub struct Scraped {
     pub events: Vec<EventRow>,
 }
 
-fn addresses(urls: &[String]) -> Result<Vec<Addresses>, RoutesError> {
-    let routes = Routes::new(urls, Targets::Any)?;
-    let addresses = (0..routes.count()).map(|place| Addresses {
-        status: routes.url(place, "/v1/status"),
-        metrics: routes.url(place, "/metrics"),
-    });
-    Ok(addresses.collect())
-}
-
 /// The answers of one round of scrapes, in the replicas' order; none for a replica that did not answer.
 type Round = Vec<Option<Scrape>>;
 
@@ -90,10 +81,11 @@ impl Scraper {
     /// # Errors
     /// There are no replicas, or an address is no URL.
     pub fn new(run_id: String, urls: &[String]) -> Result<Scraper, RoutesError> {
+        Routes::new(urls, Targets::Any)?;
         Ok(Scraper {
             run_id,
-            http: http_client(),
-            replicas: addresses(urls)?,
+            client: ReplicaClient::new(SCRAPE_TIMEOUT),
+            replicas: urls.to_vec(),
             members: None,
             leader: watch::Sender::new(None),
             interval: SECOND,
@@ -142,7 +134,7 @@ impl Scraper {
             // A late scrape belongs to the second in which it happens.
             let late = due.elapsed().as_secs();
             number = number.saturating_add(u32::try_from(late).unwrap_or(u32::MAX));
-            let mut scraping = pin!(ask_all(self.http.clone(), self.replicas.clone()));
+            let mut scraping = pin!(ask_all(self.client.clone(), self.replicas.clone()));
             let round = loop {
                 tokio::select! {
                     biased;
@@ -177,9 +169,8 @@ impl Scraper {
             if let Some(url) = &member.url
                 && self.replicas.len() < MAX_MEMBERS
                 && known.insert(member.id)
-                && let Ok(new) = addresses(std::slice::from_ref(url))
             {
-                self.replicas.extend(new);
+                self.replicas.push(url.clone());
                 joined.push(member.id);
             }
         }
@@ -188,12 +179,12 @@ impl Scraper {
 }
 
 /// Asks every replica at once.
-async fn ask_all(http: reqwest::Client, replicas: Vec<Addresses>) -> Round {
+async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
     let mut asking = JoinSet::new();
     for (place, replica) in replicas.iter().cloned().enumerate() {
-        let http = http.clone();
+        let client = client.clone();
         asking.spawn(async move {
-            let scrape = Scrape::take(&http, &replica);
+            let scrape = Scrape::take(&client, &replica);
             let scrape = timeout(SCRAPE_TIMEOUT, scrape).await;
             (
                 place,

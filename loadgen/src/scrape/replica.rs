@@ -1,6 +1,6 @@
 //! The requests to one replica, and the row from two of its answers.
 
-use reqwest::Url;
+use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::NodeStatus;
 use tokio::time::Instant;
 
@@ -9,13 +9,6 @@ use crate::results::{ClusterRow, ReplicaRole, SCHEMA_VERSION};
 
 /// The longest accepted answer in bytes. `/metrics` has about ten thousand.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
-
-/// The addresses of a replica.
-#[derive(Clone, Debug)]
-pub(super) struct Addresses {
-    pub(super) status: Url,
-    pub(super) metrics: Url,
-}
 
 /// The answers of a replica.
 #[derive(Clone, Debug)]
@@ -32,18 +25,19 @@ impl Scrape {
     ///
     /// # Errors
     /// A request failed, or an answer is unusable. The text is only logged.
-    pub(super) async fn take(
-        http: &reqwest::Client,
-        replica: &Addresses,
-    ) -> Result<Scrape, String> {
-        let url = &replica.status;
-        let status: NodeStatus = serde_json::from_slice(&get(http, url).await?)
-            .map_err(|error| format!("{url}: {error}"))?;
+    pub(super) async fn take(client: &ReplicaClient, url: &str) -> Result<Scrape, String> {
+        let failed = |error| format!("{url}: {error}");
+        let status = client.status(url).await.map_err(failed)?;
         // `unreachable` is a word of the result files, and no replica reports it.
         let role = status.role.parse().ok();
         let role = role.filter(|role| *role != ReplicaRole::Unreachable);
         let role = role.ok_or_else(|| format!("{url}: {:?} is no role", status.role))?;
-        let metrics = get(http, &replica.metrics).await?;
+        let metrics = client.get(url, "/metrics").await.map_err(failed)?;
+        if metrics.len() > MAX_ANSWER_BYTES {
+            return Err(format!(
+                "{url}: more than {MAX_ANSWER_BYTES} bytes of metrics"
+            ));
+        }
         Ok(Scrape {
             at: Instant::now(),
             role,
@@ -119,21 +113,4 @@ pub(super) fn rounded(value: f64, steps: f64) -> f64 {
 pub(super) fn microseconds(seconds: f64) -> u64 {
     // The cast saturates, and no histogram has a negative bound.
     (seconds * 1e6).round() as u64
-}
-
-/// Returns the body of a successful answer.
-async fn get(http: &reqwest::Client, url: &Url) -> Result<Vec<u8>, String> {
-    let failed = |error: reqwest::Error| format!("{url}: {error}");
-    let mut answer = http.get(url.clone()).send().await.map_err(failed)?;
-    if !answer.status().is_success() {
-        return Err(format!("{url}: {}", answer.status()));
-    }
-    let mut body = Vec::new();
-    while let Some(chunk) = answer.chunk().await.map_err(failed)? {
-        if body.len() + chunk.len() > MAX_ANSWER_BYTES {
-            return Err(format!("{url}: more than {MAX_ANSWER_BYTES} bytes"));
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
 }

@@ -10,8 +10,8 @@ use telegraft_cluster::testbed::conditions::{
 };
 
 use super::document::{Invalid, Item, Table};
-use super::names::UnknownName;
 use super::sweep;
+use crate::workload::names::UnknownName;
 
 /// What the systems and the clients of a suite pretend to have.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

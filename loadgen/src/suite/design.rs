@@ -6,13 +6,13 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-use telegraft_cluster::testbed::conditions::Conditions as ClusterConditions;
 
-use super::bounds::MAX_RUNS;
 use super::sweep::Combination;
 use super::{
     Conditions, Overrides, Suite, SuiteError, Sweep, System, Targets, Workload, overrides,
 };
+use crate::driver::Promise;
+use crate::workload::bounds::MAX_RUNS;
 
 /// Further configurations of a suite, with settings of their own: an `[[also]]` table.
 ///
@@ -110,9 +110,10 @@ pub(crate) fn configuration_name(
     workload: &str,
     part: Option<&str>,
 ) -> String {
-    let size = match system {
-        System::Null => String::new(),
-        System::Telegraft | System::Etcd | System::Nats => format!("-{replicas}"),
+    let size = if system.promises().has(Promise::Stores) {
+        format!("-{replicas}")
+    } else {
+        String::new()
     };
     let part = part.map_or_else(String::new, |part| format!("-{part}"));
     format!("{system}{size}-{workload}{part}")
@@ -247,13 +248,15 @@ impl Product<'_> {
         let mut configurations = Vec::new();
         for workload in workloads {
             for system in self.systems {
-                // A system without replicas runs once. It cannot run faults, which stop replicas.
-                let counts: &[usize] = match system {
-                    System::Telegraft => self.replicas,
-                    System::Etcd | System::Nats if workload.suits_all_systems() => self.replicas,
-                    System::Etcd | System::Nats => &[],
-                    System::Null if workload.faults.is_empty() => &[0],
-                    System::Null => &[],
+                let promises = system.promises();
+                if promises.missing_for(workload).is_some() {
+                    continue;
+                }
+                // A system without replicas runs once.
+                let counts = if promises.has(Promise::Stores) {
+                    self.replicas
+                } else {
+                    &[0]
                 };
                 let combinations = self.sweep.combinations(*system);
                 for replicas in counts {
@@ -275,10 +278,19 @@ impl Product<'_> {
         Combination { changes, suffix }: &Combination,
     ) -> Result<Configuration, SuiteError> {
         let conditions = changes.conditions.applied_to(self.conditions);
-        if system.is_other() && conditions.cluster != ClusterConditions::default() {
+        let can_pretend = system.promises().has(Promise::Conditions);
+        if replicas > 0 && !can_pretend && !conditions.cluster.sync_time.is_zero() {
             return Err(SuiteError::Override(format!(
-                "only Telegraft can have a slower network or disk than the machine: leave {system} out, or these \
-                 conditions"
+                "{system} cannot have a slower disk than the machine: leave {system} out, or the sync time"
+            )));
+        }
+        if let Some(most) = system
+            .driver()
+            .max_replicas()
+            .filter(|most| replicas > *most)
+        {
+            return Err(SuiteError::Override(format!(
+                "{system} allows {most} replicas at most: leave {system} out, or {replicas} replicas"
             )));
         }
         let mut workload = workload.clone();

@@ -14,8 +14,8 @@ use strum::VariantNames;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::names::did_you_mean;
-use crate::values::{
+use crate::workload::names::did_you_mean;
+use crate::workload::units::{
     ValueError, duration_text, parse_count, parse_duration, parse_number, parse_size,
 };
 

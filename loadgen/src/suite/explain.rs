@@ -6,12 +6,11 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 
 use super::forecast::{Rates, members, shares};
-use super::printable;
-use super::workload::{
+use crate::workload::units::duration_text;
+use crate::workload::{
     Arrival, Fault, FaultAction, FaultTarget, Popularity, Population, ReadPage, Sizes, Slo,
-    Spacing, Think, Workload,
+    Spacing, Think, Workload, counted, printable,
 };
-use crate::values::duration_text;
 
 /// Describes the population, the operations and their rates, the goals and the faults of a workload, for
 /// a run that is measured for `duration` after a warm-up of `warmup`.
@@ -54,12 +53,6 @@ fn number(value: f64) -> String {
 
 fn percent(share: f64) -> String {
     format!("{} %", number(share * 100.0))
-}
-
-/// `1 room`, `3 rooms`.
-pub(crate) fn counted(count: usize, what: &str) -> String {
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{count} {what}{plural}")
 }
 
 fn seconds(seconds: f64) -> String {
@@ -414,6 +407,7 @@ impl Out {
                 FaultAction::Kill => ("is killed (SIGKILL)", "is started again"),
                 FaultAction::Pause => ("is stopped (SIGSTOP)", "goes on"),
                 FaultAction::Restart => ("is ended (SIGTERM) and started again at once", ""),
+                FaultAction::Partition => ("is cut off from its peers", "reaches them again"),
                 FaultAction::Add => ("joins the cluster", ""),
                 FaultAction::Replace => ("is killed (SIGKILL), and a new one takes its place", ""),
             };

@@ -1,7 +1,7 @@
 //! What a workload's settings mean for a run: arrivals, shares of operations, members of rooms.
 
-use super::workload::{Operations, Popularity, Population, Stage};
-use crate::plan::Kind;
+use crate::workload::plan::Kind;
+use crate::workload::{Operations, Popularity, Population, Stage};
 
 /// The stages of an open loop.
 pub(super) struct Rates<'a>(pub(super) &'a [Stage]);

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use super::bounds::{MAX_LISTED, REPLICAS, TRIALS};
 use super::document::{Invalid, Item, Table};
 use super::load::{is_suite, workload};
-use super::names::check_plain;
 use super::source::{Source, WORKLOADS};
 use super::{SuiteError, System, Workload, read};
+use crate::workload::bounds::{MAX_LISTED, REPLICAS, TRIALS};
+use crate::workload::names::check_plain;
 
 /// The key of the workloads that a suite's file defines itself. They take precedence over files and
 /// built-in workloads of the same name.

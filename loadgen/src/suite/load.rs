@@ -6,15 +6,15 @@ use std::time::Duration;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
-use super::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use super::document::{Invalid, Table};
 use super::listed::{INLINE, from_command_line, inline, listed, replicas, systems, trials};
-use super::names::check_plain;
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
     Conditions, Overrides, Short, Suite, SuiteError, Sweep, System, Workload, conditions,
     overrides, parts, read, short, sweep,
 };
+use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
+use crate::workload::names::check_plain;
 
 /// The keys of a suite's file that are not tables.
 const KEYS: [&str; 15] = [
@@ -232,7 +232,7 @@ fn suite_of(workload: Workload) -> Suite {
     Suite {
         name: workload.name.clone(),
         description: workload.description.clone(),
-        systems: vec![System::Telegraft],
+        systems: vec![System::default()],
         replicas: vec![THREE],
         workloads: vec![workload],
         warmup: WARMUP,
@@ -310,7 +310,7 @@ fn settings(source: &Source, table: &Table<'_>) -> Result<Suite, Invalid> {
         description: description.unwrap_or_default().to_owned(),
         systems: table
             .read("systems", systems)?
-            .unwrap_or(vec![System::Telegraft]),
+            .unwrap_or(vec![System::default()]),
         replicas: table.read("replicas", replicas)?.unwrap_or(vec![THREE]),
         workloads: Vec::new(),
         warmup: warmup.unwrap_or(WARMUP),
@@ -373,7 +373,9 @@ fn check_workload_faults(
             "workload {name} has a fault at {last:?}, and its run counts for {duration:?} only"
         )));
     }
-    let has_cluster = systems.contains(&System::Telegraft);
+    let has_cluster = systems
+        .iter()
+        .any(|system| system.promises().missing_for(workload).is_none());
     if has_cluster && replicas.iter().any(|replicas| *replicas < THREE) {
         return Err(SuiteError::Override(format!(
             "workload {name} stops a replica: fewer than {THREE} could not go on without it"

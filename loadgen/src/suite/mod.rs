@@ -6,7 +6,6 @@
 //! [`load`] reads a suite with its workloads and applies the [`Overrides`] of the command line.
 //! [`Suite::configurations`] lists what the suite runs.
 
-mod bounds;
 mod built_in;
 mod conditions;
 mod design;
@@ -15,134 +14,41 @@ mod explain;
 mod forecast;
 mod listed;
 mod load;
-mod names;
 mod outline;
 mod overrides;
 mod parts;
 mod read;
 mod short;
-mod sizes;
 mod source;
 mod sweep;
-mod text;
-mod workload;
 mod write;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use strum::{Display, EnumString, IntoStaticStr, VariantNames};
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
-
-use crate::trace::Columns;
-pub(crate) use bounds::MAX_DURATION;
 pub use built_in::{BuiltIn, built_in_suites, built_in_workloads};
 pub use conditions::{ConditionOverrides, Conditions, Distance};
 pub(crate) use design::configuration_name;
 pub use design::{Configuration, Part, in_turn};
 pub use explain::explain;
-pub(crate) use explain::{counted, goals};
+pub(crate) use explain::goals;
 pub use load::{load, load_alone, load_with_note, load_workload};
-pub use names::UnknownName;
-pub(crate) use names::nearest;
 pub use outline::outline;
 pub use short::Short;
 pub use sweep::{Setting, Sweep};
-pub(crate) use text::printable;
-pub use workload::{
-    Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, Operations, Polling, Popularity,
-    Population, Read, ReadPage, Sizes, Slo, Spacing, Stage, Think, Weight, Workload,
-};
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::node::Mailbox;
 pub use write::resolved_text;
 
-/// A system to measure.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantNames,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(
-    serialize_all = "lowercase",
-    parse_err_ty = UnknownName,
-    parse_err_fn = UnknownName::among::<System>
-)]
-pub enum System {
-    /// A cluster of this program's replicas.
-    Telegraft,
-    /// The same HTTP server with nothing behind it. It shows the highest throughput that HTTP allows.
-    Null,
-    /// A cluster of etcd.
-    Etcd,
-    /// A cluster of NATS with JetStream.
-    Nats,
-}
-
-impl System {
-    /// Every system.
-    pub const ALL: [System; 4] = [System::Telegraft, System::Null, System::Etcd, System::Nats];
-
-    /// Returns its name in files and on the command line.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
-
-    /// Whether this is another system than Telegraft, with a program of its own.
-    pub fn is_other(self) -> bool {
-        matches!(self, System::Etcd | System::Nats)
-    }
-}
-
-/// The replicas that clients send to.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    Serialize,
-    Deserialize,
-    Display,
-    EnumString,
-    IntoStaticStr,
-    VariantNames,
-)]
-#[serde(rename_all = "kebab-case")]
-#[strum(
-    serialize_all = "kebab-case",
-    parse_err_ty = UnknownName,
-    parse_err_fn = UnknownName::among::<Targets>
-)]
-pub enum Targets {
-    /// The leader. The clients learn from the cluster which replica leads.
-    #[default]
-    Leader,
-    /// Each client sends to one replica. The clients are spread evenly.
-    Any,
-    /// Each client sends every operation to the next replica.
-    RoundRobin,
-}
-
-impl Targets {
-    /// Returns its name in files and on the command line.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
-}
+pub use crate::driver::System;
+use crate::workload::names;
+use crate::workload::trace::Columns;
+pub use crate::workload::{
+    Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, Operations, Polling, Popularity,
+    Population, Read, ReadPage, Sizes, Slo, Spacing, Stage, Targets, Think, UnknownName, Weight,
+    Workload,
+};
 
 /// Settings that replace those in the files. `None` keeps what the file says.
 #[derive(Clone, Debug, Default, PartialEq)]

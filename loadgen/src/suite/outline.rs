@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::{Suite, SuiteError, printable};
-use crate::values::rounded_duration_text;
+use super::{Suite, SuiteError};
+use crate::workload::printable;
+use crate::workload::units::rounded_duration_text;
 
 /// Lists the configurations of a suite with their trials, and the total time under load.
 ///

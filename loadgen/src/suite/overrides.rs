@@ -8,17 +8,17 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
-use super::bounds::{
+use super::conditions::BANDWIDTH;
+use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
+use super::{Overrides, Suite, SuiteError, Sweep, Targets};
+use crate::workload::bounds::{
     BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MESSAGE_BYTES, MIN_DURATION, MIN_RATE,
     REPLICAS, SPEED, TRIALS,
 };
-use super::conditions::BANDWIDTH;
-use super::names::check_plain;
-use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
-use super::workload::{Arrival, Operations, Population, Sizes, Spacing, Stage, Workload};
-use super::{Overrides, Suite, SuiteError, Sweep, Targets, names};
-use crate::trace::Selection;
-use crate::values::duration_text;
+use crate::workload::names::check_plain;
+use crate::workload::trace::Selection;
+use crate::workload::units::duration_text;
+use crate::workload::{Arrival, Operations, Population, Sizes, Spacing, Stage, Workload, names};
 
 /// Checks the values, and that they do not contradict each other.
 pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {

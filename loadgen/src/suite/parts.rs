@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::bounds::{CONNECTIONS, MAX_LISTED, MAX_RATE, MIN_RATE};
 use super::design::Part;
 use super::document::{Invalid, Item, Table};
 use super::listed::{listed, replicas, systems, trials};
-use super::names::check_plain;
 use super::source::Source;
 use super::{Suite, SuiteError, Sweep, Workload, conditions, sweep};
+use crate::workload::bounds::{CONNECTIONS, MAX_LISTED, MAX_RATE, MIN_RATE};
+use crate::workload::names::check_plain;
 
 /// The key of the parts in a suite's file.
 pub(super) const KEY: &str = "also";

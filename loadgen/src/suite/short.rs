@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use super::bounds::{MAX_DURATION, MIN_DURATION};
 use super::document::{Invalid, Item};
 use super::listed::trials;
 use super::{Arrival, Configuration, Think};
+use crate::workload::bounds::{MAX_DURATION, MIN_DURATION};
 
 /// The key of the table in a suite's file.
 pub(super) const KEY: &str = "short";

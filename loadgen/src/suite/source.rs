@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use toml::Spanned;
 use toml::de::DeTable;
 
+use super::SuiteError;
 use super::document::Invalid;
-use super::{SuiteError, names, text};
+use crate::workload::{names, text};
 
 /// The suites that are built into the binary, so that their names work in any directory.
 pub(super) const SUITES: [(&str, &str); 8] = [

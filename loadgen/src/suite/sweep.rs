@@ -7,11 +7,12 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
-use super::bounds::{CONNECTIONS, MAX_RATE, MESSAGE_BYTES, MIN_RATE};
 use super::document::{Invalid, Item, Table};
 use super::listed::distinct;
 use super::{Overrides, System};
-use crate::values::{duration_text, size_text};
+use crate::driver::Promise;
+use crate::workload::bounds::{CONNECTIONS, MAX_RATE, MESSAGE_BYTES, MIN_RATE};
+use crate::workload::units::{duration_text, size_text};
 
 /// The keys of the settings that can be swept.
 pub(super) const KEYS: [&str; 8] = [
@@ -107,10 +108,14 @@ impl Setting {
 
     /// Whether the value changes anything for a system.
     fn concerns(self, system: System) -> bool {
+        let promises = system.promises();
         match self {
-            Setting::Mailbox(_) => system == System::Telegraft,
+            Setting::Mailbox(_) => promises.has(Promise::Mailbox),
             Setting::Rtt(_) | Setting::SyncTime(_) | Setting::Durability(_) => {
-                system != System::Null
+                promises.has(Promise::Stores)
+            }
+            Setting::Consistency(_) => {
+                promises.consistency(Consistency::Linearizable) != Consistency::Local
             }
             _ => true,
         }

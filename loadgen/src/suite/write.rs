@@ -3,14 +3,14 @@
 use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
-use super::workload::{
+use super::{Conditions, Part, Setting, Suite, Sweep, System};
+use crate::workload::plan::Kind;
+use crate::workload::trace::Selection;
+use crate::workload::units::{duration_text, size_text};
+use crate::workload::{
     Arrival, ArrivalModel, Fault, FaultAction, Operations, Polling, Popularity, Population, Sizes,
     Slo, Stage, Think, Workload,
 };
-use super::{Conditions, Part, Setting, Suite, Sweep, System};
-use crate::plan::Kind;
-use crate::trace::Selection;
-use crate::values::{duration_text, size_text};
 
 /// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
 /// the record.

@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use telegraft_cluster::local::cpu_seconds;
-use telegraft_loadgen::audit;
+use telegraft_loadgen::check::audit;
+use telegraft_loadgen::driver::Endpoint;
 use telegraft_loadgen::engine::Stop;
-use telegraft_loadgen::plan::{Share, Step};
+use telegraft_loadgen::engine::world::Checks;
+use telegraft_loadgen::jobs::run::{ClusterFacts, Measured, Run, Scenario, Site};
 use telegraft_loadgen::results::{
     Hlog, IntervalRow, LogStorage, ReplicaMailbox, ResultDir, RunRow,
 };
-use telegraft_loadgen::routes::Endpoint;
-use telegraft_loadgen::run::{ClusterFacts, Measured, Place, Run, Scenario};
 use telegraft_loadgen::suite::{Overrides, System, load_workload};
-use telegraft_loadgen::world::Checks;
+use telegraft_loadgen::workload::plan::{Share, Step};
 use tokio::runtime::Builder;
 use tokio::time::Instant;
 
@@ -91,6 +91,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
         durability: LogStorage::NoLog,
         mailbox: ReplicaMailbox::NoMailbox,
         cluster_conditions: None,
+        delay_by: None,
         client_rtt: Duration::ZERO,
         trial: 1,
         seed: plan.seed,
@@ -103,19 +104,19 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
     };
     let stop = Stop::default();
     let endpoint = Endpoint::from(server.url.clone());
-    let place = Place {
+    let site = Site {
         endpoints: std::slice::from_ref(&endpoint),
         scraped: false,
         results: &results,
         stop: &stop,
     };
-    let clients = run.set_up(scenario, &place, Instant::now()).await.unwrap();
+    let clients = run.set_up(scenario, &site, Instant::now()).await.unwrap();
     let before = server.messages();
     let start = Instant::now();
     if let Some((after, length)) = plan.stall {
         server.stall(start + after, length);
     }
-    let measured = run.load(scenario, &place, clients, start, None, |_, _| {});
+    let measured = run.load(scenario, &site, clients, start, None, |_, _| {});
     let measured = measured.await.unwrap();
     let served = server.messages() - before;
     let facts = ClusterFacts {
@@ -124,7 +125,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
         faults: Vec::new(),
         audit: audit::Verdict::Skipped,
     };
-    run.write(scenario, &place, &measured, &facts).unwrap();
+    run.write(scenario, &site, &measured, &facts).unwrap();
 
     let rows = results.read_runs().unwrap();
     let intervals = results.read_intervals().unwrap();

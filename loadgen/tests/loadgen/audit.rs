@@ -2,10 +2,11 @@
 
 use std::sync::{Arc, Mutex};
 
-use telegraft_loadgen::audit::{Expected, Verdict, audit};
-use telegraft_loadgen::body::{self, MessageId};
-use telegraft_loadgen::ledger::{Ledger, Place};
-use telegraft_loadgen::plan::Share;
+use telegraft_loadgen::check::audit::{Expected, Verdict, audit};
+use telegraft_loadgen::driver::System;
+use telegraft_loadgen::engine::ledger::{Ledger, Receipt};
+use telegraft_loadgen::workload::body::{self, MessageId};
+use telegraft_loadgen::workload::plan::Share;
 
 use crate::support::{NONCE, Reply, Scripted, Seen};
 
@@ -114,7 +115,7 @@ fn expected() -> Expected {
     let mut ledger = Ledger::default();
     for number in 0..MESSAGES {
         assert_eq!(ledger.take_number(), number);
-        let place = Place {
+        let place = Receipt {
             room_id: ROOM,
             seq: u64::from(number) + 1,
             author: 7,
@@ -129,6 +130,7 @@ fn expected() -> Expected {
         rooms: vec![ROOM, EMPTY],
         share: Share::WHOLE,
         ledgers: vec![ledger],
+        gapless: true,
     }
 }
 
@@ -145,7 +147,13 @@ async fn audit_of(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
         servers.push(Scripted::start(move |seen| replica.lock().unwrap().answer(seen)).await);
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
-    let verdict = audit(expected(), &urls, u64::from(MESSAGES) + 5).await;
+    let verdict = audit(
+        System::Telegraft.driver(),
+        expected(),
+        &urls,
+        u64::from(MESSAGES) + 5,
+    )
+    .await;
     (verdict, servers[1].seen().len())
 }
 

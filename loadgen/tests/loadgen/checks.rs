@@ -3,12 +3,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use telegraft_cluster::http::Consistency;
-use telegraft_loadgen::body;
-use telegraft_loadgen::client::{Client, Outcome};
-use telegraft_loadgen::plan::{Kind, NO_ROOM, Step};
+use telegraft_loadgen::engine::client::{Client, Outcome};
+use telegraft_loadgen::engine::world::{Checks, World};
 use telegraft_loadgen::suite::Targets;
-use telegraft_loadgen::world::{Checks, World};
+use telegraft_loadgen::workload::body;
+use telegraft_loadgen::workload::plan::{Kind, NO_ROOM, Step};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::support::{NONCE, Reply, Scripted, client_in, workload, world};
@@ -73,7 +72,6 @@ fn checked(checks: Checks) -> Arc<World> {
     Arc::new(World::new(
         NONCE.to_owned(),
         checks,
-        Consistency::Local,
         Arc::clone(&full.people),
         full.users.clone(),
         full.rooms.clone(),

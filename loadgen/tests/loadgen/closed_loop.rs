@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-use telegraft_loadgen::audit;
-use telegraft_loadgen::call::Trouble;
+use telegraft_loadgen::check::audit;
+use telegraft_loadgen::driver::{Endpoint, Trouble};
 use telegraft_loadgen::engine::Stop;
-use telegraft_loadgen::plan::{Kind, Share};
+use telegraft_loadgen::engine::world::Checks;
+use telegraft_loadgen::jobs::run::{ClusterFacts, Run, Scenario, Site};
 use telegraft_loadgen::results::{LogStorage, ReplicaMailbox, ResultDir};
-use telegraft_loadgen::routes::Endpoint;
-use telegraft_loadgen::run::{ClusterFacts, Place, Run, Scenario};
 use telegraft_loadgen::suite::{System, Targets, Workload};
-use telegraft_loadgen::world::Checks;
+use telegraft_loadgen::workload::plan::{Kind, Share};
 use tokio::time::Instant;
 
 use crate::support::{
@@ -181,6 +180,7 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
         durability: LogStorage::Unknown,
         mailbox: ReplicaMailbox::Unknown,
         cluster_conditions: None,
+        delay_by: None,
         client_rtt: Duration::ZERO,
         trial: 1,
         seed: 7,
@@ -205,16 +205,16 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
             url: url.clone(),
             advertised,
         };
-        let place = Place {
+        let site = Site {
             endpoints: std::slice::from_ref(&endpoint),
             scraped: false,
             results: &results,
             stop: &stop,
         };
-        let clients = run.set_up(&scenario, &place, Instant::now()).await.unwrap();
-        let loading = run.load(&scenario, &place, clients, Instant::now(), None, |_, _| {});
+        let clients = run.set_up(&scenario, &site, Instant::now()).await.unwrap();
+        let loading = run.load(&scenario, &site, clients, Instant::now(), None, |_, _| {});
         let measured = loading.await.unwrap();
-        run.write(&scenario, &place, &measured, &facts).unwrap();
+        run.write(&scenario, &site, &measured, &facts).unwrap();
         let (_, row) = results.read_runs().unwrap().rows.pop().unwrap();
         let is_noted = measured.notes.iter().any(|note| note.contains(&url));
         recorded.push((row.targets, is_noted));

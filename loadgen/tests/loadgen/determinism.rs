@@ -6,13 +6,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use telegraft_loadgen::plan::{Kind, NO_ROOM, Share, Step};
 use telegraft_loadgen::run::Scenario;
 use telegraft_loadgen::suite::{
     Arrival, Operations, Polling, Popularity, Population, Sizes, Spacing, Stage, Think, Weight,
     Workload,
 };
-use telegraft_loadgen::trace::{Recording, Trace};
+use telegraft_loadgen::workload::plan::{Kind, NO_ROOM, Share, Step};
+use telegraft_loadgen::workload::trace::{Recording, Trace};
 use tempfile::TempDir;
 
 use crate::support::{Loadable, set_up_clients, slowed, start_null, workload};

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use proptest::prelude::*;
-use telegraft_loadgen::job;
-use telegraft_loadgen::plan::Kind;
+use telegraft_loadgen::jobs;
 use telegraft_loadgen::run::Scenario;
 use telegraft_loadgen::suite::{self, Overrides};
-use telegraft_loadgen::trace::{Columns, Trace};
+use telegraft_loadgen::workload::plan::Kind;
+use telegraft_loadgen::workload::trace::{Columns, Trace};
 use tempfile::TempDir;
 
 /// Writes an export, and returns the options that replay it.
@@ -244,7 +244,7 @@ fn the_busiest_stretch_has_only_its_own_users_and_rooms() {
 fn the_explanation_says_what_was_understood() {
     let (_dir, overrides) = options(MONTHS, "", Some(600));
     let suite = suite::load_alone("", &overrides).unwrap();
-    let text = job::explain(&suite, &overrides).unwrap();
+    let text = jobs::explain(&suite, &overrides).unwrap();
     assert_eq!(
         text.split_once("What the file has\n").unwrap().1,
         "  Columns: time=sent, user=username, room=room, text=text.

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use telegraft_loadgen::find_max::{
+use telegraft_loadgen::jobs::find_max::{
     FoundMax, GENERATOR_TRIES, Limit, MAX_PROBES, MAX_RATE_PER_S, MIN_RATE_PER_S, Options, Probe,
     ProbeRow, search, table,
 };

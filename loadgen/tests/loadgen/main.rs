@@ -10,6 +10,7 @@ mod checks;
 mod closed_loop;
 mod determinism;
 mod draws;
+mod drivers;
 mod exports;
 mod find_max;
 mod hlogs;

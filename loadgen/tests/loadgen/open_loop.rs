@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::run::Scenario;
 use telegraft_loadgen::suite::{Arrival, Spacing, Stage};
+use telegraft_loadgen::workload::plan::Kind;
 
 use crate::support::{
     Loadable, Reply, Scripted, client, set_up_clients, start_null, total, workload,

@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use telegraft_loadgen::call::{Limits, Trouble};
-use telegraft_loadgen::client::{Client, Outcome};
-use telegraft_loadgen::plan::{Kind, Step};
+use telegraft_loadgen::driver::{Limits, Trouble};
+use telegraft_loadgen::engine::client::{Client, Outcome};
 use telegraft_loadgen::suite::Targets;
+use telegraft_loadgen::workload::plan::{Kind, Step};
 
 use crate::support::{Reply, Scripted, client, workload};
 
@@ -46,7 +46,7 @@ async fn scripted(replies: impl IntoIterator<Item = Reply>) -> Scripted {
     Scripted::start(move |_| replies.pop_front().expect("no more requests are expected")).await
 }
 
-fn short_limits(caller: &mut telegraft_loadgen::call::Caller) {
+fn short_limits(caller: &mut telegraft_loadgen::driver::telegraft::call::Caller) {
     caller.limits = Limits {
         operation: Duration::from_millis(250),
         attempt: Duration::from_millis(100),
@@ -85,7 +85,7 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
         assert_eq!(client.ledger.sent, 2, "retries are not counted as messages");
         assert_eq!(client.ledger.acknowledged.len(), 2);
         assert!(client.ledger.unknown.is_empty());
-        assert_eq!(client.last_index, 42);
+        assert_eq!(client.ledger.last_index, 42);
     }
 }
 

@@ -2,14 +2,15 @@
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
-use std::fs;
 use std::path::Path;
-use std::thread;
 use std::time::Instant;
+use std::{fs, thread};
 
 use proptest::prelude::*;
-use telegraft_loadgen::plan::{Kind, NO_ROOM, Step};
-use telegraft_loadgen::trace::{RecordError, Recording, RecordingSummary, Trace, TraceError};
+use telegraft_loadgen::workload::plan::{Kind, NO_ROOM, Step};
+use telegraft_loadgen::workload::trace::{
+    RecordError, Recording, RecordingSummary, Trace, TraceError,
+};
 
 const HEAD: &str = "offset,user,operation,room,size\n";
 

@@ -1,7 +1,7 @@
 //! Whether each configuration met the service levels of its workload.
 
+use telegraft_loadgen::check::slo::{Measured, Miss, judge};
 use telegraft_loadgen::results::LatencyUs;
-use telegraft_loadgen::slo::{Measured, Miss, judge};
 use telegraft_loadgen::suite::Workload;
 
 use crate::data::{Op, Run, missed, sum};

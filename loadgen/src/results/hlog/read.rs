@@ -12,8 +12,8 @@ use hdrhistogram::serialization::{DeserializeError, Deserializer};
 
 use super::line::{Interval, Line, LineError};
 use super::{Hlog, HlogInterval, HlogRest, VERSION};
+use crate::csv_reader::{Cause, decoded};
 use crate::results::error::{Problem, Reason, ResultsError};
-use crate::sheet::{Cause, decoded};
 
 /// A year in nanoseconds. Timestamps that are more than a year before the `StartTime` count from it.
 const YEAR: i128 = 365 * 24 * 3600 * 1_000_000_000;

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::results::keywords::{OrOther, ReplicaRole};
 use crate::results::table::{BadValue, Row, finite, plain_name};
-use crate::results::words::{OrOther, ReplicaRole};
 
 /// One row of `cluster.csv`: one replica in one second of a run.
 ///

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::results::keywords::{EventKind, OrOther};
 use crate::results::table::{BadValue, Row, finite, plain_name};
-use crate::results::words::{EventKind, OrOther};
 
 /// One row of `events.csv`: something that happened to a replica during a run. The rows of a run are in
 /// the order of time.

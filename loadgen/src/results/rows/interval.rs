@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::tenths::Tenths;
+use crate::results::keywords::{Operation, OrOther};
 use crate::results::table::{BadValue, Row, plain_name};
-use crate::results::words::{Operation, OrOther};
 
 /// One row of `intervals.csv`: one operation in one second of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

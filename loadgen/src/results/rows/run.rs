@@ -4,12 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use super::latency::LatencyUs;
 use super::shard::Shard;
-use crate::results::table::{BadValue, Row, finite, plain_name};
-use crate::results::words::{
-    ArrivalModel, AuditResult, LogStorage, Operation, OrOther, ReadConsistency, ReplicaMailbox,
-    RunVerdict, SloResult, SteadyResult,
+use crate::driver::{Promise, Promises, System};
+use crate::results::keywords::{
+    ArrivalModel, AuditResult, DelayBy, LogStorage, Operation, OrOther, ReadConsistency,
+    ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
 };
-use crate::suite::{System, Targets};
+use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::workload::Targets;
 
 /// One row of `runs.csv`: one operation of a run, or all its operations together.
 ///
@@ -142,9 +143,30 @@ pub struct RunRow {
     pub flushes_per_write: Option<f64>,
     /// The version of another system than Telegraft.
     pub system_version: Option<String>,
+    /// What the system promises. Use [`RunRow::promises`], which knows those of older results too.
+    pub promises: Option<Promises>,
+    /// What made the delay between the replicas; none without a delay. In older results it was always the replicas.
+    pub delay_by: Option<OrOther<DelayBy>>,
+    /// The shortest time without a leader after which a replica starts an election; none for a system without replicas.
+    pub election_min_ms: Option<u64>,
+    /// The longest such time. Replicas draw it at random.
+    pub election_max_ms: Option<u64>,
+    /// How long a client waited for an answer before it tried again.
+    pub attempt_limit_ms: Option<u64>,
 }
 
 impl RunRow {
+    /// Returns what the system promised in this run. Older results do not say it, so it follows from the system's name.
+    pub fn promises(&self) -> Promises {
+        let older = || match self.system.known() {
+            // Messages had no ids then.
+            Some(System::Nats) => Promises::of(&[Promise::Stores, Promise::Order]),
+            Some(system) => system.promises(),
+            None => Promises::of(&[Promise::Stores]),
+        };
+        self.promises.unwrap_or_else(older)
+    }
+
     /// The suite and the workload of stress runs.
     pub(crate) const STRESS: &str = "stress";
 

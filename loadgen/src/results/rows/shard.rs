@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::Share;
+use crate::workload::plan::Share;
 
 /// The most generators that can share a load.
 const MAX_SHARDS: u32 = 1_000;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use strum::VariantArray as _;
 
-use crate::suite::bounds::{
+use crate::suite::document::{Invalid, Item, Table};
+use crate::workload::bounds::{
     BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_STAGES, MIN_DURATION, MIN_RATE, SPEED,
 };
-use crate::suite::document::{Invalid, Item, Table};
-use crate::suite::workload::{Arrival, ArrivalModel, Stage, Think};
-use crate::trace::{Columns, Meaning, Selection};
+use crate::workload::trace::{Columns, Meaning, Selection};
+use crate::workload::{Arrival, ArrivalModel, Stage, Think};
 
 /// The default number of connections of an open loop or a trace.
 pub(in crate::suite) const DEFAULT_CONNECTIONS: usize = 64;

@@ -2,15 +2,21 @@
 
 use std::time::Duration;
 
-use crate::suite::bounds::{MAX_DURATION, MAX_FAULTS, MIN_DURATION};
 use crate::suite::document::{Invalid, Item};
-use crate::suite::workload::{Fault, FaultAction, FaultTarget};
+use crate::workload::bounds::{MAX_DURATION, MAX_FAULTS, MIN_DURATION};
+use crate::workload::{Fault, FaultAction, FaultTarget};
 
 pub(super) fn faults(item: &Item<'_>) -> Result<Vec<Fault>, Invalid> {
     const EXAMPLE: &str = "[[faults]] with at = \"2s\", action = \"kill\" and to = \"leader\"";
     let items = item.list(MAX_FAULTS, EXAMPLE)?;
     let faults: Result<Vec<Fault>, Invalid> = items.iter().map(fault).collect();
     let mut faults = faults?;
+    let has = |is_such: fn(FaultAction) -> bool| faults.iter().any(|fault| is_such(fault.action));
+    if has(FaultAction::changes_members) && has(|action| action == FaultAction::Partition) {
+        return Err(item.invalid(
+            "a partition needs proxies between the replicas, and a new replica gets none: use two workloads",
+        ));
+    }
     faults.sort_by_key(|fault| fault.at);
     Ok(faults)
 }

@@ -9,12 +9,12 @@ mod slo;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::bounds::{MAX_SIZES, MAX_WEIGHT, MESSAGE_BYTES, SIGMA};
-use super::document::{Invalid, Item, Table};
-use super::workload::{Arrival, Operations, Population, Sizes, Workload};
-use crate::trace::DEFAULT_SEND_BYTES;
-
 pub(super) use arrival::DEFAULT_CONNECTIONS;
+
+use super::document::{Invalid, Item, Table};
+use crate::workload::bounds::{MAX_SIZES, MAX_WEIGHT, MESSAGE_BYTES, SIGMA};
+use crate::workload::trace::DEFAULT_SEND_BYTES;
+use crate::workload::{Arrival, Operations, Population, Sizes, Workload};
 
 /// The top-level keys of a workload's file.
 pub(super) const KEYS: [&str; 11] = [

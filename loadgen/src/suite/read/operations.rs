@@ -2,12 +2,10 @@
 
 use telegraft_cluster::http::MAX_LIMIT;
 
-use crate::plan::Kind;
-use crate::suite::bounds::{MAX_DURATION, MAX_RATE, MAX_SEQUENCE, MAX_WEIGHT, MIN_DURATION};
 use crate::suite::document::{Invalid, Item, Table};
-use crate::suite::workload::{
-    Arrival, Inbox, Operations, Polling, Population, Read, ReadPage, Weight,
-};
+use crate::workload::bounds::{MAX_DURATION, MAX_RATE, MAX_SEQUENCE, MAX_WEIGHT, MIN_DURATION};
+use crate::workload::plan::Kind;
+use crate::workload::{Arrival, Inbox, Operations, Polling, Population, Read, ReadPage, Weight};
 
 /// The default number of messages in an answer.
 const DEFAULT_LIMIT: usize = 50;

@@ -1,8 +1,8 @@
 //! `[population]`: the users and rooms that exist before the load begins.
 
-use crate::suite::bounds::{EXPONENT, MAX_MEMBERSHIPS, POPULATION, PREFILL};
 use crate::suite::document::{Invalid, Item};
-use crate::suite::workload::{Popularity, Population};
+use crate::workload::bounds::{EXPONENT, MAX_MEMBERSHIPS, POPULATION, PREFILL};
+use crate::workload::{Popularity, Population};
 
 /// The exponent of `"latest"`.
 const LATEST: f64 = 1.0;

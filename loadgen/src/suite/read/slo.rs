@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::plan::Kind;
-use crate::suite::bounds::{MAX_DURATION, MAX_RATE, MIN_RATE};
 use crate::suite::document::{Invalid, Item};
-use crate::suite::workload::{Arrival, Slo, Workload};
+use crate::workload::bounds::{MAX_DURATION, MAX_RATE, MIN_RATE};
+use crate::workload::plan::Kind;
+use crate::workload::{Arrival, Slo, Workload};
 
 /// The name of all operations together.
 const ALL: &str = "all";

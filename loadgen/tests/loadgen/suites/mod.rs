@@ -17,11 +17,11 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::node::Mailbox;
-use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::suite::{
     self, Arrival, FaultAction, FaultTarget, Overrides, Popularity, ReadPage, Sizes, Spacing,
     Stage, Suite, SuiteError, System, Targets, Think,
 };
+use telegraft_loadgen::workload::plan::Kind;
 
 const WORKLOAD: &str = r#"
 message_bytes = "1KiB"

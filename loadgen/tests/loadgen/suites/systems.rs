@@ -20,16 +20,56 @@ fn other_systems_run_workloads_that_only_send_and_read() {
     assert_eq!(runs.len(), 2 + 6);
 }
 
+fn runs_of(suite: &str, overrides: &Overrides) -> Result<Vec<String>, String> {
+    let suite = suite::load(suite, overrides).map_err(|error| error.to_string())?;
+    let runs = suite.configurations().map_err(|error| error.to_string())?;
+    Ok(runs.into_iter().map(|run| run.name).collect())
+}
+
 #[test]
-fn other_systems_cannot_have_a_slower_network() {
-    let overrides = Overrides {
-        conditions: ConditionOverrides {
-            rtt: Some(Duration::from_millis(5)),
-            ..ConditionOverrides::default()
-        },
+fn other_systems_can_have_a_slower_network_but_no_slower_disk() {
+    let time = Some(Duration::from_millis(5));
+    let with = |conditions| Overrides {
+        systems: Some(vec![System::Etcd]),
+        conditions,
         ..Overrides::default()
     };
-    let suite = suite::load("peers", &overrides).unwrap();
-    let error = suite.configurations().unwrap_err().to_string();
-    assert!(error.contains("leave etcd out"), "{error}");
+    let far = with(ConditionOverrides {
+        rtt: time,
+        ..ConditionOverrides::default()
+    });
+    assert_eq!(runs_of("peers", &far).unwrap()[0], "etcd-3-send-only");
+    let slow = with(ConditionOverrides {
+        sync_time: time,
+        ..ConditionOverrides::default()
+    });
+    let error = runs_of("peers", &slow).unwrap_err();
+    assert!(error.contains("etcd cannot have a slower disk"), "{error}");
+}
+
+#[test]
+fn other_systems_have_faults_but_get_no_new_replicas() {
+    let overrides = Overrides {
+        systems: Some(vec![System::Telegraft, System::Null, System::Nats]),
+        replicas: Some(vec![3]),
+        ..Overrides::default()
+    };
+    let runs = runs_of("failover", &overrides).unwrap();
+    assert_eq!(runs, ["telegraft-3-failover", "nats-3-failover"]);
+    let runs = runs_of("growth", &overrides).unwrap();
+    assert!(
+        runs.iter().any(|run| run.starts_with("telegraft")),
+        "{runs:?}"
+    );
+    assert!(!runs.iter().any(|run| run.starts_with("nats")), "{runs:?}");
+}
+
+#[test]
+fn too_many_replicas_for_a_system_are_refused_before_any_run() {
+    let overrides = Overrides {
+        replicas: Some(vec![5, 7]),
+        ..Overrides::default()
+    };
+    let error = runs_of("peers", &overrides).unwrap_err();
+    assert!(error.contains("nats allows 5 replicas at most"), "{error}");
 }

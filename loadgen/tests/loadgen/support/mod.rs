@@ -13,21 +13,22 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use telegraft_cluster::http::{Consistency, HttpOptions, Null, serve as serve_http};
-use telegraft_loadgen::call::Caller;
-use telegraft_loadgen::client::Client;
-use telegraft_loadgen::connections::Connections;
-use telegraft_loadgen::engine::{Load, Loaded, SECONDS_CAPACITY, Stop, Work};
-use telegraft_loadgen::plan::{People, Share};
-use telegraft_loadgen::recorder::{ByKind, Second, Window, add};
-use telegraft_loadgen::routes::Routes;
+use telegraft_loadgen::driver::telegraft::call::{Caller, Keys};
+use telegraft_loadgen::driver::telegraft::connections::Connections;
+use telegraft_loadgen::driver::telegraft::routes::Routes;
+use telegraft_loadgen::driver::telegraft::session::HttpSession;
+use telegraft_loadgen::driver::{Scene, System};
+use telegraft_loadgen::engine::client::Client;
+use telegraft_loadgen::engine::recorder::{ByKind, Second, Window, add};
+use telegraft_loadgen::engine::world::{Checks, World};
+use telegraft_loadgen::engine::{Load, Loaded, SECONDS_CAPACITY, Stop, Work, set_up};
 use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::setup::{Scene, set_up};
 use telegraft_loadgen::suite::{
     Arrival, Inbox, Operations, Popularity, Population, Read, ReadPage, Sizes, Targets, Think,
     Weight, Workload,
 };
-use telegraft_loadgen::trace::{Recording, Selection};
-use telegraft_loadgen::world::{Checks, World};
+use telegraft_loadgen::workload::plan::{People, Share};
+use telegraft_loadgen::workload::trace::{Recording, Selection};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};
@@ -234,7 +235,6 @@ pub fn world(workload: &Workload) -> Arc<World> {
     Arc::new(World::new(
         NONCE.to_owned(),
         Checks::Full,
-        workload.consistency,
         Arc::clone(&people),
         ids(101, people.users()),
         ids(11, people.rooms()),
@@ -253,8 +253,13 @@ pub fn client_in(
     let routes = Arc::new(Routes::new(&urls, targets).unwrap());
     let mut caller = Caller::new(Connections::default(), routes, number as usize);
     set(&mut caller);
-    let session = (5 + u64::from(number), 1);
-    Client::new(number, Arc::clone(world), caller, session)
+    let keys = Keys::new(5 + u64::from(number));
+    let consistency = match world.checks {
+        Checks::Full => Consistency::Linearizable,
+        _ => Consistency::Local,
+    };
+    let session = HttpSession::new(caller, keys, consistency);
+    Client::new(number, Arc::clone(world), Box::new(session))
 }
 
 /// Returns the only client of a new world for `workload`. Its session id is 5.
@@ -265,19 +270,20 @@ pub fn client(urls: &[&str], workload: &Workload, set: impl FnOnce(&mut Caller))
 /// Sets the scenario up on the null system at `url`, and returns its clients.
 pub async fn set_up_clients(scenario: &Scenario, url: &str) -> Vec<Client> {
     let workload = scenario.workload();
-    let routes = Arc::new(Routes::new(&[url.to_owned()], workload.targets).unwrap());
     let scene = Scene {
         nonce: NONCE.to_owned(),
         people: Arc::clone(scenario.people()),
         connections: workload.connections(),
         consistency: workload.consistency,
-        checks: Checks::Shape,
+        targets: workload.targets,
         prefill_bytes: workload.message_bytes.typical(),
         share: Share::WHOLE,
         all_users: true,
         deadline: Instant::now(),
     };
-    set_up(scene, &routes).await.unwrap()
+    let endpoints = [url.to_owned().into()];
+    let clients = set_up(System::Null.driver(), scene, &endpoints, Checks::Shape);
+    clients.await.unwrap()
 }
 
 /// A load that is still to be run, with its options.

@@ -1,7 +1,7 @@
 //! Plots of stress runs over time, with their faults.
 
+use telegraft_loadgen::jobs::stress::FaultKind;
 use telegraft_loadgen::results::{EventKind, EventRow, Word as _};
-use telegraft_loadgen::stress::FaultKind;
 
 use crate::data::Run;
 use crate::plots::{Heading, faults};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use telegraft_history::{Consistency, Kind, Percentiles};
+use telegraft_loadgen::jobs::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
 use telegraft_loadgen::results::EventKind;
-use telegraft_loadgen::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
 
 use super::answer::conditions;
 use crate::data::sum;

@@ -1,7 +1,7 @@
 //! Violations, with the lines of the history that contradict each other.
 
 use telegraft_history::{Excerpt, Violation};
-use telegraft_loadgen::stress::StressVerdict;
+use telegraft_loadgen::jobs::stress::StressVerdict;
 
 use super::tables::marked;
 use crate::number::count;

@@ -1,0 +1,585 @@
+//! Compares the messages of a replica with the acknowledged messages. This file does no I/O.
+
+use telegraft_cluster::http::MAX_MESSAGE_BYTES;
+use telegraft_cluster::http::api::Message;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use crate::driver::MessageSink;
+use crate::engine::findings::Findings;
+use crate::engine::ledger::{Bitmap, Ledger, Receipt, receipt_hash};
+use crate::workload::body::{self, MessageId};
+use crate::workload::plan::Share;
+
+/// The messages that were sent, with their outcomes.
+#[derive(Debug)]
+pub struct Expected {
+    /// The run's nonce.
+    pub nonce: String,
+    /// The ids of the rooms that must exist.
+    pub rooms: Vec<u64>,
+    /// This machine's share of all clients. Only the messages of these clients are known.
+    pub share: Share,
+    /// The records of these clients.
+    pub ledgers: Vec<Ledger>,
+    /// Whether the messages of a room are numbered from 1, without gaps. Otherwise their numbers only ascend.
+    pub gapless: bool,
+}
+
+impl Expected {
+    /// Returns the index of a client's ledger; none if another machine has it.
+    fn place(&self, client: u32) -> Option<usize> {
+        let ours = self.share.has(u64::from(client));
+        ours.then(|| (client / self.share.of) as usize)
+    }
+
+    /// Returns the number of the client whose ledger is at `place`.
+    fn client(&self, place: usize) -> u32 {
+        u32::try_from(place).expect("clients are bounded") * self.share.of + self.share.nth
+    }
+}
+
+/// The audit of one replica, which is fed with its messages one by one.
+#[derive(Debug)]
+pub struct ReplicaAudit<'a> {
+    expected: &'a Expected,
+    replica: String,
+    /// The cluster has dropped the messages with a lower log index; 0 if it has dropped none.
+    kept_from: u64,
+    /// The messages that the replica has, by client.
+    seen: Vec<Bitmap>,
+    /// The hash of the acknowledged messages that the replica has, by client; see [`Ledger::hash`].
+    hashes: Vec<u64>,
+    /// The sequence number of the last message, by room.
+    last: Vec<u64>,
+    /// The sum of the hashes of all messages. It does not depend on their order.
+    content: u64,
+    messages: u64,
+    findings: Findings,
+    body: Vec<u8>,
+}
+
+/// The result of one replica's audit.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplicaView {
+    /// The replica's name in findings.
+    pub replica: String,
+    /// A hash of all messages with all their fields.
+    pub content: u64,
+    /// The number of messages.
+    pub messages: u64,
+    /// What is wrong with this replica.
+    pub findings: Findings,
+}
+
+impl<'a> ReplicaAudit<'a> {
+    /// Starts the audit of a replica.
+    pub fn new(expected: &'a Expected, replica: String) -> Self {
+        let clients = expected.ledgers.len();
+        ReplicaAudit {
+            expected,
+            replica,
+            kept_from: 0,
+            seen: vec![Bitmap::default(); clients],
+            hashes: vec![0; clients],
+            last: vec![0; expected.rooms.len()],
+            content: 0,
+            messages: 0,
+            findings: Findings::default(),
+            body: Vec::new(),
+        }
+    }
+}
+
+impl MessageSink for ReplicaAudit<'_> {
+    fn dropped_below(&mut self, index: u64) {
+        self.kept_from = index;
+    }
+
+    fn message(&mut self, room: usize, message: &Message<'_>) {
+        let expected = self.expected;
+        let room_id = expected.rooms[room];
+        let Message {
+            seq,
+            author,
+            body,
+            sent_at,
+        } = message;
+        let (replica, before) = (&self.replica, self.last[room]);
+        let begins_later = before == 0 && *seq > 0 && self.kept_from > 0;
+        let may_skip = begins_later || !expected.gapless && *seq > before;
+        if *seq != before.saturating_add(1) && !may_skip {
+            self.findings.add(|| {
+                format!("replica {replica}: room {room_id} goes from seq {before} to {seq}")
+            });
+        }
+        self.last[room] = before.max(*seq);
+        self.messages += 1;
+        let mut hash = *seq;
+        for part in [room_id, *author, *sent_at] {
+            hash = xxh3_64_with_seed(&part.to_le_bytes(), hash);
+        }
+        let hash = xxh3_64_with_seed(body.as_bytes(), hash);
+        self.content = self.content.wrapping_add(hash);
+
+        let Some((id, bytes)) = body::id(body, &expected.nonce) else {
+            self.findings.add(|| {
+                format!("replica {replica}: seq {seq} of room {room_id} was never sent: {body:?}")
+            });
+            return;
+        };
+        let MessageId { client, number } = id;
+        self.body.clear();
+        body::write(
+            &mut self.body,
+            &expected.nonce,
+            id,
+            bytes.min(MAX_MESSAGE_BYTES),
+        );
+        if self.body != body.as_bytes() {
+            self.findings.add(|| {
+                format!("replica {replica}: seq {seq} of room {room_id} was altered: {body:?}")
+            });
+            return;
+        }
+        let Some(place) = expected.place(client) else {
+            return; // Another machine checks this client's messages.
+        };
+        let Some(ledger) = expected.ledgers.get(place).filter(|l| number < l.sent) else {
+            self.findings.add(|| {
+                format!(
+                    "replica {replica}: message {number} of client {client} in room {room_id} \
+                     was never sent"
+                )
+            });
+            return;
+        };
+        if !self.seen[place].insert(number) {
+            self.findings.add(|| {
+                format!(
+                    "replica {replica}: message {number} of client {client} is there twice, \
+                     again as seq {seq} of room {room_id}"
+                )
+            });
+        } else if ledger.acknowledged.contains(number) {
+            let at = Receipt {
+                room_id,
+                seq: *seq,
+                author: *author,
+                bytes,
+            };
+            let hash = receipt_hash(client, number, at);
+            self.hashes[place] = self.hashes[place].wrapping_add(hash);
+        } else if !ledger.unknown.contains(number) {
+            self.findings.add(|| {
+                format!(
+                    "replica {replica}: message {number} of client {client} is there, \
+                     and was refused"
+                )
+            });
+        }
+    }
+
+    fn no_room(&mut self, room: usize) {
+        let (replica, room_id) = (&self.replica, self.expected.rooms[room]);
+        self.findings
+            .add(|| format!("replica {replica}: room {room_id} was acknowledged and is lost"));
+    }
+}
+
+impl ReplicaAudit<'_> {
+    /// The first message of a client that the replica must have. A client sends one message after the other, so its
+    /// messages are dropped in the order of their numbers.
+    fn first_kept(&self, ledger: &Ledger, seen: &Bitmap) -> u32 {
+        if self.kept_from == 0 {
+            return 0;
+        }
+        match ledger.acknowledged.first_in(seen) {
+            Some(first) => first,
+            None if ledger.last_index < self.kept_from => u32::MAX,
+            None => 0,
+        }
+    }
+
+    /// Ends the audit once all messages were checked.
+    pub fn finish(mut self) -> ReplicaView {
+        let replica = &self.replica;
+        let clients = self.expected.ledgers.iter().zip(&self.seen);
+        for (place, (ledger, seen)) in clients.enumerate() {
+            let client = self.expected.client(place);
+            let kept = self.first_kept(ledger, seen);
+            let mut dropped = false;
+            let mut lost = false;
+            for number in ledger.acknowledged.without(seen) {
+                if number < kept {
+                    dropped = true;
+                    continue;
+                }
+                lost = true;
+                self.findings.add(|| {
+                    format!(
+                        "replica {replica}: message {number} of client {client} was \
+                         acknowledged and is lost"
+                    )
+                });
+            }
+            if !lost && !dropped && self.hashes[place] != ledger.hash {
+                self.findings.add(|| {
+                    format!(
+                        "replica {replica}: a message of client {client} has another room, seq, \
+                         author or size than was acknowledged"
+                    )
+                });
+            }
+        }
+        ReplicaView {
+            replica: self.replica,
+            content: self.content,
+            messages: self.messages,
+            findings: self.findings,
+        }
+    }
+}
+
+/// Compares the replicas with each other, and returns the findings of all of them.
+pub fn compare(views: Vec<ReplicaView>) -> Findings {
+    let mut findings = Findings::default();
+    if let Some((first, others)) = views.split_first() {
+        for other in others {
+            if (first.content, first.messages) != (other.content, other.messages) {
+                findings.add(|| {
+                    format!(
+                        "replicas {} and {} differ: {} and {} messages, hashes {:016x} and {:016x}",
+                        first.replica,
+                        other.replica,
+                        first.messages,
+                        other.messages,
+                        first.content,
+                        other.content
+                    )
+                });
+            }
+        }
+    }
+    for view in views {
+        findings.merge(view.findings);
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use std::borrow::Cow;
+
+    use super::*;
+
+    /// The messages of a replica, each with the index of its room.
+    type Held = Vec<(usize, Message<'static>)>;
+
+    const NONCE: &str = "0badcafe";
+    const ROOMS: [u64; 2] = [7, 9];
+    const BYTES: usize = 40;
+
+    fn body(client: u32, number: u32) -> Cow<'static, str> {
+        sized(client, number, BYTES)
+    }
+
+    fn sized(client: u32, number: u32, bytes: usize) -> Cow<'static, str> {
+        let mut text = Vec::new();
+        body::write(&mut text, NONCE, MessageId { client, number }, bytes);
+        String::from_utf8(text).expect("ASCII").into()
+    }
+
+    /// Two clients send ten messages each, alternately into two rooms. Number 7 was refused.
+    /// Numbers 8 and 9 have an unknown outcome: 8 was stored, and 9 was not.
+    fn run() -> (Expected, Held) {
+        let mut ledgers = vec![Ledger::default(), Ledger::default()];
+        let mut held = Held::new();
+        let mut last = [0; 2];
+        for number in 0..10 {
+            for client in 0..2_u32 {
+                let ledger = &mut ledgers[client as usize];
+                assert_eq!(ledger.take_number(), number);
+                if matches!(number, 8 | 9) {
+                    ledger.unknown.insert(number);
+                }
+                if matches!(number, 7 | 9) {
+                    continue;
+                }
+                let room = (number % 2) as usize;
+                last[room] += 1;
+                let seq = last[room];
+                let author = u64::from(client) + 1;
+                if number < 7 {
+                    let room_id = ROOMS[room];
+                    let place = Receipt {
+                        room_id,
+                        seq,
+                        author,
+                        bytes: BYTES,
+                    };
+                    ledger.acknowledge(client, number, place);
+                }
+                let message = Message {
+                    seq,
+                    author,
+                    body: body(client, number),
+                    sent_at: 1_000 + u64::from(number),
+                };
+                held.push((room, message));
+            }
+        }
+        let expected = Expected {
+            nonce: NONCE.to_owned(),
+            rooms: ROOMS.to_vec(),
+            share: Share::WHOLE,
+            ledgers,
+            gapless: true,
+        };
+        (expected, held)
+    }
+
+    fn view(expected: &Expected, replica: &str, held: &Held) -> ReplicaView {
+        let mut audit = ReplicaAudit::new(expected, replica.to_owned());
+        for (room, message) in held {
+            audit.message(*room, message);
+        }
+        audit.finish()
+    }
+
+    fn judge(change: impl FnOnce(&mut Held)) -> Vec<String> {
+        let (expected, held) = run();
+        let mut changed = held.clone();
+        change(&mut changed);
+        let views = vec![view(&expected, "1", &held), view(&expected, "2", &changed)];
+        compare(views).examples().to_vec()
+    }
+
+    /// Removes a message and renumbers the ones after it.
+    fn take(held: &mut Held, at: usize) -> (usize, Message<'static>) {
+        let (room, taken) = held.remove(at);
+        for (other, message) in held.iter_mut().skip(at) {
+            if *other == room {
+                message.seq -= 1;
+            }
+        }
+        (room, taken)
+    }
+
+    #[test]
+    fn acknowledged_and_unknown_messages_are_no_findings() {
+        assert_eq!(judge(|_| {}), Vec::<String>::new());
+        let (expected, mut held) = run();
+        // No replica has the message with an unknown outcome.
+        take(&mut held, 15);
+        let views = vec![view(&expected, "1", &held), view(&expected, "2", &held)];
+        assert!(compare(views).is_empty());
+    }
+
+    #[test]
+    fn only_dropped_messages_may_be_missing() {
+        let (mut expected, held) = run();
+        // The messages have the log indexes from 101 on.
+        for ledger in &mut expected.ledgers {
+            ledger.last_index = 101 + held.len() as u64;
+        }
+        let judged = |first: usize, kept_from: u64, lost: Option<usize>| {
+            let kept = held.iter().enumerate().skip(first);
+            let mut audit = ReplicaAudit::new(&expected, "1".to_owned());
+            audit.dropped_below(kept_from);
+            for (_, (room, message)) in kept.filter(|(at, _)| Some(*at) != lost) {
+                audit.message(*room, message);
+            }
+            audit.finish().findings.examples().to_vec()
+        };
+        assert_eq!(judged(5, 106, None), Vec::<String>::new());
+        assert!(!judged(5, 0, None).is_empty());
+        assert!(!judged(5, 106, Some(8)).is_empty());
+        // All are gone, and the last ones were not dropped.
+        assert!(!judged(held.len(), 106, None).is_empty());
+        assert_eq!(judged(held.len(), 200, None), Vec::<String>::new());
+    }
+
+    #[test]
+    fn every_change_is_found() {
+        let found = |part: &str, change: &dyn Fn(&mut Held)| {
+            let findings = judge(change);
+            assert!(
+                findings.iter().any(|text| text.contains(part)),
+                "{part}: {findings:?}"
+            );
+            assert!(
+                findings.iter().any(|text| text.contains("differ")),
+                "{part}: {findings:?}"
+            );
+        };
+        found(
+            "message 1 of client 0 was acknowledged and is lost",
+            &|held| {
+                take(held, 2);
+            },
+        );
+        found(
+            "message 6 of client 1 was acknowledged and is lost",
+            &|held| {
+                let last = held.iter().rposition(|(_, m)| m.body == body(1, 6));
+                held.truncate(last.expect("it is there"));
+            },
+        );
+        found("is there twice", &|held| {
+            let (room, mut again) = held[3].clone();
+            let last = held.iter().rposition(|(other, _)| *other == room);
+            again.seq = held[last.expect("it is there")].1.seq + 1;
+            held.push((room, again));
+        });
+        found("was never sent", &|held| held[4].1.body = "hello".into());
+        found("message 10 of client 0 in room 9 was never sent", &|held| {
+            held.push((
+                1,
+                Message {
+                    seq: 7,
+                    author: 1,
+                    body: body(0, 10),
+                    sent_at: 1,
+                },
+            ));
+        });
+        found("message 3 of client 2 in room 9 was never sent", &|held| {
+            held.push((
+                1,
+                Message {
+                    seq: 7,
+                    author: 1,
+                    body: body(2, 3),
+                    sent_at: 1,
+                },
+            ));
+        });
+        found("message 7 of client 1 is there, and was refused", &|held| {
+            held.push((
+                1,
+                Message {
+                    seq: 7,
+                    author: 2,
+                    body: body(1, 7),
+                    sent_at: 1,
+                },
+            ));
+        });
+        found("was altered", &|held| {
+            let altered = held[5].1.body.replace('-', "-0");
+            held[5].1.body = altered.into();
+        });
+        found("was altered", &|held| {
+            held[5].1.body.to_mut().pop();
+        });
+        found("room 7 goes from seq 1 to 3", &|held| {
+            held.remove(1);
+        });
+        found("another room, seq, author or size", &|held| {
+            held[6].1.author = 2
+        });
+        found("another room, seq, author or size", &|held| {
+            let (one, other) = (held[0].1.body.clone(), held[4].1.body.clone());
+            held[0].1.body = other;
+            held[4].1.body = one;
+        });
+        // The body is intact, but it was sent with another size.
+        found("another room, seq, author or size", &|held| {
+            assert_eq!(held[6].1.body, body(0, 3));
+            held[6].1.body = sized(0, 3, BYTES + 1);
+        });
+        // The size in the body is wrong.
+        found("was altered", &|held| {
+            let text = held[6].1.body.replace("-40-", "-41-");
+            held[6].1.body = text.into();
+        });
+        // Only the time differs.
+        found("differ", &|held| held[6].1.sent_at += 1);
+        // Only this replica has a message with an unknown outcome.
+        found("differ", &|held| {
+            held.push((
+                1,
+                Message {
+                    seq: 7,
+                    author: 2,
+                    body: body(1, 9),
+                    sent_at: 1,
+                },
+            ));
+        });
+        found("differ", &|held| {
+            take(held, 15);
+        });
+    }
+
+    /// The same run on the second of two machines, which has the clients 1, 3, and so on.
+    fn half() -> (Expected, Held) {
+        let (mut expected, held) = run();
+        expected.share = Share { nth: 1, of: 2 };
+        expected.ledgers.remove(0);
+        (expected, held)
+    }
+
+    fn half_judged(change: impl FnOnce(&mut Held)) -> Vec<String> {
+        let (expected, mut held) = half();
+        change(&mut held);
+        compare(vec![view(&expected, "1", &held)])
+            .examples()
+            .to_vec()
+    }
+
+    #[test]
+    fn a_machine_judges_only_its_own_messages() {
+        assert_eq!(half_judged(|_| {}), Vec::<String>::new());
+        // This machine knows nothing about the messages of client 0.
+        let others = half_judged(|held| {
+            let last = held.len() - 2;
+            assert_eq!(held[last].1.body, body(0, 8));
+            take(held, last);
+            held.push((0, message(10, 0, 1_000)));
+            held.push((0, message(11, 0, 1_000)));
+            held.push((0, message(12, 4, 3)));
+        });
+        assert_eq!(others, Vec::<String>::new());
+        let lost = half_judged(|held| {
+            take(held, 1);
+        });
+        let expected = "replica 1: message 0 of client 1 was acknowledged and is lost";
+        assert_eq!(lost, [expected]);
+        let twice = half_judged(|held| held.push((1, message(7, 1, 3))));
+        assert_eq!(twice.len(), 1, "{twice:?}");
+        assert!(twice[0].contains("message 3 of client 1 is there twice"));
+        // Client 3 would be this machine's second client, but it has only one.
+        let unknown = half_judged(|held| held.push((1, message(7, 3, 0))));
+        assert_eq!(unknown.len(), 1, "{unknown:?}");
+        assert!(unknown[0].contains("message 0 of client 3"), "{unknown:?}");
+        // Every machine reports damaged messages.
+        let altered = half_judged(|held| {
+            held[0].1.body.to_mut().pop();
+        });
+        assert!(altered[0].contains("was altered"), "{altered:?}");
+    }
+
+    fn message(seq: u64, client: u32, number: u32) -> Message<'static> {
+        Message {
+            seq,
+            author: u64::from(client) + 1,
+            body: body(client, number),
+            sent_at: 1,
+        }
+    }
+
+    #[test]
+    fn a_missing_room_is_lost_with_its_messages() {
+        let (expected, held) = run();
+        let mut audit = ReplicaAudit::new(&expected, "1".to_owned());
+        for (room, message) in held.iter().filter(|(room, _)| *room == 0) {
+            audit.message(*room, message);
+        }
+        audit.no_room(1);
+        let findings = audit.finish().findings;
+        let first = "replica 1: room 9 was acknowledged and is lost";
+        assert_eq!(findings.examples()[0], first);
+        assert_eq!(findings.count(), 1 + 3 * 2, "with everything in it");
+    }
+}

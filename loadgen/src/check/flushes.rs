@@ -1,0 +1,124 @@
+//! Finds out whether a system syncs a write before it acknowledges it: one client writes, and the disk's flushes are
+//! counted. The disk counts those of other programs too, so they are also counted while nobody writes.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{major, minor, stat};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+
+use crate::engine::client::Client;
+
+/// The number of rounds. In each the client writes, and then waits for as long.
+const ROUNDS: u32 = 5;
+/// The writes of a round, one after the other.
+const WRITES: u32 = 10;
+/// The most flushes of others for each write that cannot change the answer.
+const LITTLE_NOISE: f64 = 0.25;
+/// The size of each message, in bytes.
+const MESSAGE_BYTES: usize = 128;
+/// The syncs that show whether the disk counts flushes.
+const OWN_SYNCS: u64 = 10;
+
+/// A disk that counts its flushes.
+#[derive(Clone, Debug)]
+struct Disk {
+    /// Its statistics in `/sys`.
+    stat: PathBuf,
+}
+
+impl Disk {
+    /// Returns the disk that `directory` is on. Some have no flushes, such as those in memory or with a cache that is
+    /// written through.
+    fn under(directory: &Path) -> io::Result<Option<Self>> {
+        let device = stat(directory)?.st_dev;
+        let mut path = PathBuf::from(format!(
+            "/sys/dev/block/{}:{}",
+            major(device),
+            minor(device)
+        ));
+        if path.join("partition").exists() {
+            // Only the whole disk counts flushes.
+            path.push("..");
+        }
+        let disk = Disk {
+            stat: path.join("stat"),
+        };
+        let Some(before) = disk.flushes() else {
+            return Ok(None);
+        };
+        let mut file = tempfile(directory)?;
+        for _ in 0..OWN_SYNCS {
+            file.write_all(b"sync")?;
+            file.sync_data()?;
+        }
+        let counted = disk.flushes().is_some_and(|now| now >= before + OWN_SYNCS);
+        Ok(counted.then_some(disk))
+    }
+
+    fn flushes(&self) -> Option<u64> {
+        flushes(&fs::read_to_string(&self.stat).ok()?)
+    }
+}
+
+/// Returns a new file without a name.
+fn tempfile(directory: &Path) -> io::Result<File> {
+    let path = directory.join("sync-check");
+    let file = File::create(&path)?;
+    fs::remove_file(path)?;
+    Ok(file)
+}
+
+/// Returns the 16th number of a disk's statistics: the flushes that it has completed.
+fn flushes(stat: &str) -> Option<u64> {
+    stat.split_ascii_whitespace().nth(15)?.parse().ok()
+}
+
+/// Sends messages as `user`, and returns the disk's flushes for each. They go to a room of their own, so that the load does
+/// not read them. `None` if the disk counts no flushes, other programs cause too many, or a message is not acknowledged.
+pub(crate) async fn per_write(directory: &Path, client: &mut Client, user: u32) -> Option<f64> {
+    let directory = directory.to_owned();
+    let found = spawn_blocking(move || Disk::under(&directory)).await;
+    let disk = found.ok()?.ok()??;
+    let room_id = client.create_room(user).await.ok()?;
+    let (mut busy, mut idle) = (0, 0);
+    for _ in 0..ROUNDS {
+        let (began, before) = (Instant::now(), disk.flushes()?);
+        for _ in 0..WRITES {
+            client.send_to(user, room_id, MESSAGE_BYTES).await.ok()?;
+        }
+        let between = disk.flushes()?;
+        sleep(began.elapsed()).await;
+        busy += between.checked_sub(before)?;
+        idle += disk.flushes()?.checked_sub(between)?;
+    }
+    let per_write = |flushes: u64| flushes as f64 / f64::from(ROUNDS * WRITES);
+    caused_by_writes(per_write(busy), per_write(idle))
+}
+
+/// Returns the flushes that the writes have caused, unless those of the idle time make that uncertain.
+fn caused_by_writes(busy: f64, idle: f64) -> Option<f64> {
+    (idle <= LITTLE_NOISE.max(busy / 3.0)).then(|| (busy - idle).max(0.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_flushes_of_other_programs_do_not_count_as_syncs() {
+        assert_eq!(caused_by_writes(3.0, 0.5), Some(2.5));
+        assert_eq!(caused_by_writes(0.0, 0.125), Some(0.0));
+        assert_eq!(caused_by_writes(5.0, 4.0), None);
+    }
+
+    #[test]
+    fn flushes_are_the_16th_number() {
+        let stat = "  1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 4711 17\n";
+        assert_eq!(flushes(stat), Some(4711));
+        // Kernels before 5.5 do not count them.
+        assert_eq!(flushes("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"), None);
+    }
+}

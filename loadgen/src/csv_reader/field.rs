@@ -1,0 +1,171 @@
+//! Deserializes a record into a struct.
+
+use serde::de::{DeserializeSeed, SeqAccess, Visitor};
+use serde::{Deserializer, forward_to_deserialize_any};
+
+use super::error::{Cause, Wrong, shown};
+use super::head::Head;
+use super::number::{self, DecimalMark};
+use super::records::Record;
+
+/// Passes on the fields of a record in the order of the struct's columns.
+#[derive(Clone, Copy)]
+pub(super) struct Fields<'de> {
+    pub(super) record: Record<'de>,
+    pub(super) head: &'de Head,
+}
+
+impl<'de> Fields<'de> {
+    /// Returns the field at a position in the file.
+    pub(super) fn text(self, at: usize) -> &'de str {
+        let text = self.record.field(at);
+        match text.strip_prefix(' ') {
+            Some(rest) if at > 0 && self.head.spaced => rest,
+            _ => text,
+        }
+    }
+}
+
+impl<'de> Deserializer<'de> for Fields<'de> {
+    type Error = Wrong;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        visitor.visit_seq(Next {
+            fields: self,
+            column: 0,
+        })
+    }
+
+    forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit
+        unit_struct newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
+    }
+}
+
+/// Passes on one field after the other.
+struct Next<'de> {
+    fields: Fields<'de>,
+    column: usize,
+}
+
+impl<'de> SeqAccess<'de> for Next<'de> {
+    type Error = Wrong;
+
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<Option<T::Value>, Wrong> {
+        let head = self.fields.head;
+        let Some((column, place)) = head.places.get(self.column) else {
+            return Ok(None);
+        };
+        self.column += 1;
+        let value = seed.deserialize(Field {
+            text: place.map_or("", |at| self.fields.text(at)),
+            lacking: place.is_none(),
+            decimal: head.decimal,
+        });
+        value.map(Some).map_err(|wrong| Wrong {
+            column: wrong.column.or(Some(column)),
+            ..wrong
+        })
+    }
+}
+
+/// One field. If the file lacks its column, the value is empty or 0.
+#[derive(Clone, Copy)]
+struct Field<'de> {
+    text: &'de str,
+    lacking: bool,
+    decimal: DecimalMark,
+}
+
+impl Field<'_> {
+    fn whole(self) -> Result<u64, Wrong> {
+        if self.lacking {
+            return Ok(0);
+        }
+        Ok(number::whole(self.text, self.decimal)?)
+    }
+}
+
+/// Deserializes the integer types that are smaller than `u64`.
+macro_rules! narrower {
+    ($($method:ident $visit:ident $type:ty)*) => {$(
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+            let number = <$type>::try_from(self.whole()?);
+            visitor.$visit(number.map_err(|_| Cause::TooLarge(shown(self.text)))?)
+        }
+    )*};
+}
+
+impl<'de> Deserializer<'de> for Field<'de> {
+    type Error = Wrong;
+
+    /// Deserializes a whole number or a text. A latency can be either.
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        if self
+            .text
+            .trim_start()
+            .starts_with(|first: char| first.is_ascii_digit())
+        {
+            visitor.visit_u64(self.whole()?)
+        } else {
+            visitor.visit_borrowed_str(self.text)
+        }
+    }
+
+    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        visitor.visit_borrowed_str(self.text)
+    }
+
+    fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        visitor.visit_borrowed_str(self.text)
+    }
+
+    fn deserialize_u64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        visitor.visit_u64(self.whole()?)
+    }
+
+    narrower! {
+        deserialize_u8 visit_u8 u8
+        deserialize_u16 visit_u16 u16
+        deserialize_u32 visit_u32 u32
+    }
+
+    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        visitor.visit_f64(number::real(self.text, self.decimal)?)
+    }
+
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        let text = self.text.trim();
+        if text.eq_ignore_ascii_case("true") {
+            visitor.visit_bool(true)
+        } else if text.eq_ignore_ascii_case("false") {
+            visitor.visit_bool(false)
+        } else {
+            Err(Cause::NotBool(shown(text)).into())
+        }
+    }
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        if self.text.trim().is_empty() {
+            visitor.visit_none()
+        } else {
+            visitor.visit_some(self)
+        }
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _name: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, Wrong> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    forward_to_deserialize_any! {
+        i8 i16 i32 i64 f32 char bytes byte_buf unit unit_struct seq tuple tuple_struct map struct
+        enum identifier ignored_any
+    }
+}

@@ -1,0 +1,217 @@
+//! Reads CSV files: recordings and result files, also after somebody has edited them by hand or in a
+//! spreadsheet.
+//!
+//! A row is read field by field, or as a struct whose fields are in the order of the columns. The
+//! reader detects the encoding (UTF-8, Windows-1252, or that of a byte-order mark), the line with the
+//! column names, the separator (comma, semicolon or tab) and the decimal mark. It never guesses: an
+//! ambiguous value is an error with its line and column.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `head.rs` | the line with the column names |
+//! | `records.rs` | splitting the text into records |
+//! | `field.rs` | deserializing a record into a struct |
+//! | `number.rs` | numbers |
+//! | `error.rs` | errors |
+
+mod error;
+mod field;
+mod head;
+mod number;
+mod records;
+
+use std::borrow::Cow;
+use std::io::{self, Read};
+
+use encoding_rs::WINDOWS_1252;
+use encoding_rs_io::DecodeReaderBytesBuilder;
+pub(crate) use error::{Cause, Wrong, shown};
+use field::Fields;
+use head::Head;
+pub(crate) use head::normal_name;
+use records::Records;
+use serde::Deserialize;
+
+/// Bytes at the start of a file that are searched for the column names and the decimal mark.
+const SAMPLE_BYTES: u64 = 64 * 1024;
+
+/// Converts a file to UTF-8 from the encoding of its byte-order mark. Without such a mark, the
+/// bytes stay as they are.
+pub(crate) fn decoded(input: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(input)
+}
+
+/// Decodes text as UTF-8, or else as Windows-1252, which Excel and Notepad write in Western countries.
+/// Different bytes stay different letters, so names in other old encodings remain distinct.
+pub(crate) fn utf8_or_windows_1252(bytes: &[u8]) -> Cow<'_, str> {
+    match str::from_utf8(bytes) {
+        Ok(text) => Cow::Borrowed(text),
+        Err(_) => WINDOWS_1252.decode_without_bom_handling(bytes).0,
+    }
+}
+
+/// Why a file cannot be read.
+#[derive(Debug)]
+pub(crate) enum Failure {
+    /// The operating system reported an error.
+    Io(io::Error),
+    /// The line with this number is bad.
+    Line(u64, Wrong),
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Self {
+        Failure::Io(error)
+    }
+}
+
+/// A CSV file, read row by row in bounded memory.
+pub(crate) struct Sheet<R> {
+    records: Records<R>,
+    head: Head,
+}
+
+/// Opens a CSV file. `columns` names the columns in the order of the row type's fields. A file may
+/// lack those that `optional` names too.
+///
+/// # Errors
+/// The file cannot be read or lacks a column.
+pub(crate) fn open<R: Read>(
+    input: R,
+    columns: &'static [&'static str],
+    optional: &[&str],
+) -> Result<Sheet<impl Read + use<R>>, Failure> {
+    let mut sheet = open_any(input, columns)?;
+    let placed = sheet.head.place(columns, optional);
+    placed.map_err(|cause| Failure::Line(sheet.head.line, cause.into()))?;
+    Ok(sheet)
+}
+
+/// Opens a CSV file whose rows are read field by field. The column names are in the line that has
+/// the most `known` ones, which are given as [`normal_name`] returns them.
+///
+/// # Errors
+/// The file cannot be read or has no text.
+pub(crate) fn open_any<R: Read>(
+    input: R,
+    known: &[&str],
+) -> Result<Sheet<impl Read + use<R>>, Failure> {
+    let mut input = decoded(input);
+    let mut sample = Vec::new();
+    input.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
+    let head = Head::find(&sample, known).map_err(|cause| Failure::Line(1, cause.into()))?;
+    let text = io::Cursor::new(sample).chain(input);
+    let mut records = Records::new(text, head.separator);
+    // Skip the line with the column names, and everything before it.
+    while let Some((line, _)) = records.next()?
+        && line < head.line
+    {}
+    Ok(Sheet { records, head })
+}
+
+impl<R: Read> Sheet<R> {
+    /// Returns the number of the line with the column names, and the names.
+    pub(crate) fn head(&self) -> (u64, &[String]) {
+        (self.head.line, &self.head.names)
+    }
+
+    /// Returns the next row that is not blank, with the number of its first line; none at the end.
+    /// A bad line does not affect the lines after it.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<Row<'_>, Wrong>)>> {
+        while let Some((line, read)) = self.records.next()? {
+            if let Err(cause) = read {
+                return Ok(Some((line, Err(cause.into()))));
+            }
+            if !self.records.record().is_blank_from(0) {
+                let (record, head) = (self.records.record(), &self.head);
+                return Ok(Some((line, Ok(Row(Fields { record, head })))));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// A row whose values are not parsed yet.
+pub(crate) struct Row<'r>(Fields<'r>);
+
+impl<'r> Row<'r> {
+    /// Parses the row into the type whose fields are the columns.
+    ///
+    /// # Errors
+    /// The number of fields is wrong, or a value has the wrong type.
+    pub(crate) fn read<T: Deserialize<'r>>(&self) -> Result<T, Wrong> {
+        self.check_width()?;
+        T::deserialize(self.0).map_err(|wrong| {
+            if self.may_be_cut_off() {
+                Cause::HalfWritten.into()
+            } else {
+                wrong
+            }
+        })
+    }
+
+    /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have more
+    /// blank fields than the head.
+    pub(crate) fn check_width(&self) -> Result<(), Cause> {
+        let Fields { record, head } = self.0;
+        let (found, named) = (record.len(), head.names.len());
+        if found < named && !record.closed {
+            return Err(Cause::HalfWritten);
+        }
+        if found < named || !record.is_blank_from(head.width) {
+            return Err(Cause::Fields { found, named });
+        }
+        Ok(())
+    }
+
+    /// Whether the file ends with this row, without a line break.
+    pub(crate) fn lacks_line_break(&self) -> bool {
+        !self.0.record.closed
+    }
+
+    /// Whether the file ends within or before a value that [`Row::read`] uses.
+    pub(crate) fn may_be_cut_off(&self) -> bool {
+        let Fields { record, head } = self.0;
+        let mut places = head.places.iter().filter_map(|(_, place)| *place);
+        self.lacks_line_break() && places.any(|at| at + 1 >= record.len())
+    }
+
+    /// Returns the field at a position in the file.
+    pub(crate) fn text(&self, at: usize) -> &'r str {
+        self.0.text(at)
+    }
+
+    /// Parses the field at a position as a number that may have a fraction.
+    pub(crate) fn real(&self, at: usize) -> Result<f64, Cause> {
+        number::real(self.text(at), self.0.head.decimal)
+    }
+
+    /// Parses the field at a position as a whole number.
+    pub(crate) fn whole(&self, at: usize) -> Result<u64, Cause> {
+        number::whole(self.text(at), self.0.head.decimal)
+    }
+
+    /// Whether the row has control characters other than tabs and line breaks. A crash can leave
+    /// zeros in a file.
+    pub(crate) fn has_control_characters(&self) -> bool {
+        let control = |byte: u8| byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
+        let bytes = self.0.record.text.bytes();
+        // The compiler vectorizes `fold`, but not `any`, which stops early.
+        bytes.fold(false, |any, byte| any | control(byte))
+    }
+
+    /// Returns the value of the first column, if it is a whole number.
+    pub(crate) fn first_number(&self) -> Option<u64> {
+        let (_, place) = self.0.head.places.first()?;
+        self.whole((*place)?).ok()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,416 @@
+//! etcd. A message is a key: the room's number, and then that of the message.
+//!
+//! etcd does not number the messages of a room. The clients do it, and a write to a key that exists would replace it, so
+//! this is right only while one load generator writes.
+
+use std::ffi::OsString;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+use std::{env, io};
+
+use bytes::Bytes;
+use hyper::http::uri::PathAndQuery;
+use prost::Message;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::http::{Consistency, MAX_LIMIT};
+use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
+use telegraft_cluster::log::Durability;
+use tokio::time::timeout;
+use tonic::client::Grpc;
+use tonic::transport::{self, Channel};
+use tonic::{Code, Request, Status};
+use tonic_prost::ProstCodec;
+
+use super::multiplexed::{self, Connection, Range};
+use super::retry::CONNECT_TIMEOUT;
+use super::{
+    Applied, Driver, Endpoint, MessageSink, NewMessage, Package, Populated, Promise, Promises,
+    ReadBackError, Scene, SetUpError, Trouble,
+};
+
+const PACKAGE: Package = Package {
+    program: "etcd",
+    origin: "Debian has it in the package etcd-server, and conda-forge in etcd",
+    oldest: |durability| match durability {
+        Durability::Fsync => [3, 4, 0],
+        // The first one with `--unsafe-no-fsync`.
+        Durability::None => [3, 4, 10],
+    },
+    warning: |_, _| None,
+};
+
+/// The default of etcd. A replica waits between one and two times as long.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+/// The largest answer, in bytes: a full page of the largest messages fits.
+const MAX_ANSWER_BYTES: usize = 128 << 20;
+/// How long a server may take to answer the audit.
+const AUDIT_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a server may take to say who leads.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+/// The largest database, in bytes. With the default of 2 GiB, long runs would end early.
+const QUOTA: &str = "8589934592";
+
+const PUT: &str = "/etcdserverpb.KV/Put";
+const RANGE: &str = "/etcdserverpb.KV/Range";
+const STATUS: &str = "/etcdserverpb.Maintenance/Status";
+
+// The fields of etcd's messages that are needed here, with the numbers of `rpc.proto` and `kv.proto`.
+
+#[derive(Clone, PartialEq, Message)]
+struct PutRequest {
+    #[prost(bytes = "bytes", tag = "1")]
+    key: Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    value: Bytes,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct PutResponse {}
+
+#[derive(Clone, PartialEq, Message)]
+struct RangeRequest {
+    #[prost(bytes = "bytes", tag = "1")]
+    key: Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    range_end: Bytes,
+    #[prost(int64, tag = "3")]
+    limit: i64,
+    /// Whether the answer may be old.
+    #[prost(bool, tag = "7")]
+    serializable: bool,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct RangeResponse {
+    #[prost(message, optional, tag = "1")]
+    header: Option<Header>,
+    #[prost(message, repeated, tag = "2")]
+    pairs: Vec<KeyValue>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct KeyValue {
+    #[prost(bytes = "bytes", tag = "1")]
+    key: Bytes,
+    #[prost(bytes = "bytes", tag = "5")]
+    value: Bytes,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct StatusRequest {}
+
+#[derive(Clone, PartialEq, Message)]
+struct StatusResponse {
+    #[prost(message, optional, tag = "1")]
+    header: Option<Header>,
+    #[prost(uint64, tag = "4")]
+    leader: u64,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct Header {
+    #[prost(uint64, tag = "2")]
+    member_id: u64,
+    #[prost(uint64, tag = "3")]
+    revision: u64,
+}
+
+impl StatusResponse {
+    fn is_of_leader(&self) -> bool {
+        let own = self.header.as_ref().map_or(0, |header| header.member_id);
+        self.leader != 0 && self.leader == own
+    }
+}
+
+/// Returns the key of a message.
+fn key(room_id: u64, seq: u64) -> Bytes {
+    let room = u32::try_from(room_id).expect("populations are bounded");
+    let mut key = Vec::with_capacity(12);
+    key.extend_from_slice(&room.to_be_bytes());
+    key.extend_from_slice(&seq.to_be_bytes());
+    key.into()
+}
+
+/// Returns the `seq` in the key of a message.
+fn seq(key: &[u8]) -> Result<u64, Trouble> {
+    let seq = key.get(4..).and_then(|seq| seq.try_into().ok());
+    seq.map(u64::from_be_bytes).ok_or(Trouble::Malformed)
+}
+
+#[derive(Debug)]
+pub(super) struct Etcd;
+
+impl Driver for Etcd {
+    fn description(&self) -> &'static str {
+        "A cluster of etcd, if it is installed"
+    }
+
+    fn promises(&self) -> Promises {
+        Promises::of(&[Promise::Stores, Promise::Once, Promise::FreshReads])
+    }
+
+    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
+        Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)
+    }
+
+    fn package(&self) -> Option<&'static Package> {
+        Some(&PACKAGE)
+    }
+
+    fn configure(&self, options: &mut LocalOptions, program: Option<&Path>) {
+        options.program = Some(Arc::new(EtcdProgram {
+            binary: program.expect("the job has found it").to_owned(),
+            durability: options.durability,
+        }));
+    }
+
+    fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async move { knows_leader(url).await == Ok(true) })
+    }
+
+    fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
+        let found = multiplexed::leader::<EtcdConnection>(urls, Consistency::default());
+        Box::pin(async move { Some(found.await?.0) })
+    }
+
+    fn populate<'a>(
+        &self,
+        scene: &'a Scene,
+        endpoints: &'a [Endpoint],
+    ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
+        Box::pin(async move { Ok(multiplexed::populate::<EtcdConnection>(scene, endpoints)) })
+    }
+
+    fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
+        Box::pin(async move {
+            // A server answers a linearizable read from its own store, once that has everything. No room has the id 0.
+            let mut connection = EtcdConnection::open(url, Consistency::Linearizable).await?;
+            let found = timeout(AUDIT_TIMEOUT, connection.range(0, 0..1, 1)).await??;
+            let revision = found.header.ok_or(Trouble::Malformed)?.revision;
+            Ok(Some(Applied {
+                id: None,
+                index: revision,
+                last_index: revision,
+            }))
+        })
+    }
+
+    fn read_back<'a>(
+        &self,
+        url: &'a str,
+        rooms: &'a [u64],
+        _: u64,
+        sink: &'a mut dyn MessageSink,
+    ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
+        Box::pin(async move {
+            let mut connection = EtcdConnection::open(url, Consistency::Local).await?;
+            for (room, room_id) in rooms.iter().enumerate() {
+                let mut from = 0;
+                loop {
+                    let reading = connection.range(*room_id, from..u64::MAX, MAX_LIMIT);
+                    let pairs = timeout(AUDIT_TIMEOUT, reading).await??.pairs;
+                    for pair in &pairs {
+                        let seq = seq(&pair.key)?;
+                        multiplexed::pass_on(sink, room, seq, &pair.value);
+                        from = seq + 1;
+                    }
+                    if pairs.len() < MAX_LIMIT {
+                        break;
+                    }
+                }
+            }
+            Ok(None)
+        })
+    }
+}
+
+async fn knows_leader(url: &str) -> Result<bool, Trouble> {
+    let connecting = EtcdConnection::open(url, Consistency::default());
+    let status = timeout(STATUS_TIMEOUT, async { connecting.await?.status().await }).await;
+    Ok(status.map_err(|_| Trouble::Timeout)??.leader != 0)
+}
+
+/// Starts the servers of a cluster.
+#[derive(Debug)]
+struct EtcdProgram {
+    binary: PathBuf,
+    durability: Durability,
+}
+
+impl Program for EtcdProgram {
+    fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
+        let name = |replica: &Replica| format!("n{}", replica.id);
+        let peers = members
+            .iter()
+            .map(|each| format!("{}=http://{}", name(each), each.peer));
+        let peers: Vec<String> = peers.collect();
+        let dialled = members.iter().find(|each| each.id == member.id);
+        let dialled = format!("http://{}", dialled.expect("it is a member").peer);
+        let mut command = Command::new(&self.binary);
+        without_settings(&mut command, env::vars_os().map(|(name, _)| name));
+        command
+            .args(["--name", &name(member)])
+            .arg("--data-dir")
+            .arg(&member.data_dir)
+            .args(["--listen-client-urls", &member.url])
+            .args(["--advertise-client-urls", &member.url])
+            .args(["--listen-peer-urls", &format!("http://{}", member.peer)])
+            .args(["--initial-advertise-peer-urls", &dialled])
+            .args(["--initial-cluster", &peers.join(",")])
+            .args(["--quota-backend-bytes", QUOTA])
+            .args(["--log-level", "warn"]);
+        if self.durability == Durability::None {
+            command.arg("--unsafe-no-fsync");
+        }
+        Ok(command)
+    }
+
+    fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
+        Box::pin(async move {
+            for member in members {
+                let knows = knows_leader(&member.url).await;
+                if !knows.map_err(|why| format!("replica {}: {why}", member.id))? {
+                    return Err(format!("replica {} knows no leader", member.id).into());
+                }
+            }
+            Ok(())
+        })
+    }
+}
+
+/// Keeps the user's settings of etcd from a server. With `ETCD_CONFIG_FILE`, it would ignore our flags and write into the
+/// user's own data directory.
+fn without_settings(command: &mut Command, variables: impl Iterator<Item = OsString>) {
+    for name in variables {
+        // etcd needs this one to start on some processors.
+        if name.as_encoded_bytes().starts_with(b"ETCD_") && name != "ETCD_UNSUPPORTED_ARCH" {
+            command.env_remove(name);
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+struct EtcdConnection {
+    grpc: Grpc<Channel>,
+    may_be_stale: bool,
+}
+
+impl EtcdConnection {
+    async fn call<Q, A>(&mut self, method: &'static str, request: Q) -> Result<A, Trouble>
+    where
+        Q: Message + 'static,
+        A: Message + Default + 'static,
+    {
+        self.grpc.ready().await.map_err(|_| Trouble::Reset)?;
+        let (method, codec) = (PathAndQuery::from_static(method), ProstCodec::default());
+        let answer = self.grpc.unary(Request::new(request), method, codec).await;
+        Ok(answer.map_err(|status| trouble(&status))?.into_inner())
+    }
+
+    async fn status(&mut self) -> Result<StatusResponse, Trouble> {
+        self.call(STATUS, StatusRequest {}).await
+    }
+
+    /// Reads the first messages of a room with these `seqs`.
+    async fn range(
+        &mut self,
+        room_id: u64,
+        seqs: std::ops::Range<u64>,
+        limit: usize,
+    ) -> Result<RangeResponse, Trouble> {
+        let request = RangeRequest {
+            key: key(room_id, seqs.start),
+            range_end: key(room_id, seqs.end),
+            limit: i64::try_from(limit).expect("pages are bounded"),
+            serializable: self.may_be_stale,
+        };
+        self.call(RANGE, request).await
+    }
+}
+
+/// Returns an error of gRPC as that of HTTP with the same meaning.
+fn trouble(status: &Status) -> Trouble {
+    match status.code() {
+        Code::Unavailable | Code::Cancelled | Code::Unknown => Trouble::Reset,
+        Code::DeadlineExceeded => Trouble::Timeout,
+        Code::ResourceExhausted => Trouble::Status(507),
+        Code::InvalidArgument => Trouble::Status(400),
+        _ => Trouble::Status(500),
+    }
+}
+
+impl Connection for EtcdConnection {
+    async fn open(url: &str, reads: Consistency) -> Result<Self, Trouble> {
+        let endpoint = transport::Endpoint::from_shared(url.to_owned());
+        let endpoint = endpoint.map_err(|_| Trouble::Refused)?;
+        let endpoint = endpoint.tcp_nodelay(true).connect_timeout(CONNECT_TIMEOUT);
+        let channel = endpoint.connect().await.map_err(|_| Trouble::Refused)?;
+        Ok(EtcdConnection {
+            grpc: Grpc::new(channel).max_decoding_message_size(MAX_ANSWER_BYTES),
+            may_be_stale: reads == Consistency::Local,
+        })
+    }
+
+    fn share(&self) -> Self {
+        self.clone()
+    }
+
+    async fn leads(&mut self) -> Result<bool, Trouble> {
+        Ok(self.status().await?.is_of_leader())
+    }
+
+    async fn send(&mut self, message: &NewMessage, number: u64) -> Result<u64, Trouble> {
+        let request = PutRequest {
+            key: key(message.room_id, number),
+            value: message.content.clone(),
+        };
+        let PutResponse {} = self.call(PUT, request).await?;
+        Ok(number)
+    }
+
+    async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
+        let Range {
+            room_id,
+            from,
+            limit,
+            newest,
+        } = range;
+        // etcd counts all keys of a range, whatever the limit. So the range is only as long as the page.
+        let end = from + limit as u64;
+        let mut found = self.range(room_id, from..end, limit).await?;
+        if found.pairs.is_empty() && newest >= end {
+            // Sends that have failed, or are still open, left a gap.
+            found = self.range(room_id, from..newest + 1, limit).await?;
+        }
+        found.pairs.iter().map(|pair| seq(&pair.key)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_are_sorted_by_room_and_then_by_seq() {
+        let mut messages = [(2, 1), (1, 256), (1, 2), (256, 1), (1, u64::MAX)];
+        let mut keys: Vec<Bytes> = messages.iter().map(|(room, at)| key(*room, *at)).collect();
+        messages.sort_unstable();
+        keys.sort_unstable();
+        for ((_, at), key) in messages.iter().zip(&keys) {
+            assert_eq!(seq(key), Ok(*at));
+        }
+        assert_eq!(seq(b"short"), Err(Trouble::Malformed));
+    }
+
+    #[test]
+    fn the_users_settings_do_not_reach_a_server() {
+        let names = ["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH", "PATH"];
+        let mut command = Command::new("etcd");
+        without_settings(&mut command, names.into_iter().map(OsString::from));
+        let changed: Vec<_> = command.get_envs().collect();
+        assert_eq!(changed, [("ETCD_CONFIG_FILE".as_ref(), None)]);
+    }
+}

@@ -1,0 +1,119 @@
+use super::*;
+use crate::workload::body::MessageId;
+
+/// A server whose address says what it does: `leader`, `follower`, `breaks` (at each send) or `down`. It acknowledges a
+/// message with its address's length as the `seq`, plus 100 times the message's number.
+#[derive(Clone, Debug)]
+struct Scripted(String);
+
+impl Connection for Scripted {
+    async fn open(url: &str, _: Consistency) -> Result<Self, Trouble> {
+        (url != "down")
+            .then(|| Scripted(url.to_owned()))
+            .ok_or(Trouble::Refused)
+    }
+
+    fn share(&self) -> Self {
+        self.clone()
+    }
+
+    async fn leads(&mut self) -> Result<bool, Trouble> {
+        Ok(self.0 == "leader")
+    }
+
+    async fn send(&mut self, _: &NewMessage, number: u64) -> Result<u64, Trouble> {
+        let seq = number * 100 + self.0.len() as u64;
+        (self.0 != "breaks").then_some(seq).ok_or(Trouble::Reset)
+    }
+
+    async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
+        Ok(vec![range.from])
+    }
+}
+
+/// Returns the sessions of some clients of one thread.
+fn sessions(urls: &[&str], targets: Targets, clients: usize) -> Vec<MultiplexedSession<Scripted>> {
+    let cluster = Arc::new(Cluster {
+        urls: urls.iter().map(|url| (*url).to_owned()).collect(),
+        targets,
+        reads: Consistency::Local,
+        rooms: vec![RoomSeqs::default()],
+    });
+    let slots = Slots::default();
+    let session = |client| MultiplexedSession {
+        cluster: Arc::clone(&cluster),
+        slots: slots.clone(),
+        handles: BTreeMap::new(),
+        next: client,
+        delay: Duration::ZERO,
+    };
+    (0..clients).map(session).collect()
+}
+
+async fn send(session: &mut impl Session) -> (Result<u64, Failed>, Vec<Trouble>) {
+    let message = NewMessage {
+        id: MessageId {
+            client: 0,
+            number: 0,
+        },
+        room_id: 1,
+        content: bytes::Bytes::new(),
+    };
+    let mut tries = Tries::default();
+    let sent = session.send(message, &mut tries).await;
+    (sent.map(|sent| sent.seq), tries.troubles)
+}
+
+#[tokio::test]
+async fn the_clients_of_one_thread_reach_every_server() {
+    let urls = ["a", "bb", "ccc"];
+    for (client, mut session) in (1..).zip(sessions(&urls, Targets::Any, 3)) {
+        for _ in 0..2 {
+            assert_eq!(send(&mut session).await.0.unwrap() % 100, client);
+        }
+    }
+    let mut session = sessions(&urls, Targets::RoundRobin, 1).remove(0);
+    for server in [1, 2, 3, 1] {
+        assert_eq!(send(&mut session).await.0.unwrap() % 100, server);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_send_goes_on_to_the_next_server_with_the_same_number() {
+    let mut session = sessions(&["breaks", "down", "ccc"], Targets::Any, 1).remove(0);
+    let troubles = vec![Trouble::Reset, Trouble::Refused];
+    assert_eq!(send(&mut session).await, (Ok(103), troubles));
+    assert_eq!(send(&mut session).await, (Ok(203), Vec::new()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn clients_of_the_leader_send_to_no_other_server() {
+    let mut session = sessions(&["down", "follower", "leader"], Targets::Leader, 1).remove(0);
+    assert_eq!(send(&mut session).await, (Ok(106), Vec::new()));
+    let mut session = sessions(&["down", "follower"], Targets::Leader, 1).remove(0);
+    let (sent, _) = send(&mut session).await;
+    assert_eq!(sent.unwrap_err().trouble, Trouble::Timeout);
+}
+
+#[test]
+fn a_page_of_the_newest_messages_begins_as_far_back_as_it_is_long() {
+    let room = RoomSeqs::default();
+    let from = |limit| {
+        let page = Page {
+            room_id: 1,
+            after: None,
+            limit,
+        };
+        room.range(page).from
+    };
+    assert_eq!(from(3), 1);
+    for seq in [7, 3, 11, 20, 15] {
+        room.add(seq);
+    }
+    assert_eq!([from(1), from(3), from(9)], [20, 11, 3]);
+    for seq in 100..2_000 {
+        room.add(seq);
+    }
+    assert_eq!(locked(&room.newest).len(), MAX_LIMIT);
+    assert_eq!(from(MAX_LIMIT), 1_000);
+}

@@ -1,0 +1,518 @@
+//! NATS with JetStream. A message goes to the subject of its room, and one stream keeps all of them.
+//!
+//! This speaks the JSON interface of JetStream through the plain client. Its own client library would take several times as
+//! long to compile.
+
+use std::collections::HashMap;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
+
+use async_nats::{
+    Client, ConnectOptions, HeaderMap, Message, Request, RequestErrorKind, Subscriber,
+};
+use futures_util::StreamExt as _;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::http::{Consistency, MAX_LIMIT};
+use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
+use telegraft_cluster::log::Durability;
+use tokio::time::{sleep, timeout};
+
+use super::multiplexed::{self, Connection, Range};
+use super::retry::CONNECT_TIMEOUT;
+use super::{
+    Applied, Driver, Endpoint, MessageSink, NewMessage, Package, Populated, Promise, Promises,
+    ReadBackError, Scene, SetUpError, Trouble,
+};
+
+const PACKAGE: Package = Package {
+    program: "nats-server",
+    origin: "Debian has it in the package nats-server from version 14 on, and github.com/nats-io/nats-server for all systems",
+    // The first one that returns several messages for one request.
+    oldest: |_| [2, 11, 0],
+    warning: |version, durability| {
+        (version < [2, 15, 0] && durability == Durability::Fsync)
+            .then_some("versions before 2.15 are several times slower when they sync every write")
+    },
+};
+
+/// It is fixed in the server.
+const ELECTION_TIMEOUT: RangeInclusive<Duration> = Duration::from_secs(4)..=Duration::from_secs(9);
+/// The most replicas of a stream.
+const MAX_REPLICAS: usize = 5;
+/// How long the audit waits for its next message. A replica that was down may have to catch up first.
+const AUDIT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The pause before the audit asks again, after a replica that lags has answered.
+const AUDIT_PAUSE: Duration = Duration::from_millis(10);
+/// The most messages in one answer to the audit are a page, or this many bytes.
+const AUDIT_BYTES: usize = 8 << 20;
+/// How long a server may take to create or describe the stream.
+const STREAM_TIMEOUT: Duration = Duration::from_secs(2);
+
+const CREATE: &str = "$JS.API.STREAM.CREATE.chat";
+const INFO: &str = "$JS.API.STREAM.INFO.chat";
+const GET: &str = "$JS.API.DIRECT.GET.chat";
+
+/// The status of the message that ends a page.
+const END: u16 = 204;
+/// The status of the answer if there are no messages.
+const NOT_FOUND: u16 = 404;
+
+/// The error for a message whose earlier attempt is still being stored.
+const DUPLICATE_IN_PROCESS: u32 = 10158;
+
+fn subject(room_id: u64) -> String {
+    format!("room.{room_id}")
+}
+
+/// Returns the address at which clients reach a server, from its HTTP one.
+fn address(url: &str) -> String {
+    url.replacen("http:", "nats:", 1)
+}
+
+#[derive(Debug)]
+pub(super) struct Nats;
+
+impl Driver for Nats {
+    fn description(&self) -> &'static str {
+        "A cluster of NATS with JetStream, if it is installed"
+    }
+
+    fn promises(&self) -> Promises {
+        Promises::of(&[Promise::Stores, Promise::Order, Promise::Once])
+    }
+
+    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
+        Some(ELECTION_TIMEOUT)
+    }
+
+    fn max_replicas(&self) -> Option<usize> {
+        Some(MAX_REPLICAS)
+    }
+
+    fn package(&self) -> Option<&'static Package> {
+        Some(&PACKAGE)
+    }
+
+    fn configure(&self, options: &mut LocalOptions, program: Option<&Path>) {
+        options.program = Some(Arc::new(NatsProgram {
+            binary: program.expect("the job has found it").to_owned(),
+            durability: options.durability,
+        }));
+    }
+
+    fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async move { describe_stream(url).await.is_ok() })
+    }
+
+    fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
+        let found = multiplexed::leader::<NatsConnection>(urls, Consistency::Local);
+        Box::pin(async move { Some(found.await?.0) })
+    }
+
+    fn populate<'a>(
+        &self,
+        scene: &'a Scene,
+        endpoints: &'a [Endpoint],
+    ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
+        Box::pin(async move { Ok(multiplexed::populate::<NatsConnection>(scene, endpoints)) })
+    }
+
+    fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
+        Box::pin(async move {
+            // A client cannot choose the replica that answers a read. So the audit reads the stream once, through the leader.
+            let (connection, stream) = describe_stream(url).await?;
+            Ok(connection.is_leader_of(&stream).then_some(Applied {
+                id: None,
+                index: stream.state.last_seq,
+                last_index: stream.state.last_seq,
+            }))
+        })
+    }
+
+    fn read_back<'a>(
+        &self,
+        url: &'a str,
+        rooms: &'a [u64],
+        index: u64,
+        sink: &'a mut dyn MessageSink,
+    ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
+        Box::pin(async move {
+            let mut connection = NatsConnection::open(url, Consistency::Local).await?;
+            let rooms = rooms.iter().map(|room_id| subject(*room_id));
+            let rooms: HashMap<String, usize> = rooms.zip(0..).collect();
+            let mut last = 0;
+            while last < index {
+                let messages = timeout(AUDIT_TIMEOUT, connection.after(last)).await;
+                for message in messages.map_err(|_| Incomplete { last, index })?? {
+                    last = seq(&message)?;
+                    if let Some(room) = rooms.get(header(&message, "Nats-Subject")?) {
+                        multiplexed::pass_on(sink, *room, last, &message.payload);
+                    }
+                }
+            }
+            Ok(None)
+        })
+    }
+}
+
+/// The stream's last messages cannot be read.
+#[derive(Debug, thiserror::Error)]
+#[error("the stream ends with message {index}, and no replica returns one after {last}")]
+struct Incomplete {
+    last: u64,
+    index: u64,
+}
+
+/// Connects to a server, and asks it for the description of the stream.
+async fn describe_stream(url: &str) -> Result<(NatsConnection, StreamInfo), Trouble> {
+    let connection = NatsConnection::open(url, Consistency::Local).await?;
+    let stream = timeout(STREAM_TIMEOUT, connection.ask(INFO, Request::new())).await;
+    Ok((connection, stream.map_err(|_| Trouble::Timeout)??))
+}
+
+/// An answer of JetStream: what was asked for, or an error.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum ApiAnswer<T> {
+    Error { error: ApiError },
+    Ok(T),
+}
+
+#[derive(Deserialize)]
+struct ApiError {
+    code: u16,
+    #[serde(default)]
+    err_code: u32,
+}
+
+impl ApiError {
+    fn trouble(&self) -> Trouble {
+        // A server that says 503 may have proposed the message all the same.
+        if self.code >= 500 || self.err_code == DUPLICATE_IN_PROCESS {
+            Trouble::Status(500)
+        } else {
+            Trouble::Status(self.code)
+        }
+    }
+}
+
+/// The part of a stream's description that is needed here.
+#[derive(Deserialize)]
+struct StreamInfo {
+    state: StreamState,
+    cluster: Option<StreamCluster>,
+}
+
+#[derive(Deserialize)]
+struct StreamState {
+    last_seq: u64,
+}
+
+#[derive(Deserialize)]
+struct StreamCluster {
+    leader: Option<String>,
+}
+
+/// The acknowledgement of a message. That of a repeated one has the first `seq`.
+#[derive(Deserialize)]
+struct PublishAck {
+    seq: u64,
+}
+
+/// Starts the servers of a cluster.
+#[derive(Debug)]
+struct NatsProgram {
+    binary: PathBuf,
+    durability: Durability,
+}
+
+impl NatsProgram {
+    /// Returns the configuration of a server. Strings have the same form as in JSON.
+    fn configuration(&self, members: &[Replica], member: &Replica) -> String {
+        let directory = json!(member.data_dir.to_string_lossy());
+        let listen = member.url.trim_start_matches("http://");
+        let sync = match self.durability {
+            Durability::Fsync => "always",
+            // The default. Nothing is synced within a run.
+            Durability::None => "2m",
+        };
+        let mut text = format!(
+            "server_name: n{}\nlisten: \"{listen}\"\n\
+             jetstream {{ store_dir: {directory}, sync_interval: {sync} }}\n",
+            member.id
+        );
+        if members.len() > 1 {
+            let others = members.iter().filter(|other| other.id != member.id);
+            let routes: Vec<String> = others
+                .map(|other| format!("\"nats://{}\"", other.peer))
+                .collect();
+            // Servers tell each other their addresses. Without `advertise`, they would dial past the proxies.
+            let dialled = members.iter().find(|each| each.id == member.id);
+            text.push_str(&format!(
+                "cluster {{ name: chat, listen: \"{}\", advertise: \"{}\", routes: [{}] }}\n",
+                member.peer,
+                dialled.expect("it is a member").peer,
+                routes.join(", ")
+            ));
+        }
+        text
+    }
+}
+
+impl Program for NatsProgram {
+    fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
+        let file = member.data_dir.join("server.conf");
+        fs::write(&file, self.configuration(members, member))?;
+        let mut command = Command::new(&self.binary);
+        command.arg("--config").arg(file);
+        Ok(command)
+    }
+
+    fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
+        Box::pin(async move {
+            let connection = NatsConnection::open(&members[0].url, Consistency::Local).await?;
+            // If the stream exists, this describes it.
+            let stream = json!({
+                "name": "chat",
+                "subjects": ["room.*"],
+                "retention": "limits",
+                "storage": "file",
+                "num_replicas": members.len(),
+                "allow_direct": true,
+            });
+            let creating =
+                connection.ask(CREATE, Request::new().payload(stream.to_string().into()));
+            let created = timeout(STREAM_TIMEOUT, creating).await;
+            let created: StreamInfo = created
+                .unwrap_or(Err(Trouble::Timeout))
+                .map_err(|why| format!("the stream cannot be created: {why}"))?;
+            if created
+                .cluster
+                .is_some_and(|cluster| cluster.leader.is_none())
+            {
+                return Err("the stream has no leader".into());
+            }
+            Ok(())
+        })
+    }
+}
+
+#[derive(Debug)]
+struct NatsConnection {
+    client: Client,
+    /// Receives the messages of pages.
+    pages: Option<Pages>,
+}
+
+/// A subscription for the answers to reads.
+#[derive(Debug)]
+struct Pages {
+    inbox: String,
+    subscriber: Subscriber,
+    /// The number of reads. The answers to each have a subject of their own, so that those to an abandoned one are not
+    /// taken for the next one's.
+    reads: u64,
+}
+
+impl NatsConnection {
+    /// Sends a request, and reads the JSON of its answer.
+    async fn ask<T: DeserializeOwned>(
+        &self,
+        subject: impl async_nats::subject::ToSubject,
+        request: Request,
+    ) -> Result<T, Trouble> {
+        let answer = self.client.send_request(subject, request).await;
+        let answer = answer.map_err(|error| match error.kind() {
+            RequestErrorKind::TimedOut => Trouble::Timeout,
+            RequestErrorKind::NoResponders => Trouble::Status(503),
+            _ => Trouble::Reset,
+        })?;
+        match serde_json::from_slice(&answer.payload) {
+            Ok(ApiAnswer::Ok(found)) => Ok(found),
+            Ok(ApiAnswer::Error { error }) => Err(error.trouble()),
+            Err(_) => Err(Trouble::Malformed),
+        }
+    }
+
+    /// Whether this server leads the stream. A single server has no cluster.
+    fn is_leader_of(&self, stream: &StreamInfo) -> bool {
+        let own = Some(self.client.server_info().server_name);
+        stream
+            .cluster
+            .as_ref()
+            .is_none_or(|cluster| cluster.leader == own)
+    }
+
+    /// Asks any replica for several messages, and passes each to `take`.
+    async fn get(
+        &mut self,
+        request: serde_json::Value,
+        mut take: impl FnMut(Message) -> Result<(), Trouble>,
+    ) -> Result<(), Trouble> {
+        let pages = match &mut self.pages {
+            Some(pages) => pages,
+            None => {
+                let inbox = self.client.new_inbox();
+                let subscribed = self.client.subscribe(format!("{inbox}.*")).await;
+                self.pages.insert(Pages {
+                    subscriber: subscribed.map_err(|_| Trouble::Reset)?,
+                    inbox,
+                    reads: 0,
+                })
+            }
+        };
+        pages.reads += 1;
+        let reply = format!("{}.{}", pages.inbox, pages.reads);
+        let request = request.to_string().into();
+        let sent = self.client.publish_with_reply(GET, reply.clone(), request);
+        sent.await.map_err(|_| Trouble::Reset)?;
+        loop {
+            let message = pages.subscriber.next().await.ok_or(Trouble::Reset)?;
+            if message.subject.as_str() != reply {
+                continue;
+            }
+            match message.status.map(|status| status.as_u16()) {
+                None => take(message)?,
+                Some(END | NOT_FOUND) => return Ok(()),
+                Some(status) => return Err(Trouble::Status(status)),
+            }
+        }
+    }
+
+    /// Waits until a replica returns messages of any room after `last`.
+    async fn after(&mut self, last: u64) -> Result<Vec<Message>, Trouble> {
+        let mut messages = Vec::new();
+        loop {
+            let request = json!({
+                "seq": last + 1,
+                "next_by_subj": "room.*",
+                "batch": MAX_LIMIT,
+                "max_bytes": AUDIT_BYTES,
+            });
+            let take = |message| {
+                messages.push(message);
+                Ok(())
+            };
+            self.get(request, take).await?;
+            if !messages.is_empty() {
+                return Ok(messages);
+            }
+            sleep(AUDIT_PAUSE).await;
+        }
+    }
+}
+
+fn header<'a>(message: &'a Message, name: &'static str) -> Result<&'a str, Trouble> {
+    let value = message
+        .headers
+        .as_ref()
+        .and_then(|headers| headers.get(name));
+    value.map(|value| value.as_str()).ok_or(Trouble::Malformed)
+}
+
+fn seq(message: &Message) -> Result<u64, Trouble> {
+    let seq = header(message, "Nats-Sequence")?.parse();
+    seq.map_err(|_| Trouble::Malformed)
+}
+
+impl Connection for NatsConnection {
+    async fn open(url: &str, _: Consistency) -> Result<Self, Trouble> {
+        // The client would keep requests until it has connected again, perhaps to another server. With these options they
+        // fail when the server is gone, and the session decides where they go next.
+        let options = ConnectOptions::new()
+            .request_timeout(None)
+            .connection_timeout(CONNECT_TIMEOUT)
+            .ignore_discovered_servers()
+            .max_reconnects(1);
+        let connected = options.connect(address(url)).await;
+        Ok(NatsConnection {
+            client: connected.map_err(|_| Trouble::Refused)?,
+            pages: None,
+        })
+    }
+
+    fn share(&self) -> Self {
+        NatsConnection {
+            client: self.client.clone(),
+            pages: None,
+        }
+    }
+
+    async fn leads(&mut self) -> Result<bool, Trouble> {
+        let stream = self.ask(INFO, Request::new()).await?;
+        Ok(self.is_leader_of(&stream))
+    }
+
+    async fn send(&mut self, message: &NewMessage, _: u64) -> Result<u64, Trouble> {
+        // The stream remembers an id for two minutes, and stores its message once.
+        let mut headers = HeaderMap::new();
+        let id = format!("{}-{}", message.id.client, message.id.number);
+        headers.insert(async_nats::header::NATS_MESSAGE_ID, id);
+        let request = Request::new()
+            .headers(headers)
+            .payload(message.content.clone());
+        let PublishAck { seq } = self.ask(subject(message.room_id), request).await?;
+        Ok(seq)
+    }
+
+    async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
+        let request = json!({
+            "seq": range.from,
+            "next_by_subj": subject(range.room_id),
+            "batch": range.limit,
+        });
+        let mut seqs = Vec::new();
+        let take = |message: Message| seq(&message).map(|seq| seqs.push(seq));
+        self.get(request, take).await?;
+        Ok(seqs)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn servers_are_configured_to_sync_only_if_writes_shall_be_durable() {
+        let replica = |id: u16| Replica {
+            id: id.into(),
+            url: format!("http://127.0.0.1:{}", 8350 + id),
+            peer: format!("127.0.0.1:{}", 9350 + id),
+            pid: 0,
+            data_dir: PathBuf::from("/tmp/a \"b\""),
+        };
+        let members = [replica(1), replica(2)];
+        let text = |durability| {
+            let binary = PathBuf::new();
+            NatsProgram { binary, durability }.configuration(&members, &members[0])
+        };
+        assert_eq!(
+            text(Durability::Fsync),
+            "server_name: n1\nlisten: \"127.0.0.1:8351\"\n\
+             jetstream { store_dir: \"/tmp/a \\\"b\\\"\", sync_interval: always }\n\
+             cluster { name: chat, listen: \"127.0.0.1:9351\", advertise: \"127.0.0.1:9351\", \
+             routes: [\"nats://127.0.0.1:9352\"] }\n"
+        );
+        assert!(text(Durability::None).contains("sync_interval: 2m "));
+    }
+
+    #[test]
+    fn answers_with_an_error_are_not_taken_for_acknowledgements() {
+        let read = |text: &str| serde_json::from_str::<ApiAnswer<PublishAck>>(text);
+        let Ok(ApiAnswer::Ok(PublishAck { seq: 7 })) = read(r#"{"stream":"chat","seq":7}"#) else {
+            panic!("it is acknowledged");
+        };
+        let refused = r#"{"error":{"code":503,"description":"no"},"stream":"chat","seq":0}"#;
+        let Ok(ApiAnswer::Error { error }) = read(refused) else {
+            panic!("it is refused");
+        };
+        assert!(error.trouble().may_have_happened());
+    }
+}

@@ -1,0 +1,31 @@
+//! What a driver tells the audit.
+
+use std::error::Error;
+
+use telegraft_cluster::http::api::Message;
+
+/// Why a server cannot be read. Each driver has its own reasons, and the audit only prints them.
+pub type ReadBackError = Box<dyn Error + Send + Sync>;
+
+/// How far a server has come. The indexes count in the system's own way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Applied {
+    /// The replica's id, if the system says it.
+    pub id: Option<u64>,
+    /// Reads see everything up to this index.
+    pub index: u64,
+    /// The highest index that the server knows of.
+    pub last_index: u64,
+}
+
+/// Takes the messages of a server. Rooms are named by their indexes in the list of all rooms.
+pub trait MessageSink: Send {
+    /// Notes that the cluster has dropped the messages below a log index. This comes before the first message.
+    fn dropped_below(&mut self, index: u64);
+
+    /// Takes the next message of a room.
+    fn message(&mut self, room: usize, message: &Message<'_>);
+
+    /// Notes that a room does not exist.
+    fn no_room(&mut self, room: usize);
+}

@@ -1,0 +1,125 @@
+//! The operations of one client.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use bytes::Bytes;
+use telegraft_cluster::env::BoxFuture;
+
+use super::{Failed, Tries};
+use crate::workload::body::MessageId;
+
+/// A message to send.
+#[derive(Debug)]
+pub struct NewMessage {
+    /// Unique in the run.
+    pub id: MessageId,
+    /// The id of its room.
+    pub room_id: u64,
+    /// Its author and its text, as JSON. All systems get the same.
+    pub content: Bytes,
+}
+
+/// The acknowledgement of a message.
+#[derive(Clone, Copy, Debug)]
+pub struct Sent {
+    /// The id of the room that it is in.
+    pub room_id: u64,
+    /// Its number in the room. Later messages have higher ones.
+    pub seq: u64,
+    /// The index that a replica must have applied to have it; 0 if the system does not say it.
+    pub index: u64,
+}
+
+/// A page of a room to read.
+#[derive(Clone, Copy, Debug)]
+pub struct Page {
+    /// The id of the room.
+    pub room_id: u64,
+    /// The page begins after this `seq`; none asks for the latest messages.
+    pub after: Option<u64>,
+    /// The most messages on the page.
+    pub limit: usize,
+}
+
+/// A page of an inbox.
+#[derive(Debug)]
+pub struct InboxRead {
+    /// The room id and the `seq` of each message.
+    pub messages: Vec<(u64, u64)>,
+    /// Where the next page begins.
+    pub cursor: String,
+}
+
+/// The connections of one thread of the generator. Its sessions share them, and the driver chooses their type.
+#[derive(Debug, Default)]
+pub struct Pool(OnceLock<Box<dyn Any + Send + Sync>>);
+
+impl Pool {
+    /// Returns a handle of the connections.
+    pub(super) fn get<T: Any + Clone + Default + Send + Sync>(&self) -> T {
+        let any = self.0.get_or_init(|| Box::new(T::default()));
+        let own = any.downcast_ref::<T>();
+        own.expect("a load uses one driver").clone()
+    }
+}
+
+/// A client's session with a system. It has one operation open at a time, and repeats it until it succeeds, fails for good
+/// or has no time left. `tries` gets the count of the attempts, and the reason of each that failed.
+pub trait Session: Debug + Send + Sync {
+    /// Uses the connections of another thread from now on.
+    fn move_to(&mut self, pool: &Pool);
+
+    /// Adds a delay to each request, and to each answer.
+    fn set_delay(&mut self, delay: Duration);
+
+    /// Returns the address of a leader that the session should have used but did not know.
+    fn outsider(&self) -> Option<&str> {
+        None
+    }
+
+    /// Sends a message.
+    fn send<'a>(
+        &'a mut self,
+        message: NewMessage,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<Sent, Failed>>;
+
+    /// Reads a page. Returns the `seq` of each message.
+    fn read<'a>(
+        &'a mut self,
+        page: Page,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<Vec<u64>, Failed>>;
+
+    /// Creates a room, and returns its id. Without [`Accounts`](super::Promise::Accounts), a run creates one at most.
+    fn create_room<'a>(
+        &'a mut self,
+        name: String,
+        creator: u64,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<u64, Failed>>;
+
+    /// Reads a user's inbox after a cursor. Needs [`Accounts`](super::Promise::Accounts).
+    fn inbox<'a>(
+        &'a mut self,
+        _user_id: u64,
+        _cursor: Option<&'a str>,
+        _limit: usize,
+        _tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<InboxRead, Failed>> {
+        unreachable!("this system does not promise accounts")
+    }
+
+    /// Makes a user a member of a room. Needs [`Accounts`](super::Promise::Accounts).
+    fn join<'a>(
+        &'a mut self,
+        _room_id: u64,
+        _user_id: u64,
+        _tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<(), Failed>> {
+        unreachable!("this system does not promise accounts")
+    }
+}

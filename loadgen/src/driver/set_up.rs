@@ -1,0 +1,233 @@
+//! What a driver gets to prepare a cluster for a run, and what it returns.
+
+use std::str::FromStr;
+use std::sync::Arc;
+
+use hyper::Method;
+use reqwest::Url;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::http::Consistency;
+use tokio::task::{JoinError, JoinSet};
+use tokio::time::Instant;
+
+use super::{Failed, Session};
+use crate::workload::Targets;
+use crate::workload::plan::{People, Share};
+
+/// The most clients that create the population at the same time. More would not be quicker.
+const MAX_WORKERS: usize = 64;
+
+/// A replica under both of its addresses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Endpoint {
+    /// The address at which this machine reaches it, as `http://127.0.0.1:8351`.
+    pub url: String,
+    /// The address by which its cluster names it as the leader. The two differ if the replica has
+    /// several names, or is reached through a tunnel.
+    pub advertised: String,
+}
+
+impl From<String> for Endpoint {
+    fn from(url: String) -> Self {
+        Endpoint {
+            advertised: url.clone(),
+            url,
+        }
+    }
+}
+
+/// The population that a run needs, and this machine's part in it.
+#[derive(Clone, Debug)]
+pub struct Scene {
+    /// The run's nonce. It begins every name, so several runs on one cluster do not collide.
+    pub nonce: String,
+    /// The users and their rooms.
+    pub people: Arc<People>,
+    /// The connections of all machines together.
+    pub connections: usize,
+    /// The consistency of the load's reads.
+    pub consistency: Consistency,
+    /// The replicas that the clients send to.
+    pub targets: Targets,
+    /// The size of each message that a room begins with, in bytes.
+    pub prefill_bytes: usize,
+    /// This machine's share of the clients and users.
+    pub share: Share,
+    /// Whether this machine's clients act for all users, or only for its own.
+    pub all_users: bool,
+    /// The time by which the other machines must have created their part.
+    pub deadline: Instant,
+}
+
+impl Scene {
+    /// Returns the numbers of this machine's clients.
+    pub(crate) fn clients(&self) -> impl Iterator<Item = usize> + '_ {
+        (0..self.connections).filter(|client| self.share.has(*client as u64))
+    }
+
+    /// The name of a user or a room. Every machine derives the same one.
+    pub(crate) fn name(&self, what: &str, number: usize) -> String {
+        format!("{}-{what}-{number}", self.nonce)
+    }
+
+    /// Whether the user belongs to this machine.
+    pub(crate) fn has_user(&self, user: usize) -> bool {
+        self.share.has(user as u64)
+    }
+
+    /// Whether this machine creates the room: it does if the room's creator is its own user.
+    pub(crate) fn creates_room(&self, room: usize) -> bool {
+        self.has_user(self.people.creator(to_u32(room)) as usize)
+    }
+}
+
+pub(super) fn to_u32(place: usize) -> u32 {
+    u32::try_from(place).expect("populations are bounded")
+}
+
+/// A cluster that is ready for a run.
+#[derive(Debug)]
+pub struct Populated {
+    /// The ids of the users, by number; 0 for users for which this machine does not act.
+    pub users: Vec<u64>,
+    /// The ids of the rooms, by number.
+    pub rooms: Vec<u64>,
+    /// The sessions of this machine's clients, in their order.
+    pub sessions: Vec<Box<dyn Session>>,
+}
+
+/// Why the replicas' addresses cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum RoutesError {
+    /// There is no address.
+    #[error("there is no replica to talk to")]
+    Empty,
+    /// An address is a URL that requests cannot use.
+    #[error("{0:?} is no address of a replica: it must look like http://HOST:PORT")]
+    NotHttp(String),
+    /// An address is not a URL.
+    #[error("{url:?} is no URL: {reason}")]
+    NotUrl {
+        /// The address.
+        url: String,
+        /// Why not.
+        reason: <Url as FromStr>::Err,
+    },
+}
+
+/// Why a cluster could not be prepared for a run.
+#[derive(Debug, thiserror::Error)]
+pub enum SetUpError {
+    /// The replicas' addresses cannot be used.
+    #[error(transparent)]
+    Routes(#[from] RoutesError),
+    /// This machine has no client to run.
+    #[error(
+        "shard {}/{} has none of the workload's {connections} connections",
+        share.nth + 1,
+        share.of
+    )]
+    EmptyShard {
+        /// This machine's share.
+        share: Share,
+        /// The connections of all machines together.
+        connections: usize,
+    },
+    /// A request failed for good.
+    #[error("{method} {path}: {reason}")]
+    Request {
+        /// The request's method.
+        method: Method,
+        /// The request's path.
+        path: String,
+        /// Why it failed.
+        reason: Failed,
+    },
+    /// An answer is not the expected JSON.
+    #[error("{method} {path}: the answer cannot be read: {reason}")]
+    Answer {
+        /// The request's method.
+        method: Method,
+        /// The request's path.
+        path: String,
+        /// What is wrong with the answer.
+        reason: serde_json::Error,
+    },
+    /// Another machine has not created something in time.
+    #[error(
+        "GET {path}: another shard was to create it by now. Do all shards run the same workload with \
+         the same seed and --start-at, and is there time enough before it?"
+    )]
+    Missing {
+        /// The path of the look-up.
+        path: String,
+    },
+    /// A room's first messages could not be sent.
+    #[error("cannot send the first messages: {0}")]
+    FirstMessages(Failed),
+    /// A task has panicked.
+    #[error("a task failed: {0}")]
+    Task(#[from] JoinError),
+}
+
+/// Runs `work` on all `items` at once. Returns the results in the order of the items.
+pub(super) async fn at_once<T, R, F>(
+    items: Vec<T>,
+    work: impl Fn(T) -> F,
+) -> Result<Vec<R>, SetUpError>
+where
+    F: Future<Output = Result<R, SetUpError>> + Send + 'static,
+    R: Send + 'static,
+{
+    let mut tasks = JoinSet::new();
+    for (nth, item) in items.into_iter().enumerate() {
+        let work = work(item);
+        tasks.spawn(async move { (nth, work.await) });
+    }
+    let mut done: Vec<(usize, R)> = Vec::new();
+    while let Some(task) = tasks.join_next().await {
+        let (nth, result) = task?;
+        done.push((nth, result?));
+    }
+    done.sort_unstable_by_key(|(nth, _)| *nth);
+    Ok(done.into_iter().map(|(_, result)| result).collect())
+}
+
+/// Runs `work` for each number below `count`, distributed over at most [`MAX_WORKERS`] of the
+/// `workers`. Returns the results in the order of the numbers. After an error, `workers` is empty.
+pub(crate) async fn distribute<W, R>(
+    workers: &mut Vec<W>,
+    count: usize,
+    work: impl for<'a> Fn(&'a mut W, usize) -> BoxFuture<'a, Result<R, SetUpError>>
+    + Send
+    + Sync
+    + 'static,
+) -> Result<Vec<R>, SetUpError>
+where
+    W: Send + 'static,
+    R: Send + 'static,
+{
+    let idle = workers.split_off(workers.len().min(MAX_WORKERS));
+    let busy_count = workers.len();
+    let work = Arc::new(work);
+    let busy: Vec<(usize, W)> = std::mem::take(workers).into_iter().enumerate().collect();
+    let done = at_once(busy, |(first, mut worker)| {
+        let work = Arc::clone(&work);
+        async move {
+            let mut results = Vec::new();
+            for number in (first..count).step_by(busy_count) {
+                results.push((number, work(&mut worker, number).await?));
+            }
+            Ok((worker, results))
+        }
+    })
+    .await?;
+    let mut all = Vec::new();
+    for (worker, results) in done {
+        workers.push(worker);
+        all.extend(results);
+    }
+    workers.extend(idle);
+    all.sort_unstable_by_key(|(number, _)| *number);
+    Ok(all.into_iter().map(|(_, result)| result).collect())
+}

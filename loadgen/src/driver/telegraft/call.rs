@@ -1,0 +1,228 @@
+//! Sends a request and retries it until the operation's deadline. All tries of a write carry the
+//! same idempotency key, so the cluster applies it once.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::Method;
+use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
+use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, Problem};
+
+use super::connections::Connections;
+use super::routes::{ReplicaIndex, Routes};
+use crate::driver::retry::{Retry, travel};
+use crate::driver::{Failed, Limits, Tries, Trouble};
+
+const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
+const JSON: HeaderValue = HeaderValue::from_static("application/json");
+
+/// A failed try, with the replica's answer.
+#[derive(Debug)]
+pub(crate) struct FailedTry {
+    pub(crate) failed: Failed,
+    /// Whether the answer named a leader.
+    names_leader: bool,
+    /// Empty if there was no answer.
+    pub(crate) body: Bytes,
+}
+
+/// A request that can be sent several times.
+#[derive(Debug)]
+pub struct Request<'a> {
+    /// `GET`, `POST` or `PUT`.
+    pub method: Method,
+    /// Its path with the query, as `/v1/rooms/7/messages?limit=5`.
+    pub path: &'a str,
+    /// The JSON body of a write.
+    pub body: Option<Bytes>,
+    /// The idempotency key of a write that must be applied once: `<session>/<sequence>`.
+    pub key: Option<HeaderValue>,
+}
+
+impl<'a> Request<'a> {
+    /// Creates a read.
+    pub fn get(path: &'a str) -> Self {
+        Request {
+            method: Method::GET,
+            path,
+            body: None,
+            key: None,
+        }
+    }
+}
+
+/// Returns the idempotency key of a write.
+pub fn key(session: u64, sequence: u64) -> HeaderValue {
+    HeaderValue::try_from(format!("{session}/{sequence}")).expect("digits and a slash are visible")
+}
+
+/// The idempotency keys of a session.
+#[derive(Clone, Copy, Debug)]
+pub struct Keys {
+    pub(crate) session: u64,
+    /// The sequence number of the next write.
+    next: u64,
+}
+
+impl Keys {
+    /// Returns the keys of a session that has not written yet.
+    pub fn new(session: u64) -> Self {
+        Keys { session, next: 1 }
+    }
+
+    /// Returns the key of the next write.
+    pub(super) fn take(&mut self) -> HeaderValue {
+        self.next += 1;
+        key(self.session, self.next - 1)
+    }
+}
+
+/// Sends one client's requests to the replicas.
+#[derive(Clone, Debug)]
+pub struct Caller {
+    /// The thread's connections.
+    pub connections: Connections,
+    /// The replicas' addresses.
+    pub routes: Arc<Routes>,
+    /// The client's number, from which its routes follow.
+    pub client: usize,
+    /// The number of operations so far.
+    pub operations: u64,
+    /// The time limits of each operation.
+    pub limits: Limits,
+    /// An additional delay of each request, and of each answer.
+    pub delay: Duration,
+}
+
+impl Caller {
+    /// Creates a caller that has sent nothing yet.
+    pub fn new(connections: Connections, routes: Arc<Routes>, client: usize) -> Self {
+        Caller {
+            connections,
+            routes,
+            client,
+            operations: 0,
+            limits: Limits::default(),
+            delay: Duration::ZERO,
+        }
+    }
+
+    /// Sends `request`, with retries, until it succeeds, fails for good or its deadline passes.
+    /// Returns the whole body of the answer.
+    ///
+    /// # Errors
+    /// When no try succeeded; `tries` has the reason of each.
+    pub async fn call(
+        &mut self,
+        request: &Request<'_>,
+        tries: &mut Tries,
+    ) -> Result<Bytes, Failed> {
+        let mut retry = Retry::new(self.limits);
+        let mut place = self.routes.first(self.client, self.operations);
+        self.operations += 1;
+        loop {
+            let failed = match self.attempt(request, place, &retry, tries).await {
+                Ok(body) => return Ok(body),
+                Err(failed) => failed,
+            };
+            retry.pause(failed.failed).await?;
+            place = self.routes.after_failure(place, failed.names_leader);
+        }
+    }
+
+    /// Sends `request` once, to the replica at `place`. Returns the whole body of the answer.
+    ///
+    /// # Errors
+    /// When it fails, or takes longer than one try may; `tries` has the reason.
+    pub async fn once(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+        tries: &mut Tries,
+    ) -> Result<Bytes, Failed> {
+        let answer = self.try_once(request, place, tries).await;
+        answer.map_err(|error| error.failed)
+    }
+
+    /// Like [`once`](Self::once), but the error has the replica's answer.
+    pub(crate) async fn try_once(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+        tries: &mut Tries,
+    ) -> Result<Bytes, FailedTry> {
+        let retry = Retry::new(self.limits);
+        self.attempt(request, place, &retry, tries).await
+    }
+
+    /// Makes one try within the limits.
+    async fn attempt(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+        retry: &Retry,
+        tries: &mut Tries,
+    ) -> Result<Bytes, FailedTry> {
+        let (trouble, names_leader, body) =
+            match retry.attempt(tries, self.exchange(request, place)).await {
+                Ok(answer) => match answer.trouble {
+                    None => return Ok(answer.body),
+                    Some(trouble) => {
+                        tries.troubles.push(trouble);
+                        (trouble, answer.names_leader, answer.body)
+                    }
+                },
+                Err(trouble) => (trouble, false, Bytes::new()),
+            };
+        let failed = Failed {
+            detail: detail(&body),
+            ..trouble.into()
+        };
+        Err(FailedTry {
+            failed,
+            names_leader,
+            body,
+        })
+    }
+
+    /// Sends the request and reads the answer.
+    async fn exchange(&self, request: &Request<'_>, place: ReplicaIndex) -> Result<Reply, Trouble> {
+        let mut sent = self.routes.request(place, request.path);
+        *sent.method_mut() = request.method.clone();
+        if let Some(body) = &request.body {
+            sent.headers_mut().insert(CONTENT_TYPE, JSON);
+            *sent.body_mut() = Full::new(body.clone());
+        }
+        if let Some(key) = &request.key {
+            sent.headers_mut().insert(IDEMPOTENCY, key.clone());
+        }
+        let address = self.routes.address(place);
+        travel(self.delay).await;
+        let (head, body) = self.connections.exchange(address, sent).await?;
+        travel(self.delay).await;
+        let status = head.status;
+        self.routes.learn(place, &head.headers);
+        let names_leader = Routes::names_leader(&head.headers);
+        Ok(Reply {
+            trouble: (!status.is_success()).then_some(Trouble::Status(status.as_u16())),
+            names_leader,
+            body,
+        })
+    }
+}
+
+struct Reply {
+    trouble: Option<Trouble>,
+    names_leader: bool,
+    body: Bytes,
+}
+
+/// Returns the explanation in a problem document; empty if the body is none.
+fn detail(body: &[u8]) -> String {
+    match serde_json::from_slice::<Problem>(body) {
+        Ok(problem) => problem.detail,
+        Err(_) => String::new(),
+    }
+}

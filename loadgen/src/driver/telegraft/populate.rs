@@ -1,0 +1,122 @@
+//! Prepares a cluster for a run: opens sessions, and creates users, rooms and memberships.
+//!
+//! Several machines can share a workload. Each creates its own users and the rooms whose creators are
+//! among them. It looks up the others that it needs by name until another machine has created them.
+
+use std::sync::Arc;
+
+use telegraft_cluster::http::api::{RoomFound, UserFound};
+
+use super::builder::Builder;
+use super::call::Caller;
+use super::connections::Connections;
+use super::routes::Routes;
+use super::session::HttpSession;
+use crate::driver::set_up::{at_once, distribute, to_u32};
+use crate::driver::{Endpoint, Populated, Scene, Session, SetUpError};
+
+pub(super) async fn populate(
+    scene: &Scene,
+    endpoints: &[Endpoint],
+) -> Result<Populated, SetUpError> {
+    let routes = Arc::new(Routes::to(endpoints, scene.targets)?);
+    let connections = Connections::default();
+    let scene = Arc::new(scene.clone());
+    let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
+    let callers: Vec<Caller> = scene.clients().map(caller).collect();
+    let mut builders: Vec<Builder> = at_once(callers, Builder::open).await?;
+
+    let users = create_users(&scene, &mut builders).await?;
+    let rooms = create_rooms(&scene, &mut builders, &users).await?;
+    join_rooms(&scene, &mut builders, &users, &rooms).await?;
+
+    let sessions = builders.into_iter().map(|Builder { caller, keys }| {
+        Box::new(HttpSession::new(caller, keys, scene.consistency)) as Box<dyn Session>
+    });
+    Ok(Populated {
+        users,
+        rooms,
+        sessions: sessions.collect(),
+    })
+}
+
+/// Creates this machine's users, and looks up the others if its clients act for them. Returns the
+/// ids by user number, 0 for users that were not looked up.
+async fn create_users(
+    scene: &Arc<Scene>,
+    builders: &mut Vec<Builder>,
+) -> Result<Vec<u64>, SetUpError> {
+    let count = scene.people.users();
+    let scene = Arc::clone(scene);
+    distribute(builders, count, move |builder, user| {
+        let scene = Arc::clone(&scene);
+        Box::pin(async move {
+            let name = scene.name("user", user);
+            if scene.has_user(user) {
+                return builder.create_user(name).await;
+            }
+            if !scene.all_users {
+                return Ok(0);
+            }
+            let path = format!("/v1/users?name={name}");
+            let found: UserFound = builder.look_up(&path, scene.deadline).await?;
+            Ok(found.user_id)
+        })
+    })
+    .await
+}
+
+/// Creates this machine's rooms and looks up the others. Returns the ids by room number.
+async fn create_rooms(
+    scene: &Arc<Scene>,
+    builders: &mut Vec<Builder>,
+    users: &[u64],
+) -> Result<Vec<u64>, SetUpError> {
+    let (count, users) = (scene.people.rooms(), users.to_vec());
+    let scene = Arc::clone(scene);
+    distribute(builders, count, move |builder, room| {
+        let scene = Arc::clone(&scene);
+        // This id is 0 only if another machine creates the room.
+        let creator = users[scene.people.creator(to_u32(room)) as usize];
+        Box::pin(async move {
+            let name = scene.name("room", room);
+            if scene.creates_room(room) {
+                return builder.create_room(name, creator).await;
+            }
+            let path = format!("/v1/rooms?name={name}");
+            let found: RoomFound = builder.look_up(&path, scene.deadline).await?;
+            Ok(found.room_id)
+        })
+    })
+    .await
+}
+
+/// Makes this machine's users members of their rooms.
+async fn join_rooms(
+    scene: &Arc<Scene>,
+    builders: &mut Vec<Builder>,
+    users: &[u64],
+    rooms: &[u64],
+) -> Result<(), SetUpError> {
+    let (count, user_ids, room_ids) = (scene.people.users(), users.to_vec(), rooms.to_vec());
+    let scene = Arc::clone(scene);
+    let joined = distribute(builders, count, move |builder, user| {
+        let people = &scene.people;
+        // A room's creator is a member already.
+        let must_join = |room: &&u32| people.creator(**room) as usize != user;
+        let to_join: Vec<u64> = if scene.has_user(user) {
+            let rooms = people.rooms_of(to_u32(user)).iter().filter(must_join);
+            rooms.map(|room| room_ids[*room as usize]).collect()
+        } else {
+            Vec::new()
+        };
+        let user_id = user_ids[user];
+        Box::pin(async move {
+            for room_id in to_join {
+                builder.join(room_id, user_id).await?;
+            }
+            Ok(())
+        })
+    });
+    joined.await.map(drop)
+}

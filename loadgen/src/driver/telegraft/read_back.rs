@@ -1,0 +1,70 @@
+//! Reads everything from a replica.
+
+use std::time::Duration;
+
+use telegraft_cluster::client::ReplicaClient;
+use telegraft_cluster::http::MAX_LIMIT;
+use telegraft_cluster::http::api::MessagePage;
+
+use crate::driver::{Applied, MessageSink, ReadBackError};
+
+/// How long a replica may take to answer one request. It has nothing else to do.
+const ANSWER: Duration = Duration::from_secs(20);
+
+/// A page that is no JSON of the interface.
+#[derive(Debug, thiserror::Error)]
+#[error("GET {path}: the answer cannot be read: {reason}")]
+struct Unreadable {
+    path: String,
+    reason: serde_json::Error,
+}
+
+pub(super) async fn applied(url: &str) -> Result<Option<Applied>, ReadBackError> {
+    let status = ReplicaClient::new(ANSWER).status(url).await?;
+    Ok(Some(Applied {
+        id: Some(status.id),
+        index: status.applied_index,
+        last_index: status.last_index,
+    }))
+}
+
+pub(super) async fn read_back(
+    url: &str,
+    rooms: &[u64],
+    index: u64,
+    sink: &mut dyn MessageSink,
+) -> Result<Option<String>, ReadBackError> {
+    let client = ReplicaClient::new(ANSWER);
+    // Earlier versions drop nothing, and do not have this metric.
+    if let Some(kept_from) = client.metric(url, "telegraft_kept_from_index").await? {
+        sink.dropped_below(kept_from as u64);
+    }
+    for (room, room_id) in rooms.iter().enumerate() {
+        let mut after = 0;
+        loop {
+            let path = format!(
+                "/v1/rooms/{room_id}/messages?after={after}&limit={MAX_LIMIT}\
+                 &consistency=local&min_index={index}"
+            );
+            let bytes = match client.get(url, &path).await {
+                Err(error) if error.status() == Some(404) => {
+                    sink.no_room(room);
+                    break;
+                }
+                answer => answer?,
+            };
+            let page: MessagePage<'_> =
+                serde_json::from_slice(&bytes).map_err(|reason| Unreadable { path, reason })?;
+            let before = after;
+            for message in &page.messages {
+                sink.message(room, message);
+                after = after.max(message.seq);
+            }
+            // A page without a new message ends the room, whether it is empty or wrong.
+            if page.messages.len() < MAX_LIMIT || after == before {
+                break;
+            }
+        }
+    }
+    Ok(Some(client.digest(url, index).await?.digest))
+}

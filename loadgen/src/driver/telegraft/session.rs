@@ -1,0 +1,170 @@
+//! A client's operations as requests of the HTTP interface.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hyper::Method;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewRoom, RoomCreated};
+
+use super::call::{Caller, Keys, Request};
+use crate::driver::{Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, Tries, Trouble};
+
+/// A session with replicas of Telegraft.
+#[derive(Debug)]
+pub struct HttpSession {
+    caller: Caller,
+    keys: Keys,
+    /// The part of a read's URL that asks for the consistency.
+    consistency: &'static str,
+}
+
+impl HttpSession {
+    /// Uses a session that the cluster has opened.
+    pub fn new(caller: Caller, keys: Keys, consistency: Consistency) -> Self {
+        HttpSession {
+            caller,
+            keys,
+            consistency: match consistency {
+                Consistency::Linearizable => "",
+                Consistency::Lease => "&consistency=lease",
+                Consistency::Local => "&consistency=local",
+            },
+        }
+    }
+
+    /// Returns a write with the next idempotency key.
+    fn write<'a>(&mut self, method: Method, path: &'a str, body: Option<Bytes>) -> Request<'a> {
+        Request {
+            method,
+            path,
+            body,
+            key: Some(self.keys.take()),
+        }
+    }
+}
+
+impl Session for HttpSession {
+    fn move_to(&mut self, pool: &Pool) {
+        self.caller.connections = pool.get();
+    }
+
+    fn set_delay(&mut self, delay: Duration) {
+        self.caller.delay = delay;
+    }
+
+    fn outsider(&self) -> Option<&str> {
+        self.caller.routes.outsider()
+    }
+
+    fn send<'a>(
+        &'a mut self,
+        message: NewMessage,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<Sent, Failed>> {
+        Box::pin(async move {
+            let path = format!("/v1/rooms/{}/messages", message.room_id);
+            let request = self.write(Method::POST, &path, Some(message.content));
+            let answer = self.caller.call(&request, tries).await?;
+            let sent: MessageSent = parsed("send", &answer, tries)?;
+            Ok(Sent {
+                room_id: sent.room_id,
+                seq: sent.seq,
+                index: sent.index,
+            })
+        })
+    }
+
+    fn read<'a>(
+        &'a mut self,
+        page: Page,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<Vec<u64>, Failed>> {
+        Box::pin(async move {
+            let (room_id, limit, consistency) = (page.room_id, page.limit, self.consistency);
+            let mut path = format!("/v1/rooms/{room_id}/messages?limit={limit}{consistency}");
+            if let Some(after) = page.after {
+                path.push_str("&after=");
+                path.push_str(&after.to_string());
+            }
+            let answer = self.caller.call(&Request::get(&path), tries).await?;
+            let page: MessagePage<'_> = parsed("read", &answer, tries)?;
+            Ok(page.messages.iter().map(|message| message.seq).collect())
+        })
+    }
+
+    fn create_room<'a>(
+        &'a mut self,
+        name: String,
+        creator: u64,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<u64, Failed>> {
+        Box::pin(async move {
+            let room = NewRoom {
+                name,
+                description: String::new(),
+                creator,
+            };
+            let body = serde_json::to_vec(&room).expect("names and numbers have a JSON form");
+            let request = self.write(Method::POST, "/v1/rooms", Some(body.into()));
+            let answer = self.caller.call(&request, tries).await?;
+            let made: RoomCreated = parsed("create-room", &answer, tries)?;
+            Ok(made.room_id)
+        })
+    }
+
+    fn inbox<'a>(
+        &'a mut self,
+        user_id: u64,
+        cursor: Option<&'a str>,
+        limit: usize,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<InboxRead, Failed>> {
+        Box::pin(async move {
+            let mut path = format!(
+                "/v1/users/{user_id}/inbox?limit={limit}{}",
+                self.consistency
+            );
+            if let Some(cursor) = cursor {
+                path.push_str("&after=");
+                path.push_str(cursor);
+            }
+            let answer = self.caller.call(&Request::get(&path), tries).await?;
+            let page: InboxPage<'_> = parsed("inbox", &answer, tries)?;
+            let messages = page.messages.iter();
+            Ok(InboxRead {
+                messages: messages.map(|each| (each.room_id, each.seq)).collect(),
+                cursor: page.cursor,
+            })
+        })
+    }
+
+    fn join<'a>(
+        &'a mut self,
+        room_id: u64,
+        user_id: u64,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<(), Failed>> {
+        Box::pin(async move {
+            let path = format!("/v1/rooms/{room_id}/members/{user_id}");
+            let request = self.write(Method::PUT, &path, None);
+            self.caller.call(&request, tries).await.map(drop)
+        })
+    }
+}
+
+/// Parses the answer to an operation.
+fn parsed<'a, T: serde::Deserialize<'a>>(
+    what: &str,
+    bytes: &'a [u8],
+    tries: &mut Tries,
+) -> Result<T, Failed> {
+    serde_json::from_slice(bytes).map_err(|error| {
+        tries.troubles.push(Trouble::Malformed);
+        Failed {
+            detail: format!("the answer to a {what} cannot be read: {error}"),
+            ..Trouble::Malformed.into()
+        }
+    })
+}

@@ -1,0 +1,177 @@
+//! Compares answers with what clients have read before.
+
+use std::collections::BTreeMap;
+
+use super::Client;
+use crate::driver::{Failed, Page, Sent, Trouble};
+use crate::engine::world::{Checks, World};
+
+/// A user's inbox, as far as it has been read.
+pub(super) struct Inbox<'a> {
+    pub(super) user_id: u64,
+    pub(super) world: &'a World,
+    /// The numbers of the rooms that the user was in from the start.
+    pub(super) own: &'a [u32],
+    /// The ids of the rooms that the user may have joined since.
+    pub(super) joined: Vec<u64>,
+    /// The last `seq` that the inbox has had of each room, by room id.
+    pub(super) lasts: BTreeMap<u64, u64>,
+}
+
+impl Client {
+    /// Checks the acknowledgement of a message. `seen` is the highest `seq` of the room that was known
+    /// before.
+    pub(super) fn check_sent(&mut self, room: u32, seen: u64, sent: &Sent) -> Result<(), Failed> {
+        let room_id = self.world.rooms[room as usize];
+        if sent.room_id != room_id {
+            return Err(self.wrong(|| {
+                format!(
+                    "a message to room {room_id} was put into room {}",
+                    sent.room_id
+                )
+            }));
+        }
+        if sent.seq <= seen && self.world.checked() {
+            return Err(self.wrong(|| {
+                format!(
+                    "a new message of room {room_id} got seq {}, and {seen} was there before",
+                    sent.seq
+                )
+            }));
+        }
+        self.world.see(room, sent.seq);
+        Ok(())
+    }
+
+    /// Checks the `seqs` on a page of a room. `seen` is the highest `seq` of the room that any client knew before the
+    /// request. Returns the highest one that the reader knows now.
+    pub(super) fn check_page(
+        &mut self,
+        page: Page,
+        seen: u64,
+        seqs: &[u64],
+    ) -> Result<u64, Failed> {
+        match self.world.checks {
+            Checks::Ascending { fresh } => {
+                self.check_ascending(page, if fresh { seen } else { 0 }, seqs)
+            }
+            _ => self.check_numbered(page, seen, seqs.iter().copied()),
+        }
+    }
+
+    /// Checks a page whose `seqs` may have gaps. The room must have a message with the `seq` `known`, unless that is 0.
+    fn check_ascending(&mut self, page: Page, known: u64, seqs: &[u64]) -> Result<u64, Failed> {
+        let Page { room_id, limit, .. } = page;
+        let after = page.after.unwrap_or(0);
+        let ascends = std::iter::once(&after)
+            .chain(seqs)
+            .is_sorted_by(|a, b| a < b);
+        if seqs.len() > limit || !ascends {
+            return Err(self.wrong(|| {
+                format!(
+                    "a page of room {room_id} is out of order, or has more than {limit} messages"
+                )
+            }));
+        }
+        if seqs.is_empty() && known > after {
+            return Err(self.wrong(|| {
+                format!(
+                    "room {room_id} has nothing after seq {after}, and {known} was there before"
+                )
+            }));
+        }
+        Ok(seqs.last().copied().unwrap_or(after))
+    }
+
+    /// Checks a page whose `seqs` must have no gaps.
+    fn check_numbered(
+        &mut self,
+        page: Page,
+        seen: u64,
+        seqs: impl ExactSizeIterator<Item = u64> + Clone,
+    ) -> Result<u64, Failed> {
+        let Page {
+            room_id,
+            after,
+            limit,
+        } = page;
+        let count = seqs.len();
+        let first = seqs.clone().next();
+        let gapless = |first: u64| {
+            seqs.clone()
+                .zip(first..=u64::MAX)
+                .all(|(seq, next)| seq == next)
+        };
+        if count > limit || !first.is_none_or(gapless) {
+            return Err(self.wrong(|| {
+                format!("a page of room {room_id} has a gap or more than {limit} messages")
+            }));
+        }
+        let begins = match after {
+            Some(after) => first.is_none_or(|first| first == after.saturating_add(1)),
+            None => first.is_none_or(|first| first == 1 || count == limit),
+        };
+        if !begins && self.world.checked() {
+            return Err(self.wrong(|| {
+                format!("a page of room {room_id} after {after:?} begins with seq {first:?}")
+            }));
+        }
+        let last = first.map_or(after.unwrap_or(0), |first| {
+            first.saturating_add(count as u64 - 1)
+        });
+        let complete = after.is_none() || count < limit;
+        if self.world.fresh() && complete && last < seen {
+            return Err(self.wrong(|| {
+                format!(
+                    "a page of room {room_id} ends with seq {last}, and {seen} was there before"
+                )
+            }));
+        }
+        Ok(last)
+    }
+
+    /// Checks the next message in a user's inbox.
+    pub(super) fn check_inbox_message(
+        &mut self,
+        inbox: &mut Inbox<'_>,
+        room_id: u64,
+        seq: u64,
+    ) -> Result<(), Failed> {
+        let (user_id, world) = (inbox.user_id, inbox.world);
+        let mut own = inbox.own.iter();
+        let next = match inbox.lasts.insert(room_id, seq) {
+            Some(before) => before.saturating_add(1),
+            None if own.any(|room| world.rooms[*room as usize] == room_id) => 1,
+            // In a room that the user has joined during the run, maybe by a client of another machine,
+            // the inbox may begin with any message.
+            None if world.users_are_shared || inbox.joined.contains(&room_id) => seq,
+            None => {
+                return Err(self.wrong(|| {
+                    format!("the inbox of user {user_id} has a message of room {room_id}")
+                }));
+            }
+        };
+        if seq == next {
+            return Ok(());
+        }
+        Err(self.wrong(|| {
+            format!(
+                "the inbox of user {user_id} has seq {seq} of room {room_id} where {next} is due"
+            )
+        }))
+    }
+
+    /// Notes a finding: an answer that contradicts an earlier one. Returns the failure of the operation.
+    pub(super) fn wrong(&mut self, text: impl Fn() -> String) -> Failed {
+        self.tries.troubles.push(Trouble::Wrong);
+        let client = self.number;
+        self.findings
+            .add(|| format!("client {client} was told: {}", text()));
+        Failed {
+            trouble: Trouble::Wrong,
+            // If the answer acknowledges a write, the ledger has it already.
+            maybe: false,
+            detail: text(),
+        }
+    }
+}

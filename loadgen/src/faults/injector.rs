@@ -1,0 +1,217 @@
+//! Carries faults out, knows which ones go on, and records them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use telegraft_cluster::local::{LinkFault, LocalError, Replica};
+use telegraft_cluster::raft::NodeId;
+use tokio::time::Instant;
+
+use super::targets::Link;
+use crate::launch::{Launcher, together};
+use crate::results::{EventKind, EventRow, SCHEMA_VERSION};
+
+/// Why a fault cannot be carried out, or ended.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum FaultError {
+    /// The launcher failed.
+    #[error("cannot {action} replica {id}: {source}")]
+    Replica {
+        /// What was tried, as `kill`.
+        action: &'static str,
+        /// The replica.
+        id: NodeId,
+        /// Why it failed.
+        source: LocalError,
+    },
+    /// No replica can be added.
+    #[error("cannot add a replica: {0}")]
+    Add(#[source] LocalError),
+    /// The links cannot be changed or counted.
+    #[error("cannot control the links: {0}")]
+    Links(#[source] LocalError),
+    /// A fault needs to know the leader.
+    #[error("a fault is due, and no replica leads")]
+    NoLeader,
+    /// A fault is for a follower.
+    #[error("a fault is due for a follower, and none runs")]
+    NoFollower,
+}
+
+fn cannot(action: &'static str, id: NodeId) -> impl FnOnce(LocalError) -> FaultError {
+    move |source| FaultError::Replica { action, id, source }
+}
+
+/// Learns of each event at once.
+type Witness<'a> = Box<dyn Fn(EventKind, NodeId, &str) + Send + Sync + 'a>;
+
+/// A cluster with the faults that go on. The caller records why a fault begins, and the injector records its end.
+pub(crate) struct Injector<'a> {
+    pub(crate) cluster: &'a mut dyn Launcher,
+    run_id: String,
+    /// The times of events count from here.
+    from: Instant,
+    witness: Option<Witness<'a>>,
+    down: BTreeSet<NodeId>,
+    paused: BTreeSet<NodeId>,
+    full: BTreeSet<NodeId>,
+    /// The faults of all links that are not healthy.
+    links: BTreeMap<Link, LinkFault>,
+    /// What was recorded so far.
+    pub(crate) events: Vec<EventRow>,
+}
+
+impl<'a> Injector<'a> {
+    pub(crate) fn new(cluster: &'a mut dyn Launcher, run_id: &str, from: Instant) -> Self {
+        Injector {
+            cluster,
+            run_id: run_id.to_owned(),
+            from,
+            witness: None,
+            down: BTreeSet::new(),
+            paused: BTreeSet::new(),
+            full: BTreeSet::new(),
+            links: BTreeMap::new(),
+            events: Vec::new(),
+        }
+    }
+
+    /// Tells `witness` of each event. It learns of a start before the new process can answer.
+    pub(crate) fn witnessed_by(
+        mut self,
+        witness: impl Fn(EventKind, NodeId, &str) + Send + Sync + 'a,
+    ) -> Self {
+        self.witness = Some(Box::new(witness));
+        self
+    }
+
+    /// Records an event. `id` is the replica, or 0 for links.
+    pub(crate) fn record(&mut self, kind: EventKind, id: NodeId, detail: &str) {
+        self.record_at(Instant::now(), kind, id, detail);
+    }
+
+    /// Records an event that has happened earlier.
+    pub(crate) fn record_at(&mut self, at: Instant, kind: EventKind, id: NodeId, detail: &str) {
+        if let Some(witness) = &self.witness {
+            witness(kind, id, detail);
+        }
+        let row = event_row(&self.run_id, (self.from, at), kind, id, detail);
+        self.events.push(row);
+    }
+
+    /// Returns the replicas that no fault has killed or paused.
+    pub(crate) fn running(&self) -> Vec<Replica> {
+        let mut replicas = self.cluster.replicas();
+        replicas.retain(|each| !self.down.contains(&each.id) && !self.paused.contains(&each.id));
+        replicas
+    }
+
+    /// Whether a fault has killed the replica, and it was not started since.
+    pub(crate) fn is_down(&self, id: NodeId) -> bool {
+        self.down.contains(&id)
+    }
+
+    /// Whether any disk is full.
+    pub(crate) fn has_full_disk(&self) -> bool {
+        !self.full.is_empty()
+    }
+
+    pub(crate) async fn kill(&mut self, id: NodeId) -> Result<(), FaultError> {
+        self.cluster.kill(id).await.map_err(cannot("kill", id))?;
+        self.down.insert(id);
+        Ok(())
+    }
+
+    /// Ends a replica with SIGTERM. It is down afterwards, also if it did not end cleanly.
+    pub(crate) async fn terminate(&mut self, id: NodeId) -> Result<(), FaultError> {
+        self.down.insert(id);
+        self.cluster.terminate(id).await.map_err(cannot("end", id))
+    }
+
+    /// Starts a replica that does not run.
+    pub(crate) async fn start(&mut self, id: NodeId) -> Result<(), FaultError> {
+        self.down.remove(&id);
+        self.paused.remove(&id);
+        self.record(EventKind::Start, id, "");
+        self.cluster
+            .restart(id)
+            .await
+            .map_err(cannot("restart", id))
+    }
+
+    pub(crate) async fn pause(&mut self, id: NodeId) -> Result<(), FaultError> {
+        self.cluster.pause(id).await.map_err(cannot("pause", id))?;
+        self.paused.insert(id);
+        Ok(())
+    }
+
+    /// Lets a replica go on, if it is still paused.
+    pub(crate) async fn resume(&mut self, id: NodeId) -> Result<(), FaultError> {
+        if self.paused.remove(&id) {
+            self.cluster
+                .resume(id)
+                .await
+                .map_err(cannot("resume", id))?;
+            self.record(EventKind::Resume, id, "");
+        }
+        Ok(())
+    }
+
+    pub(crate) fn fill_disk(&mut self, id: NodeId) -> Result<(), FaultError> {
+        let filled = self.cluster.set_disk_full(id, true);
+        filled.map_err(cannot("fill the disk of", id))?;
+        self.full.insert(id);
+        Ok(())
+    }
+
+    /// Frees a replica's disk, if it is still full.
+    pub(crate) fn free_disk(&mut self, id: NodeId) -> Result<(), FaultError> {
+        if self.full.remove(&id) {
+            let freed = self.cluster.set_disk_full(id, false);
+            freed.map_err(cannot("free the disk of", id))?;
+            self.record(EventKind::Free, id, "");
+        }
+        Ok(())
+    }
+
+    /// Sets each link to the sum of the faults that hit it, and mends all others.
+    pub(crate) fn set_links(
+        &mut self,
+        faults: impl IntoIterator<Item = (Link, LinkFault)>,
+    ) -> Result<(), FaultError> {
+        let healthy = self.links.keys().map(|link| (*link, LinkFault::default()));
+        let mut wanted: BTreeMap<Link, LinkFault> = healthy.collect();
+        for (link, fault) in faults {
+            let sum = wanted.entry(link).or_default();
+            *sum = together(*sum, fault);
+        }
+        for (link, fault) in wanted {
+            if self.links.get(&link).copied().unwrap_or_default() != fault {
+                let set = self.cluster.set_link(link.0, link.1, fault);
+                set.map_err(FaultError::Links)?;
+                self.links.insert(link, fault);
+            }
+        }
+        self.links.retain(|_, fault| *fault != LinkFault::default());
+        Ok(())
+    }
+}
+
+/// Returns a row of `events.csv` for an event `at` a moment. Its time counts `from` another one.
+pub(crate) fn event_row(
+    run_id: &str,
+    (from, at): (Instant, Instant),
+    kind: EventKind,
+    replica: NodeId,
+    detail: &str,
+) -> EventRow {
+    EventRow {
+        schema_version: SCHEMA_VERSION,
+        run_id: run_id.to_owned(),
+        // Rounded to a millisecond.
+        at_s: (at.saturating_duration_since(from).as_secs_f64() * 1e3).round() / 1e3,
+        event: kind.into(),
+        replica,
+        detail: detail.to_owned(),
+    }
+}

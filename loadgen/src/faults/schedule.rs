@@ -1,0 +1,406 @@
+//! Draws the schedule of faults from a seed, so that a run can be repeated.
+//!
+//! The schedule begins with one fault of each kind, in random order. Later faults are drawn by weight.
+//! After a storm of several faults comes a quiet window. The schedule names the targets of a fault by
+//! role. The nemesis chooses the replicas when the fault begins.
+
+mod variants;
+
+use std::fmt;
+use std::time::Duration;
+
+use variants::{Variant, variants};
+
+use crate::faults::kind::{Action, FaultKind, Shape, Style, Whom};
+use crate::workload::draw::Draws;
+use crate::workload::units::duration_text;
+
+/// The time before the first fault, in which all clients begin.
+const LEAD: Duration = Duration::from_secs(1);
+/// The time after the last fault.
+const TAIL: Duration = Duration::from_secs(1);
+/// The shortest and the longest time from the beginning of a fault to that of the next.
+const GAP: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(3));
+/// The pause after all earlier faults have ended, if there is no time for a usual gap.
+const SHORTEST_GAP: Duration = Duration::from_millis(500);
+/// The highest number of faults at the same time.
+pub(crate) const MAX_AT_ONCE: usize = 3;
+/// The smallest number of faults in a storm, and the largest random addition to it.
+const STORM: (u64, u64) = (4, 6);
+/// The shortest and the longest quiet window after a storm. It has time for an election and some progress.
+const QUIET: (Duration, Duration) = (Duration::from_millis(2_000), Duration::from_millis(4_000));
+/// The shortest time from the end of a full disk to the next one. Each costs two segments on every
+/// replica.
+const BETWEEN_FULL_DISKS: Duration = Duration::from_secs(45);
+/// The random stream of schedules.
+const STREAM: u64 = 0x5c4e_d01e;
+
+/// The parameters of a schedule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Request {
+    /// The seed of all random choices.
+    pub seed: u64,
+    /// The length of the load.
+    pub duration: Duration,
+    /// The number of replicas.
+    pub replicas: usize,
+    /// The kinds of faults. Each happens at least once.
+    pub kinds: Vec<FaultKind>,
+}
+
+/// One fault in a schedule.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Fault {
+    /// When it begins, from the beginning of the load.
+    pub at: Duration,
+    /// How long it lasts.
+    pub lasts: Duration,
+    /// The fault itself.
+    pub action: Action,
+    /// Seed for the choice among several replicas.
+    pub draw: u64,
+}
+
+impl Fault {
+    /// Returns when it ends, from the beginning of the load.
+    pub fn ends(&self) -> Duration {
+        self.at + self.lasts
+    }
+}
+
+/// All faults of a run, in the order in which they begin.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Schedule {
+    /// The length of the load.
+    pub duration: Duration,
+    /// The faults.
+    pub faults: Vec<Fault>,
+}
+
+/// Whether a cluster of so many replicas can have this kind of fault. One replica alone has no links, and stays a member.
+pub(crate) fn possible(kind: FaultKind, replicas: usize) -> bool {
+    replicas > 1 || !(kind.is_of_links() || kind == FaultKind::Members)
+}
+
+/// Returns the length of the shortest run that has time for each of the kinds.
+pub fn shortest(kinds: &[FaultKind]) -> Duration {
+    let each = kinds.iter().map(|kind| kind.lengths().0 + SHORTEST_GAP);
+    LEAD + each.sum::<Duration>() + TAIL
+}
+
+/// A run is too short for each kind of fault to happen.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "a run of {} is too short for each of {} to happen: it takes {} at least",
+    duration_text(*duration),
+    names(kinds),
+    duration_text(*shortest)
+)]
+pub struct TooShort {
+    /// The length of the run.
+    pub duration: Duration,
+    /// The kinds of faults.
+    pub kinds: Vec<FaultKind>,
+    /// The shortest length that has room for them.
+    pub shortest: Duration,
+}
+
+fn names(kinds: &[FaultKind]) -> String {
+    let names: Vec<&str> = kinds.iter().map(|kind| kind.name()).collect();
+    names.join(", ")
+}
+
+impl Schedule {
+    /// Draws a schedule.
+    ///
+    /// # Errors
+    /// When the run is too short for each kind to happen.
+    pub fn draw(request: &Request) -> Result<Schedule, TooShort> {
+        let least = shortest(&request.kinds);
+        if request.duration < least {
+            return Err(TooShort {
+                duration: request.duration,
+                kinds: request.kinds.clone(),
+                shortest: least,
+            });
+        }
+        let mut maker = Maker {
+            draws: Draws::new(request.seed, STREAM, 0),
+            replicas: request.replicas,
+            end: request.duration - TAIL,
+            faults: Vec::new(),
+            bags: Vec::new(),
+            left_of_storm: 0,
+        };
+        maker.left_of_storm = maker.storm();
+        let mut order = request.kinds.clone();
+        maker.draws.shuffle(&mut order);
+        for (nth, kind) in order.iter().enumerate() {
+            let rest = order[nth + 1..].iter();
+            let rest = rest.map(|kind| kind.lengths().0 + SHORTEST_GAP).sum();
+            let placed = maker.place(*kind, rest);
+            assert!(placed, "the shortest run has time for each kind");
+        }
+        while let Some(kind) = maker.next_kind(&request.kinds) {
+            if !maker.place(kind, Duration::ZERO) {
+                break;
+            }
+        }
+        Ok(Schedule {
+            duration: request.duration,
+            faults: maker.faults,
+        })
+    }
+}
+
+impl Schedule {
+    /// Makes all partitions silent.
+    pub(crate) fn cut_in_silence(&mut self) {
+        for fault in &mut self.faults {
+            if let Action::Partition { style, .. } = &mut fault.action {
+                *style = Style::Silent;
+            }
+        }
+    }
+}
+
+/// Returns the weight with which a kind is drawn after its first fault.
+fn weight(kind: FaultKind) -> u64 {
+    match kind {
+        FaultKind::Partition => 5,
+        FaultKind::Kill | FaultKind::Pause => 4,
+        FaultKind::DiskFull => 1,
+        _ => 2,
+    }
+}
+
+/// Draws one fault after the other.
+struct Maker {
+    draws: Draws,
+    replicas: usize,
+    /// The time by which all faults have ended.
+    end: Duration,
+    faults: Vec<Fault>,
+    /// For each kind, the variants that have not been drawn in the current round. Each variant comes once
+    /// in a round.
+    bags: Vec<(FaultKind, Vec<Variant>)>,
+    /// The number of faults until the next quiet window.
+    left_of_storm: u64,
+}
+
+impl Maker {
+    /// Draws the number of faults in a storm.
+    fn storm(&mut self) -> u64 {
+        STORM.0 + self.draws.below(STORM.1 + 1)
+    }
+
+    /// Draws a time between two others in whole milliseconds, all with the same probability.
+    fn between(&mut self, (from, to): (Duration, Duration)) -> Duration {
+        let millis = to.saturating_sub(from).as_millis();
+        let millis = u64::try_from(millis).expect("runs are bounded");
+        from + Duration::from_millis(self.draws.below(millis + 1))
+    }
+
+    /// Draws the kind of the next fault by weight; none if no kind is allowed now.
+    fn next_kind(&mut self, kinds: &[FaultKind]) -> Option<FaultKind> {
+        let disk_may = |maker: &Self| {
+            let fulls = maker.faults.iter();
+            let mut fulls = fulls.filter(|fault| fault.action.kind() == FaultKind::DiskFull);
+            let after = fulls
+                .next_back()
+                .map_or(Duration::ZERO, |full| full.ends() + BETWEEN_FULL_DISKS);
+            maker.busy_until() >= after
+        };
+        let disk_may = disk_may(self);
+        let kinds: Vec<FaultKind> = kinds
+            .iter()
+            .copied()
+            .filter(|kind| *kind != FaultKind::DiskFull || disk_may)
+            .collect();
+        let sum: u64 = kinds.iter().map(|kind| weight(*kind)).sum();
+        if sum == 0 {
+            return None;
+        }
+        let mut drawn = self.draws.below(sum);
+        kinds.into_iter().find(|kind| {
+            let weight = weight(*kind);
+            let found = drawn < weight;
+            drawn = drawn.saturating_sub(weight);
+            found
+        })
+    }
+
+    /// Returns when all faults so far have ended.
+    fn busy_until(&self) -> Duration {
+        let ends = self.faults.iter().map(Fault::ends);
+        ends.max().unwrap_or(Duration::ZERO)
+    }
+
+    /// Adds a fault that leaves the time `rest` after it. Returns false if there is not enough time.
+    fn place(&mut self, kind: FaultKind, rest: Duration) -> bool {
+        let (shortest, longest) = kind.lengths();
+        let action = self.action(kind);
+        let busy_until = self.busy_until();
+        let (gap, quiet) = (self.between(GAP), self.between(QUIET));
+        let over = |start: Duration| (start + shortest).max(busy_until) + rest;
+        let mut start = match self.faults.last() {
+            None => LEAD,
+            Some(_) if self.left_of_storm == 0 => busy_until + quiet,
+            Some(before) => self.first_fit(&action, before.at + gap),
+        };
+        if over(start) > self.end {
+            // There is no time for a quiet window or a random gap: begin soon after all others have ended.
+            start = start.min(busy_until.max(LEAD) + SHORTEST_GAP);
+        }
+        let Some(slack) = self.end.checked_sub(over(start)) else {
+            return false;
+        };
+        if self.left_of_storm == 0 {
+            self.left_of_storm = self.storm();
+        }
+        self.left_of_storm -= 1;
+        let lasts = self.between((shortest, longest.min(shortest + slack)));
+        let draw = self.draws.u64();
+        self.faults.push(Fault {
+            at: start,
+            lasts,
+            action,
+            draw,
+        });
+        true
+    }
+
+    /// Returns the first time from `start` on at which `action` may begin, considering the faults that go
+    /// on then.
+    fn first_fit(&self, action: &Action, mut start: Duration) -> Duration {
+        loop {
+            let current: Vec<&Fault> = self.faults.iter().filter(|f| f.ends() > start).collect();
+            let actions = current.iter().map(|fault| &fault.action);
+            if fits(actions, action, self.replicas) {
+                return start;
+            }
+            let ends = current.iter().map(|fault| fault.ends());
+            start = ends.min().expect("without other faults every action fits");
+        }
+    }
+
+    /// Draws the parameters of a fault.
+    fn action(&mut self, kind: FaultKind) -> Action {
+        let variant = self.variant(kind);
+        let style = match self.draws.below(2) {
+            0 => Style::Reset,
+            _ => Style::Silent,
+        };
+        let share = |draws: &mut Draws, from: u64, to: u64| {
+            // Draw whole per cent, because that is what is printed.
+            (from + draws.below(to - from + 1)) as f64 / 100.0
+        };
+        let draws = &mut self.draws;
+        match (kind, variant) {
+            (FaultKind::Kill, Variant::Of(whom)) => Action::Kill(whom),
+            (FaultKind::Pause, Variant::Of(whom)) => Action::Pause(whom),
+            (FaultKind::Restart, Variant::Of(whom)) => Action::Restart(whom),
+            (FaultKind::DiskFull, Variant::Of(whom)) => Action::DiskFull(whom),
+            (FaultKind::Members, Variant::Of(whom)) => Action::Members(whom),
+            (FaultKind::Partition, Variant::Cut(shape)) => Action::Partition {
+                shape,
+                style: match shape {
+                    // With a reset the leader would notice the cut, and would send nothing until a new
+                    // connection is accepted.
+                    Shape::LeaderDeaf => Style::Silent,
+                    _ => style,
+                },
+            },
+            (FaultKind::Delay, Variant::On(on)) => {
+                let millis = 5 + draws.below(116);
+                Action::Delay {
+                    on,
+                    delay: Duration::from_millis(millis),
+                    jitter: Duration::from_millis(draws.below(millis + 1)),
+                }
+            }
+            (FaultKind::Throttle, Variant::On(on)) => Action::Throttle {
+                on,
+                bytes_per_s: (8 + draws.below(121)) << 10,
+            },
+            (FaultKind::Loss, Variant::On(on)) => Action::Loss {
+                on,
+                share: share(draws, 5, 30),
+            },
+            (FaultKind::Duplicate, Variant::On(on)) => Action::Duplicate {
+                on,
+                share: share(draws, 10, 50),
+            },
+            (FaultKind::Reorder, Variant::On(on)) => Action::Reorder {
+                on,
+                share: share(draws, 10, 50),
+            },
+            _ => unreachable!("{kind} has no variant {variant:?}"),
+        }
+    }
+
+    /// Draws a variant that has not come in the current round.
+    fn variant(&mut self, kind: FaultKind) -> Variant {
+        let bag = match self.bags.iter().position(|(of, _)| *of == kind) {
+            Some(bag) => bag,
+            None => {
+                // The first round begins with the hardest variant, so that a short run has it, too.
+                let mut all = variants(kind, self.replicas);
+                self.draws.shuffle(&mut all[1..]);
+                all.reverse();
+                self.bags.push((kind, all));
+                self.bags.len() - 1
+            }
+        };
+        if self.bags[bag].1.is_empty() {
+            let mut all = variants(kind, self.replicas);
+            self.draws.shuffle(&mut all);
+            self.bags[bag].1 = all;
+        }
+        let variant = self.bags[bag].1.pop();
+        variant.expect("each kind has a variant for any number of replicas")
+    }
+}
+
+/// Whether a `new` fault may begin while the `current` ones go on. Allowed are at most [`MAX_AT_ONCE`]
+/// faults, each of another kind. Those that stop or remove replicas must leave a majority together, or only one
+/// of them may go on. A full disk allows no other fault, because only a load that makes progress can
+/// fill it.
+pub(crate) fn fits<'a>(
+    current: impl IntoIterator<Item = &'a Action>,
+    new: &Action,
+    replicas: usize,
+) -> bool {
+    let stops = |action: &Action| match action {
+        Action::Kill(whom) | Action::Pause(whom) | Action::Restart(whom) => match whom {
+            Whom::Leader | Whom::Follower => 1,
+            Whom::Minority | Whom::Majority | Whom::All => replicas,
+        },
+        Action::Members(_) => 1,
+        _ => 0,
+    };
+    let few = ((replicas - 1) / 2).max(1);
+    let (mut count, mut stopped) = (0, 0);
+    for action in current {
+        let alone = |action: &Action| matches!(action, Action::DiskFull(_));
+        if alone(action) || alone(new) || action.kind() == new.kind() {
+            return false;
+        }
+        count += 1;
+        stopped += stops(action);
+    }
+    let more = stops(new);
+    count < MAX_AT_ONCE && (more == 0 || stopped == 0 || stopped + more <= few)
+}
+
+impl fmt::Display for Schedule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for fault in &self.faults {
+            let at = fault.at.as_secs_f64();
+            let lasts = fault.lasts.as_secs_f64();
+            writeln!(f, "{at:9.3} s  for {lasts:6.3} s  {}", fault.action)?;
+        }
+        let over = self.duration.as_secs_f64();
+        write!(f, "{over:9.3} s  everything is healed")
+    }
+}

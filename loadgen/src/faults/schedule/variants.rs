@@ -1,0 +1,60 @@
+//! The variants of each kind of fault.
+
+use crate::faults::kind::{FaultKind, Shape, Which, Whom};
+
+/// The target of a fault, which distinguishes the faults of one kind.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Variant {
+    Of(Whom),
+    Cut(Shape),
+    On(Which),
+}
+
+/// Returns the variants of a kind that make sense with so many replicas, the hardest for the cluster
+/// first.
+pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
+    let few = (replicas - 1) / 2;
+    let whom = |all: &[Whom]| {
+        let makes_sense = |whom: &Whom| match whom {
+            Whom::Leader => true,
+            Whom::Follower => replicas > 1,
+            Whom::Minority => few > 1,
+            Whom::Majority => replicas > 2,
+            Whom::All => replicas > 1,
+        };
+        let all = all.iter().copied().filter(makes_sense);
+        all.map(Variant::Of).collect()
+    };
+    match kind {
+        FaultKind::Kill | FaultKind::Pause => whom(&[
+            Whom::Leader,
+            Whom::Follower,
+            Whom::Minority,
+            Whom::Majority,
+            Whom::All,
+        ]),
+        FaultKind::Restart | FaultKind::Members => whom(&[Whom::Leader, Whom::Follower]),
+        FaultKind::DiskFull => whom(&[Whom::Leader, Whom::Follower, Whom::All]),
+        FaultKind::Partition => {
+            let mut shapes = vec![
+                // The hardest: the followers receive all open writes, and the leader does not learn that.
+                Shape::LeaderDeaf,
+                Shape::LeaderAlone,
+                Shape::LeaderUnheard,
+                Shape::OneLink,
+            ];
+            if replicas > 2 {
+                shapes.extend([Shape::LeaderInMajority, Shape::Bridge]);
+            }
+            if replicas > 3 {
+                // In a ring of three, each replica reaches both others, and a minority of three is one
+                // replica, which is `LeaderAlone`.
+                shapes.extend([Shape::LeaderInMinority, Shape::Ring]);
+            }
+            shapes.into_iter().map(Variant::Cut).collect()
+        }
+        _ => [Which::OfLeader, Which::All, Which::One]
+            .map(Variant::On)
+            .to_vec(),
+    }
+}

@@ -1,0 +1,318 @@
+//! One run on a fresh local cluster: starts the cluster, loads it, audits it, stops it and writes the
+//! results.
+
+use std::fs;
+use std::num::NonZeroU64;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use telegraft_cluster::local::{Extras, LinkFault, Links, LocalError, LocalOptions};
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::node::Mailbox;
+use telegraft_cluster::testbed::conditions::Network;
+
+use crate::check::audit;
+use crate::driver::{Endpoint, Installed, Promise};
+use crate::engine::Stop;
+use crate::engine::world::Checks;
+use crate::jobs::run::{Audited, Done, Run, Scenario, Site, Steps, summary};
+use crate::jobs::{JobError, Lengths, Progress};
+use crate::launch::{Launcher, local};
+use crate::results::{DelayBy, LogStorage, ReplicaMailbox, ResultDir};
+use crate::suite::{Conditions, FaultAction, System, Workload};
+use crate::workload::plan::Share;
+
+/// A disturbed run that is shorter than this is not made again. The host disturbs for longer than that, and a suite of such
+/// runs has enough trials to do without some.
+const SHORTEST_REPEATED: Duration = Duration::from_secs(2);
+
+/// Makes runs on fresh clusters. It has what all runs of a job share.
+#[derive(Debug)]
+pub(crate) struct Bench {
+    /// The `telegraft` binary that the replicas run.
+    pub(crate) binary: PathBuf,
+    pub(crate) suite_name: String,
+    pub(crate) nonce: String,
+    /// The parent of the runs' data directories.
+    pub(crate) data_dir: PathBuf,
+    pub(crate) results: ResultDir,
+    /// The name of the file system that the data directories are on.
+    pub(crate) file_system: String,
+    pub(crate) stop: Stop,
+    /// How long open operations may take after the window.
+    pub(crate) drain: Duration,
+    /// The file that the operations are recorded in.
+    pub(crate) record: Option<PathBuf>,
+    /// The programs of the other systems in the suite.
+    pub(crate) installed: Vec<Installed>,
+}
+
+/// A run that is still to be made.
+#[derive(Clone, Debug)]
+pub(crate) struct Planned {
+    /// Unique in the result directory, as `telegraft-3-write-heavy-t1`.
+    pub(crate) id: String,
+    /// The name that all trials of its configuration share.
+    pub(crate) configuration: String,
+    pub(crate) system: System,
+    /// The number of replicas; 0 for the null system.
+    pub(crate) replicas: usize,
+    pub(crate) durability: Durability,
+    pub(crate) mailbox: Mailbox,
+    pub(crate) conditions: Conditions,
+    pub(crate) workload: Workload,
+    pub(crate) trace: SharedTrace,
+    pub(crate) lengths: Lengths,
+    pub(crate) trial: u32,
+    pub(crate) seed: u64,
+    /// Whether this or another system that runs the workload on the same network cannot delay its links by itself. Then all
+    /// go through the same proxies.
+    pub(crate) is_compared: bool,
+}
+
+impl Planned {
+    /// Returns what delays the messages between the replicas.
+    fn delay_by(&self) -> Option<DelayBy> {
+        let is_delayed = self.replicas > 1 && self.conditions.cluster.network != Network::default();
+        is_delayed.then_some(if self.is_compared {
+            DelayBy::Proxies
+        } else {
+            DelayBy::Replicas
+        })
+    }
+}
+
+/// The recording that a workload replays. Several runs share it.
+pub(crate) type SharedTrace = Option<Arc<crate::workload::trace::Trace>>;
+
+/// Whether a run may be made once more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Attempt {
+    First,
+    Last,
+}
+
+/// What came of an attempt to make a run.
+enum Made {
+    /// Its results are written.
+    Done(Box<Done>),
+    /// The user ended it before the load.
+    Interrupted,
+    /// The host took much of the machine's time. Nothing is written.
+    Disturbed,
+}
+
+impl Bench {
+    /// Describes a planned run as the results need it.
+    pub(super) fn describe(&self, planned: &Planned, scenario: &Scenario) -> Run {
+        let promises = planned.system.promises();
+        let stores = promises.has(Promise::Stores);
+        Run {
+            id: planned.id.clone(),
+            suite: self.suite_name.clone(),
+            system: planned.system,
+            replicas: planned.replicas,
+            durability: match planned.durability {
+                _ if !stores => LogStorage::NoLog,
+                Durability::Fsync if self.file_system == "tmpfs" => LogStorage::Tmpfs,
+                Durability::Fsync => LogStorage::Fsync,
+                Durability::None => LogStorage::NotSynced,
+            },
+            mailbox: if promises.has(Promise::Mailbox) {
+                planned.mailbox.into()
+            } else {
+                ReplicaMailbox::NoMailbox
+            },
+            cluster_conditions: stores.then_some(planned.conditions.cluster),
+            delay_by: planned.delay_by(),
+            client_rtt: planned.conditions.client_rtt,
+            trial: planned.trial,
+            seed: planned.seed,
+            warmup: planned.lengths.warmup,
+            duration: planned.lengths.duration,
+            drain: self.drain,
+            nonce: self.nonce.clone(),
+            share: Share::WHOLE,
+            checks: Checks::of(promises, scenario.workload().consistency),
+        }
+    }
+
+    /// Makes a run. If the host of this virtual machine took much of a long run's time, it is made once more, and that
+    /// one counts. Returns `None` if it was interrupted before the load.
+    ///
+    /// # Errors
+    /// [`JobError::Run`] if this run failed, and another error if all others would fail, too.
+    pub(crate) async fn run(
+        &self,
+        planned: &Planned,
+        progress: &mut Progress,
+    ) -> Result<Option<Done>, JobError> {
+        match self.attempt(planned, progress, Attempt::First).await? {
+            Made::Done(done) => Ok(Some(*done)),
+            Made::Interrupted => Ok(None),
+            Made::Disturbed => match self.attempt(planned, progress, Attempt::Last).await? {
+                Made::Done(done) => Ok(Some(*done)),
+                Made::Interrupted | Made::Disturbed => Ok(None),
+            },
+        }
+    }
+
+    async fn attempt(
+        &self,
+        planned: &Planned,
+        progress: &mut Progress,
+        attempt: Attempt,
+    ) -> Result<Made, JobError> {
+        let trace = planned.trace.clone();
+        let scenario = Scenario::new(planned.workload.clone(), planned.seed, trace);
+        let scenario = scenario.map_err(JobError::in_run(&planned.id))?;
+        let run = self.describe(planned, &scenario);
+        let data_dir = self.data_dir.join(&run.id);
+        progress.stage("starting the cluster");
+        let Some(started) = self
+            .stop
+            .unless_stopped(self.start(planned, &data_dir))
+            .await
+        else {
+            // Dropping the future has ended the processes that it had started.
+            let _ = fs::remove_dir_all(&data_dir);
+            return Ok(Made::Interrupted);
+        };
+        let mut cluster = started.map_err(JobError::in_run(&run.id))?;
+        let endpoints: Vec<Endpoint> = cluster.urls().into_iter().map(Endpoint::from).collect();
+        let promises = planned.system.promises();
+        let site = Site {
+            endpoints: &endpoints,
+            scraped: promises.has(Promise::Metrics),
+            results: &self.results,
+            stop: &self.stop,
+        };
+        // Beside other systems, the results must say which of them sync their writes.
+        let checks_syncs = !self.installed.is_empty() && promises.has(Promise::Stores);
+        let steps = Steps {
+            start_at: None,
+            sync_check: checks_syncs.then_some(&self.data_dir),
+            record: self.record.as_deref(),
+            audited: true,
+        };
+        let audited = run
+            .measure(&scenario, &site, Some(&mut *cluster), steps, progress)
+            .await;
+        progress.stage("stopping the cluster");
+        let stopped = cluster.kill_all().await;
+        let Some(mut audited) = audited.map_err(JobError::in_run(&run.id))? else {
+            let _ = fs::remove_dir_all(&data_dir);
+            return Ok(Made::Interrupted);
+        };
+        if attempt == Attempt::First
+            && run.duration >= SHORTEST_REPEATED
+            && let Some(stolen) = self.disturbance(&audited)
+        {
+            progress.done(&format!(
+                "{}: the host took {:.0} % of the processors' time, so this run is made once more",
+                run.id,
+                stolen * 100.0
+            ));
+            let _ = fs::remove_dir_all(&data_dir);
+            return Ok(Made::Disturbed);
+        }
+        let installed = self.installed(run.system);
+        audited.measured.system_version = installed.map(|installed| installed.version.clone());
+        // Write the results first, so that no later failure loses them.
+        let mut done = run.conclude(&scenario, &site, audited)?;
+        let mut notes = done.measured.notes.clone();
+        if let Err(error) = &stopped {
+            done.stopped = false;
+            notes.push(format!("stopping the cluster: {error}"));
+        }
+        let notes = notes.iter().map(|note| format!("{}: {note}", run.id));
+        done.notes.splice(..0, notes);
+        done.notes
+            .extend(keep_or_remove_data(&run.id, &data_dir, &done.facts.audit));
+        let summary = summary(&run, &done.measured, &done.facts, &done.judgement);
+        if run.duration >= SHORTEST_REPEATED || done.judgement.flaw.is_some() {
+            progress.done(&summary);
+        } else {
+            progress.done_in_passing(&summary);
+        }
+        Ok(Made::Done(Box::new(done)))
+    }
+
+    /// Returns the share of the processors' time that the host took, if it was much. `None` also if the audit found
+    /// something, which must not be lost, or if the user has ended or recorded the run.
+    fn disturbance(&self, audited: &Audited) -> Option<f64> {
+        let is_fine = matches!(
+            audited.facts.audit,
+            audit::Verdict::Ok { .. } | audit::Verdict::Skipped
+        );
+        let may_repeat = self.record.is_none() && !self.stop.is_stopped();
+        audited
+            .measured
+            .disturbance()
+            .filter(|_| is_fine && may_repeat)
+    }
+
+    /// Starts the run's cluster.
+    async fn start(
+        &self,
+        planned: &Planned,
+        data_dir: &Path,
+    ) -> Result<Box<dyn Launcher>, LocalError> {
+        let mut options = LocalOptions {
+            replicas: planned.replicas.max(1),
+            durability: planned.durability,
+            mailbox: planned.mailbox,
+            conditions: planned.conditions.cluster,
+            ..LocalOptions::new(&self.binary, data_dir)
+        };
+        let program = self.installed(planned.system).map(|it| it.binary.as_path());
+        planned.system.driver().configure(&mut options, program);
+        let mut delay = LinkFault::default();
+        if planned.delay_by() == Some(DelayBy::Proxies) {
+            let network = std::mem::take(&mut options.conditions.network);
+            delay.delay = network.round_trip / 2;
+            delay.jitter = network.jitter;
+            delay.bytes_per_s = network.bytes_per_s.map(NonZeroU64::get);
+        }
+        let mut faults = planned.workload.faults.iter();
+        if delay != LinkFault::default() || faults.any(|it| it.action == FaultAction::Partition) {
+            options.links = Links::Faulty { seed: planned.seed };
+        }
+        let extras = Extras {
+            elects_early: true,
+            byte_proxies: planned.is_compared,
+        };
+        local::start(options, extras, delay).await
+    }
+
+    /// Returns the program of another system than Telegraft.
+    fn installed(&self, system: System) -> Option<&Installed> {
+        let mut installed = self.installed.iter();
+        installed.find(|installed| installed.system == system)
+    }
+}
+
+/// Removes the replicas' data, or keeps it if it explains what the audit found. Returns the findings as
+/// notes for the user.
+fn keep_or_remove_data(run_id: &str, data_dir: &Path, audit: &audit::Verdict) -> Vec<String> {
+    let path = data_dir.display();
+    let mut notes = match audit {
+        audit::Verdict::Violated(findings) => {
+            let mut notes = vec![format!("{run_id}: {} findings", findings.count())];
+            let examples = findings.examples().iter();
+            notes.extend(examples.map(|finding| format!("  {finding}")));
+            notes
+        }
+        audit::Verdict::Impossible(why) => {
+            vec![format!("{run_id}: the audit was not possible: {why}")]
+        }
+        audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {
+            let removed = fs::remove_dir_all(data_dir);
+            let note = |error| format!("{run_id}: cannot remove {path}: {error}");
+            return removed.map_err(note).err().into_iter().collect();
+        }
+    };
+    notes.push(format!("  the replicas' data is kept in {path}"));
+    notes
+}

@@ -1,0 +1,118 @@
+//! The replicas' data that killed runs of a suite have left behind.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirEntry, FileType};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use crate::jobs::{DATA, ResumeError};
+use crate::results::{PROBE_FILE, ResultDir, ResultsError};
+
+/// What killed runs have left in the data directory of a suite that is resumed.
+#[derive(Debug)]
+pub(super) struct Leftovers {
+    data: PathBuf,
+    /// The directories of the killed runs.
+    runs: Vec<PathBuf>,
+    /// The files with which the disk was measured.
+    probes: Vec<PathBuf>,
+}
+
+impl Leftovers {
+    /// Finds the data of the runs `missing`, which are about to run again. The data of other runs
+    /// stays: a finished run keeps its data if the audit found something.
+    ///
+    /// # Errors
+    /// When something that no run has made is in the way, or a directory cannot be read.
+    pub(super) fn find(
+        results: &ResultDir,
+        missing: &BTreeSet<String>,
+    ) -> Result<Leftovers, ResumeError> {
+        let data = results.path().join(DATA);
+        let (mut runs, mut probes) = (Vec::new(), Vec::new());
+        // Do not follow symbolic links: a run makes none.
+        match kind(&data)? {
+            None => return Ok(Leftovers { data, runs, probes }),
+            Some(kind) if !kind.is_dir() => return Err(ResumeError::NotOurs(data)),
+            Some(_) => {}
+        }
+        for entry in fs::read_dir(&data).map_err(ResultsError::io("read", &data))? {
+            let entry = entry.map_err(ResultsError::io("read", &data))?;
+            if is_probe(&entry).map_err(ResultsError::io("look at", &entry.path()))? {
+                probes.push(entry.path());
+            }
+        }
+        for run in missing {
+            let path = data.join(run);
+            match kind(&path)? {
+                None => {}
+                Some(kind) if !kind.is_dir() => return Err(ResumeError::NotOurs(path)),
+                Some(_) => {
+                    check_run(&path)?;
+                    runs.push(path);
+                }
+            }
+        }
+        Ok(Leftovers { data, runs, probes })
+    }
+
+    /// Removes what was found, and returns the data directory, which it creates if it is absent.
+    ///
+    /// # Errors
+    /// When a directory cannot be removed or created.
+    pub(super) fn clear(self) -> Result<PathBuf, ResultsError> {
+        for run in &self.runs {
+            fs::remove_dir_all(run).map_err(ResultsError::io("remove", run))?;
+        }
+        for probe in &self.probes {
+            fs::remove_file(probe).map_err(ResultsError::io("remove", probe))?;
+        }
+        fs::create_dir_all(&self.data).map_err(ResultsError::io("make", &self.data))?;
+        Ok(self.data)
+    }
+}
+
+/// Checks that a run's directory has nothing but the data of a local cluster.
+fn check_run(path: &Path) -> Result<(), ResumeError> {
+    for entry in fs::read_dir(path).map_err(ResultsError::io("read", path))? {
+        let entry = entry.map_err(ResultsError::io("read", path))?;
+        if !is_of_cluster(&entry).map_err(ResultsError::io("look at", &entry.path()))? {
+            return Err(ResumeError::NotOurs(entry.path()));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the type of the entry at `path`, without following a symbolic link; none if there is no
+/// entry.
+fn kind(path: &Path) -> Result<Option<FileType>, ResultsError> {
+    match fs::symlink_metadata(path) {
+        Ok(found) => Ok(Some(found.file_type())),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(ResultsError::io("look at", path)(error)),
+    }
+}
+
+/// Whether the entry is a file with which a killed job measured the disk.
+fn is_probe(entry: &DirEntry) -> io::Result<bool> {
+    let name = entry.file_name();
+    let process = name.to_str().and_then(|name| name.strip_prefix(PROBE_FILE));
+    let is_named = process.is_some_and(|id| id.parse::<u32>().is_ok());
+    Ok(is_named && entry.file_type()?.is_file())
+}
+
+/// Whether a local cluster makes an entry of this name and type in its directory: `cluster.json`, and
+/// `node-1` and `node-1.log` for each replica.
+fn is_of_cluster(entry: &DirEntry) -> io::Result<bool> {
+    let kind = entry.file_type()?;
+    let name = entry.file_name();
+    let Some(name) = name.to_str() else {
+        return Ok(false);
+    };
+    let is_number = |text: &str| text.parse::<u64>().is_ok();
+    Ok(match name.strip_prefix("node-") {
+        Some(node) if kind.is_dir() => is_number(node),
+        Some(node) => kind.is_file() && node.strip_suffix(".log").is_some_and(is_number),
+        None => kind.is_file() && matches!(name, "cluster.json" | "cluster.json.new"),
+    })
+}

@@ -1,0 +1,83 @@
+//! Resumes an interrupted suite in its result directory.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use telegraft_cluster::say;
+
+use super::leftovers::Leftovers;
+use super::{Prepared, SUITE_FILE};
+use crate::jobs::ResumeError;
+use crate::results::{Environment, LaterEnvironment, Recorded, ResultDir, ResultsError};
+
+/// Reads the nonce of the suite that was begun in `directory`.
+pub(super) fn read_nonce(directory: &Path) -> Result<String, ResumeError> {
+    let text = ResultDir::open(directory)?.read_suite()?;
+    let table: Option<toml::Table> = toml::from_str(&text).ok();
+    let nonce = table
+        .as_ref()
+        .and_then(|table| table.get("nonce")?.as_str());
+    nonce.map(str::to_owned).ok_or(ResumeError::NoNonce)
+}
+
+/// Locks `directory`, and removes what is in the way of the `planned` runs that it lacks. Nothing is
+/// changed until everything is checked.
+pub(super) fn prepare(
+    directory: &Path,
+    planned: &BTreeSet<String>,
+    quiet: bool,
+) -> Result<Prepared, ResumeError> {
+    let results = ResultDir::open_to_write(directory)?;
+    let recorded = Recorded::read(&results, planned).map_err(|problems| ResumeError::Rows {
+        problems,
+        suite: directory.join(SUITE_FILE),
+    })?;
+    let finished = recorded.whole().clone();
+    let missing = planned - &finished;
+    let data_dir = if missing.is_empty() {
+        None
+    } else {
+        let leftovers = Leftovers::find(&results, &missing)?;
+        if let Some(kept) = recorded.make_room(&missing)?
+            && !quiet
+        {
+            say!("What this replaces is kept in {}.", kept.display());
+        }
+        Some(leftovers.clear()?)
+    };
+    Ok(Prepared {
+        results,
+        finished,
+        data_dir,
+    })
+}
+
+/// Records the machine and the build that measure the `missing` runs. Warns the user if they differ
+/// from those of the finished runs.
+pub(super) fn record_environment(
+    results: &ResultDir,
+    now: &Environment,
+    missing: &BTreeSet<String>,
+    finished: &BTreeSet<String>,
+) -> Result<(), ResultsError> {
+    if finished.is_empty() && !results.path().join("environment.json").exists() {
+        return results.write_environment(now);
+    }
+    let before = results.read_environment().and_then(|first| {
+        let later = results.read_later_environments()?.pop();
+        Ok(later.map_or(first, |later| later.environment))
+    });
+    match before.map(|before| before.differences(now)) {
+        Ok(differences) if differences.is_empty() => return Ok(()),
+        Ok(differences) => say!(
+            "The suite is resumed on another machine or with another build. Do not compare the runs \
+             that are there with those that follow:\n  {}",
+            differences.join("\n  ")
+        ),
+        Err(error) => say!("It is not known what the finished runs were measured on: {error}"),
+    }
+    results.add_environment(&LaterEnvironment {
+        environment: now.clone(),
+        runs: missing.iter().cloned().collect(),
+    })
+}

@@ -1,0 +1,168 @@
+//! Why a job cannot be done.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use rand::rngs::SysError;
+
+use crate::driver::NotInstalled;
+use crate::jobs::run::{RunError, ScenarioError};
+use crate::results::{Problem, ResultsError};
+use crate::suite::SuiteError;
+
+/// Why a benchmark, a load or a search cannot be done.
+#[derive(Debug, thiserror::Error)]
+pub enum JobError {
+    /// The suite or a workload is wrong.
+    #[error(transparent)]
+    Suite(#[from] SuiteError),
+    /// A result file cannot be written.
+    #[error(transparent)]
+    Results(#[from] ResultsError),
+    /// A suite cannot be resumed.
+    #[error("cannot resume {}: {reason}", directory.display())]
+    Resume {
+        /// The suite's result directory.
+        directory: PathBuf,
+        /// Why not.
+        reason: ResumeError,
+    },
+    /// The system gives no random numbers for the nonce.
+    #[error("the system gives no random numbers: {0}")]
+    Random(SysError),
+    /// A workload's recording cannot be read, or its operations cannot be drawn.
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
+    /// A recording is longer than a run may be.
+    #[error(
+        "the recording takes {:.2} hours, and a run counts for one at most: replay its busiest \
+         stretch with --busiest 10m, its start with --duration, or all of it with a higher --speed",
+        .0.as_secs_f64() / 3600.0
+    )]
+    LongRecording(Duration),
+    /// The named workload has faults, and the job does not start the cluster itself.
+    #[error(
+        "workload {0} has faults: only `telegraft bench`, which starts its own clusters, has the means"
+    )]
+    Faults(String),
+    /// The user wants one recording of several runs.
+    #[error(
+        "one run can be recorded, and these are {runs}: ask for one system, workload, replica count and trial"
+    )]
+    Record {
+        /// The number of runs.
+        runs: usize,
+    },
+    /// The highest rate cannot be searched with these options or this workload.
+    #[error(transparent)]
+    Search(#[from] SearchError),
+    /// The program of another system is missing.
+    #[error(transparent)]
+    NotInstalled(#[from] NotInstalled),
+    /// One run failed. Others may still succeed.
+    #[error("{run_id}: {reason}")]
+    Run {
+        /// The run.
+        run_id: String,
+        /// Why it failed.
+        reason: Box<RunError>,
+    },
+}
+
+impl JobError {
+    /// Returns a function that names the run in its error. An error of the result files is no
+    /// matter of one run: the next run would fail, too.
+    pub(crate) fn in_run<E: Into<RunError>>(run_id: &str) -> impl Fn(E) -> JobError + '_ {
+        move |error| match error.into() {
+            RunError::Results(error) => JobError::Results(error),
+            reason => JobError::Run {
+                run_id: run_id.to_owned(),
+                reason: Box::new(reason),
+            },
+        }
+    }
+}
+
+/// Why a suite cannot be resumed. No measured row is lost.
+#[derive(Debug, thiserror::Error)]
+pub enum ResumeError {
+    /// A file cannot be read or written, or another process writes into the directory.
+    #[error(transparent)]
+    Results(#[from] ResultsError),
+    /// No suite was begun in the directory.
+    #[error("there is no nonce in its suite.toml, so no suite was begun here")]
+    NoNonce,
+    /// Measured rows would be lost.
+    #[error(
+        "measured rows would be lost, so nothing was changed:{}\n\
+         Mend these files, or begin anew with `telegraft bench {}`.",
+        listed(problems),
+        suite.display()
+    )]
+    Rows {
+        /// The lines that cannot be read, or that belong to no run of the suite.
+        problems: Vec<Problem>,
+        /// The suite's file, with which the user can begin it anew.
+        suite: PathBuf,
+    },
+    /// Something that no run has made is where the replicas' data goes.
+    #[error("{} was not made by an interrupted run: move it away", .0.display())]
+    NotOurs(PathBuf),
+}
+
+fn listed(problems: &[Problem]) -> String {
+    let lines = problems.iter().map(|problem| format!("\n  {problem}"));
+    lines.collect()
+}
+
+/// Why the highest rate that meets an SLO cannot be searched. Rates are in operations a second.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+pub enum SearchError {
+    /// The highest rate is out of bounds.
+    #[error(
+        "a search does not end at {max_per_s} operations a second, but at {lowest} to {highest}"
+    )]
+    MaxRate {
+        /// The highest rate that was asked for.
+        max_per_s: f64,
+        /// The lowest that is allowed.
+        lowest: f64,
+        /// The highest that is allowed.
+        highest: f64,
+    },
+    /// The first rate is out of bounds.
+    #[error(
+        "a search does not begin at {start_per_s} operations a second, but at {lowest} to {highest}"
+    )]
+    StartRate {
+        /// The first rate that was asked for.
+        start_per_s: f64,
+        /// The lowest that is allowed.
+        lowest: f64,
+        /// The highest that is allowed.
+        highest: f64,
+    },
+    /// The precision is out of bounds.
+    #[error("the precision is {0}, and must be from 0.005 to 0.5")]
+    Precision(f64),
+    /// The number of estimates is out of bounds.
+    #[error("there are {repeats} repeats, and must be 1 to {highest}")]
+    Repeats {
+        /// The number that was asked for.
+        repeats: usize,
+        /// The highest that is allowed.
+        highest: usize,
+    },
+    /// The workload replays a recording.
+    #[error("workload {0} is a recording, which has its own times: name one that has rates")]
+    Recording(String),
+    /// The workload has faults.
+    #[error("workload {0} has faults: a rate that meets an SLO is searched without any")]
+    Faults(String),
+    /// The workload has no SLO, or only one that bounds the rate.
+    #[error(
+        "workload {0} has no SLO that a rate could miss: give one (--slo-p99 20ms), or write it \
+         into the workload's file, as workloads/README.md says"
+    )]
+    NoSlo(String),
+}

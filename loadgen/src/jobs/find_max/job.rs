@@ -1,0 +1,244 @@
+//! The job `find-max`: searches the highest rate with probes, each on a fresh cluster or all on one
+//! that is already up.
+
+use std::fs;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::time::Duration;
+
+use telegraft_cluster::say;
+
+pub use super::outcome::Outcome;
+use super::outcome::title;
+use super::probing::{End, On, Prober};
+use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
+use crate::driver::Promise;
+use crate::driver::telegraft::target::TargetCluster;
+use crate::engine::Stop;
+use crate::jobs::bench::fresh::Bench;
+use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
+use crate::jobs::load::single_run_suite;
+use crate::jobs::{
+    JobError, Progress, SearchError, create_data_dir, environment, new_nonce, result_dir,
+};
+use crate::results::BuildInfo;
+use crate::suite::{self, Arrival, Overrides, Slo, Suite, System};
+
+/// The default length of a probe, without its warm-up.
+pub const DURATION: Duration = Duration::from_secs(5);
+/// The default warm-up of a probe.
+pub const WARMUP: Duration = Duration::from_secs(1);
+/// The default rate of the first probe if the workload has none, in operations a second.
+pub const START_PER_S: f64 = 500.0;
+/// How long open operations may take after a probe's window. A probe above the highest rate always has
+/// a backlog. One that takes longer than this has missed the SLO already, so there is no reason to
+/// wait for it.
+pub(super) const DRAIN: Duration = Duration::from_secs(2);
+
+/// What to search, and how.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// The workload: a built-in name or a file.
+    pub workload: String,
+    /// The options that replace parts of the workload. Their rate and replicas are ignored.
+    pub overrides: Overrides,
+    /// The bound for the 99th percentile of response times. It replaces that of the workload's SLOs
+    /// for every operation.
+    pub slo_p99: Option<Duration>,
+    /// The rate of the first probe, in operations a second.
+    pub start_per_s: Option<f64>,
+    /// The highest rate that is tried, in operations a second.
+    pub max_per_s: Option<f64>,
+    /// See [`Options::precision`].
+    pub precision: f64,
+    /// See [`Options::repeats`].
+    pub repeats: usize,
+    /// The system to measure.
+    pub system: System,
+    /// The replicas' URLs, of a cluster that is already up. Empty: each probe gets a fresh cluster.
+    pub targets: Vec<String>,
+    /// The number of replicas of a fresh cluster.
+    pub replicas: usize,
+    /// The `telegraft` binary that the replicas of fresh clusters run.
+    pub binary: PathBuf,
+    /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-find-max-<workload>`.
+    pub out: Option<PathBuf>,
+    /// The source that this program was built from.
+    pub build: BuildInfo,
+    /// Whether to show no progress on stderr.
+    pub quiet: bool,
+}
+
+/// Searches the highest rate. When `interrupt` completes, the current probe ends early, and the search
+/// with it.
+///
+/// # Errors
+/// When a probe fails. It is no error if no rate meets the SLO or an audit finds something: the
+/// [`Outcome`] has that.
+pub async fn run(
+    job: Job,
+    interrupt: impl Future<Output = ()> + Send,
+) -> Result<Outcome, JobError> {
+    let stop = Stop::default();
+    stop.on(interrupt, boxed(job, stop.clone())).await
+}
+
+/// Boxes the search, so that this crate compiles it and not each caller of [`run`].
+fn boxed(job: Job, stop: Stop) -> Pin<Box<dyn Future<Output = Result<Outcome, JobError>>>> {
+    Box::pin(find(job, stop))
+}
+
+/// Checks the job. Returns the suite that the result directory has for the probes, and the options of
+/// the search.
+fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
+    let mut overrides = Overrides {
+        duration: job.overrides.duration.or(Some(DURATION)),
+        warmup: job.overrides.warmup.or(Some(WARMUP)),
+        replicas: Some(vec![job.replicas]),
+        systems: Some(vec![job.system]),
+        rate: None,
+        ..job.overrides.clone()
+    };
+    let own = suite::load_workload(&job.workload, &overrides)?;
+    if matches!(own.arrival, Arrival::Trace { .. }) {
+        return Err(SearchError::Recording(own.name).into());
+    }
+    if !own.faults.is_empty() {
+        return Err(SearchError::Faults(own.name).into());
+    }
+    let max_per_s = job.max_per_s.unwrap_or(MAX_RATE_PER_S);
+    let start_per_s = match job.start_per_s {
+        Some(start) => start,
+        None => {
+            let start = own.arrival.peak().unwrap_or(START_PER_S);
+            start.max(MIN_RATE_PER_S).min(max_per_s)
+        }
+    };
+    let options = Options {
+        start_per_s,
+        max_per_s,
+        precision: job.precision,
+        repeats: job.repeats,
+    };
+    options.check()?;
+    overrides.rate = Some(start_per_s);
+    let mut suite = single_run_suite(&job.workload, &overrides)?;
+    let workload = &mut suite.workloads[0];
+    for slo in workload.slo.values_mut() {
+        // The search varies the rate, so a bound for it would be missed at every lower rate.
+        slo.ok_per_s = None;
+    }
+    if job.slo_p99.is_some() {
+        for kind in workload.kinds() {
+            let slo = workload.slo.entry(kind.name().to_owned()).or_default();
+            slo.response_p99 = job.slo_p99;
+        }
+    }
+    workload.slo.retain(|_, slo| *slo != Slo::default());
+    if workload.slo.is_empty() {
+        return Err(SearchError::NoSlo(workload.name.clone()).into());
+    }
+    suite.name = format!("find-max-{}", workload.name);
+    Ok((suite, options))
+}
+
+async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
+    let (mut suite, options) = prepare(&job)?;
+    let mut workload = suite.workloads[0].clone();
+    let reserve = if job.targets.is_empty() {
+        SERVER_RESERVE
+    } else {
+        GENERATOR_RESERVE
+    };
+    let enough = descriptors::check(workload.connections(), reserve);
+    enough.map_err(JobError::in_run(&suite.name))?;
+    let cluster = if job.targets.is_empty() {
+        None
+    } else {
+        let cluster = TargetCluster::identify(&job.targets, job.system).await;
+        Some(cluster.map_err(JobError::in_run(&suite.name))?)
+    };
+    if let Some(cluster) = &cluster {
+        if let Some(note) = cluster.left_out(workload.targets, true) {
+            say!("{note}");
+        }
+        workload.targets = cluster.reachable(workload.targets);
+    }
+    let replicas = match &cluster {
+        Some(cluster) => cluster.replicas,
+        None if job.system.promises().has(Promise::Stores) => job.replicas,
+        None => 0,
+    };
+    suite.replicas = vec![replicas.max(1)];
+    let nonce = new_nonce()?;
+    let results = result_dir(job.out.as_deref(), &suite.name)?;
+    results.write_suite(&suite::resolved_text(&suite, &nonce))?;
+    let on = match cluster {
+        Some(cluster) => {
+            let environment = environment(results.path(), &job.build).await?;
+            results.write_environment(&environment)?;
+            On::Target { cluster, nonce }
+        }
+        None => {
+            let data_dir = create_data_dir(&results)?;
+            let environment = environment(&data_dir, &job.build).await?;
+            results.write_environment(&environment)?;
+            On::Fresh(Box::new(Bench {
+                binary: job.binary,
+                suite_name: suite.name.clone(),
+                nonce,
+                data_dir,
+                results: results.clone(),
+                file_system: environment.file_system,
+                stop: stop.clone(),
+                drain: DRAIN,
+                record: None,
+                installed: Vec::new(),
+            }))
+        }
+    };
+    let mut prober = Prober {
+        progress: Progress::new(job.quiet, 0, None),
+        title: title(&suite, job.system, replicas),
+        suite,
+        workload,
+        system: job.system,
+        replicas,
+        on,
+        results,
+        stop,
+        probes: Vec::new(),
+        not_audited: 0,
+        notes: Vec::new(),
+    };
+    let searched = search(
+        options,
+        async |rate, nth| prober.probe(rate, nth).await,
+        |_| {},
+    )
+    .await;
+    prober.progress.finish();
+    if let On::Fresh(bench) = &prober.on {
+        // If the data of a probe was kept, the directory is not empty and stays.
+        let _ = fs::remove_dir(&bench.data_dir);
+    }
+    let (found, violated, interrupted) = match searched {
+        Ok(found) => (Some(found), false, false),
+        Err(End::Violated) => (None, true, prober.stop.is_stopped()),
+        Err(End::Interrupted) => (None, false, true),
+        Err(End::Failed(error)) => return Err(error),
+    };
+    Ok(Outcome {
+        directory: prober.results.path().to_owned(),
+        title: prober.title,
+        workload: prober.workload.name,
+        system: prober.system,
+        replicas,
+        found,
+        probes: prober.probes,
+        violated,
+        not_audited: prober.not_audited,
+        interrupted,
+        notes: prober.notes,
+    })
+}

@@ -1,0 +1,379 @@
+//! Searches the highest arrival rate that meets an SLO.
+//!
+//! A probe is a run at one rate. The search doubles the rate until a probe misses the SLO, or halves it
+//! until one meets the SLO. Then it bisects the logarithm of the rate until the lowest rate that missed and
+//! the highest rate that met are within the precision. The result is one estimate: a rate that met the SLO,
+//! with a slightly higher one that missed it.
+//!
+//! One estimate says little about a noisy system, so the search makes several. Each further one begins with
+//! a bracket around the first estimate, which grows until one end meets the SLO and the other misses it. No
+//! estimate uses the probes of another. The answer is the median of the estimates; of an even number, the
+//! lower of the two in the middle, because that is a rate that met the SLO. If the highest estimate is more
+//! than [`UNSTABLE_SPREAD`] times the lowest, the answer is called unstable.
+
+pub mod job;
+mod outcome;
+mod probing;
+mod report;
+
+pub use report::table;
+use serde::Serialize;
+
+use crate::jobs::SearchError;
+use crate::results::LatencyUs;
+pub use crate::results::ProbeRow;
+
+/// The lowest rate that is tried, in operations a second. At a lower one, a run of some seconds has too few
+/// operations for a percentile.
+pub const MIN_RATE_PER_S: f64 = 1.0;
+/// The highest rate that may be tried, in operations a second. No generator reaches it.
+pub const MAX_RATE_PER_S: f64 = 10_000_000.0;
+/// The highest number of probes in a search. At ten seconds each they take a quarter of an hour. A usual
+/// search needs about 25.
+pub const MAX_PROBES: usize = 100;
+/// The highest number of estimates. With more there would not be enough probes.
+pub const MAX_REPEATS: usize = 10;
+/// The number of probes at one rate if the generator cannot keep up. One failure may be the machine's fault.
+pub const GENERATOR_TRIES: usize = 2;
+/// The ratio of the highest estimate to the lowest above which the answer is unstable.
+pub const UNSTABLE_SPREAD: f64 = 1.25;
+
+/// The factor by which the first estimate changes the rate until it has a bracket.
+const GROWTH: f64 = 2.0;
+/// The smallest factor between the first estimate and the ends of a further estimate's bracket.
+const BRACKET: f64 = 1.1;
+
+/// The options of a search.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Options {
+    /// The rate of the first probe, in operations a second.
+    pub start_per_s: f64,
+    /// The highest rate that is tried, in operations a second.
+    pub max_per_s: f64,
+    /// The precision of an estimate: the search stops when the lowest failing rate is within this fraction
+    /// of the highest passing rate.
+    pub precision: f64,
+    /// The number of estimates.
+    pub repeats: usize,
+}
+
+impl Options {
+    /// Returns the default options: a precision of two per cent, and three estimates.
+    pub fn new(start_per_s: f64) -> Self {
+        Options {
+            start_per_s,
+            max_per_s: MAX_RATE_PER_S,
+            precision: 0.02,
+            repeats: 3,
+        }
+    }
+
+    /// Checks that each option is within its bounds.
+    ///
+    /// # Errors
+    /// The first option that is not, with its bounds.
+    pub fn check(&self) -> Result<(), SearchError> {
+        let Options {
+            start_per_s,
+            max_per_s,
+            precision,
+            repeats,
+        } = *self;
+        if !(MIN_RATE_PER_S..=MAX_RATE_PER_S).contains(&max_per_s) {
+            return Err(SearchError::MaxRate {
+                max_per_s,
+                lowest: MIN_RATE_PER_S,
+                highest: MAX_RATE_PER_S,
+            });
+        }
+        if !(MIN_RATE_PER_S..=max_per_s).contains(&start_per_s) {
+            return Err(SearchError::StartRate {
+                start_per_s,
+                lowest: MIN_RATE_PER_S,
+                highest: max_per_s,
+            });
+        }
+        // Rates have four digits, so a finer precision could not be reached.
+        if !(0.005..=0.5).contains(&precision) {
+            return Err(SearchError::Precision(precision));
+        }
+        if !(1..=MAX_REPEATS).contains(&repeats) {
+            return Err(SearchError::Repeats {
+                repeats,
+                highest: MAX_REPEATS,
+            });
+        }
+        Ok(())
+    }
+}
+
+/// The outcome of a run at one rate.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Probe {
+    /// The offered rate, in operations a second.
+    pub rate: f64,
+    /// The number of operations that succeeded in a second.
+    pub achieved_per_s: f64,
+    /// The median response time.
+    pub p50_us: LatencyUs,
+    /// The 99th percentile of response times.
+    pub p99_us: LatencyUs,
+    /// The 99.9th percentile of response times.
+    pub p999_us: LatencyUs,
+    /// Whether the run met the SLO.
+    pub meets: bool,
+    /// Whether the probe says something about the system: the generator kept up, or the run met the SLO all
+    /// the same. Errors of the system itself are a miss, and the probe is valid.
+    pub valid: bool,
+    /// Why the run missed the SLO or is not valid; may be empty.
+    pub why: String,
+}
+
+/// What limits the rate of the answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Limit {
+    /// The system missed the SLO at a slightly higher rate.
+    Slo,
+    /// The generator could not keep up at a higher rate. The system may do more.
+    Generator,
+    /// The rate is [`Options::max_per_s`]. The system may do more.
+    MaxRate,
+    /// The system missed the SLO at every rate down to [`MIN_RATE_PER_S`].
+    MinRate,
+    /// The search reached [`MAX_PROBES`] before it had an estimate.
+    Probes,
+}
+
+impl Limit {
+    /// Whether the system may reach a higher rate than the answer.
+    pub fn is_at_least(self) -> bool {
+        matches!(self, Limit::Generator | Limit::MaxRate | Limit::Probes)
+    }
+}
+
+/// The answer of a search.
+#[derive(Clone, Debug, PartialEq)]
+pub struct FoundMax {
+    /// The estimates in order, in operations a second; 0 if no rate met the SLO. They are fewer than
+    /// [`Options::repeats`] if the search reached [`MAX_PROBES`].
+    pub estimates: Vec<f64>,
+    /// The median of the estimates.
+    pub max_rate: f64,
+    /// The ratio of the highest estimate to the lowest.
+    pub spread: f64,
+    /// Whether the spread is above [`UNSTABLE_SPREAD`].
+    pub unstable: bool,
+    /// What limits the rate.
+    pub limited_by: Limit,
+    /// All probes, in order.
+    pub probes: Vec<Probe>,
+}
+
+/// The highest rate that one bisection found.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Estimate {
+    rate: f64,
+    limit: Limit,
+}
+
+/// Searches the highest rate. `probe` makes the `nth` run, from 1, at the given rate. `progress` is called
+/// after each.
+///
+/// # Panics
+/// When an option is out of bounds. Call [`Options::check`] first.
+///
+/// # Errors
+/// The first error of `probe` ends the search.
+pub async fn search<E>(
+    options: Options,
+    probe: impl AsyncFnMut(f64, usize) -> Result<Probe, E>,
+    progress: impl FnMut(&Probe),
+) -> Result<FoundMax, E> {
+    if let Err(wrong) = options.check() {
+        panic!("the options are checked before: {wrong}");
+    }
+    let mut search = Search {
+        precision: options.precision,
+        max_per_s: options.max_per_s,
+        probe,
+        progress,
+        probes: Vec::new(),
+    };
+    let start = options.start_per_s;
+    let first = search
+        .estimate(
+            start,
+            |nth| start * GROWTH.powi(nth),
+            |nth| start / GROWTH.powi(nth),
+        )
+        .await?;
+    let mut estimates = vec![first];
+    let found = first.rate;
+    let width = BRACKET.max((1.0 + options.precision).powi(2));
+    let repeats = match first.limit {
+        // There is no rate for a bracket to begin with.
+        Limit::MinRate | Limit::Probes => 1,
+        _ if found == 0.0 => 1,
+        _ => options.repeats,
+    };
+    while estimates.len() < repeats {
+        let below = found / width;
+        // Double the bracket's width on the logarithm each time.
+        let wider = |nth: i32| width.powi(1 << nth.min(MAX_DOUBLINGS));
+        let estimate = search
+            .estimate(
+                below,
+                |nth| found * wider(nth - 1),
+                |nth| found / wider(nth),
+            )
+            .await?;
+        if estimate.limit == Limit::Probes {
+            break;
+        }
+        estimates.push(estimate);
+    }
+    Ok(search.conclude(&estimates))
+}
+
+/// The highest number of times that a bracket's width is doubled. Then it is wider than all rates: 1.1 to the
+/// power of 1024.
+const MAX_DOUBLINGS: i32 = 10;
+
+/// The result of all probes at one rate.
+enum Answer {
+    /// The rate meets the SLO.
+    Meets,
+    /// The rate does not meet the SLO, or it is not known whether it does.
+    Not(Limit),
+}
+
+/// A search that goes on.
+struct Search<P, G> {
+    precision: f64,
+    max_per_s: f64,
+    probe: P,
+    progress: G,
+    probes: Vec<Probe>,
+}
+
+impl<P, G: FnMut(&Probe)> Search<P, G> {
+    /// Probes a rate, again if the generator could not keep up. Returns `Limit::Probes` if no probe is left.
+    async fn ask<E>(&mut self, rate: f64) -> Result<Answer, E>
+    where
+        P: AsyncFnMut(f64, usize) -> Result<Probe, E>,
+    {
+        for _ in 0..GENERATOR_TRIES {
+            if self.probes.len() == MAX_PROBES {
+                return Ok(Answer::Not(Limit::Probes));
+            }
+            let probe = (self.probe)(rate, self.probes.len() + 1).await?;
+            (self.progress)(&probe);
+            let (valid, meets) = (probe.valid, probe.meets);
+            self.probes.push(probe);
+            match (valid, meets) {
+                (true, true) => return Ok(Answer::Meets),
+                (true, false) => return Ok(Answer::Not(Limit::Slo)),
+                (false, _) => {}
+            }
+        }
+        Ok(Answer::Not(Limit::Generator))
+    }
+
+    /// Makes one estimate. Begins at the rate `first`. While the SLO is met, goes on to `up(1)`, `up(2)` and
+    /// so on; while it is missed, to `down(1)`, `down(2)` and so on. Then bisects between the highest rate
+    /// that met and the lowest that missed.
+    async fn estimate<E>(
+        &mut self,
+        first: f64,
+        up: impl Fn(i32) -> f64,
+        down: impl Fn(i32) -> f64,
+    ) -> Result<Estimate, E>
+    where
+        P: AsyncFnMut(f64, usize) -> Result<Probe, E>,
+    {
+        let most = self.max_per_s;
+        let within = |rate: f64| rounded(rate.clamp(MIN_RATE_PER_S, most)).min(most);
+        // The highest rate that met the SLO, and the lowest that did not, with the reason.
+        let mut met = None;
+        let mut above: Option<(f64, Limit)> = None;
+        let mut rate = within(first);
+        let mut nth = 1;
+        let (mut met, mut above) = loop {
+            match self.ask(rate).await? {
+                Answer::Meets => met = Some(rate),
+                Answer::Not(Limit::Probes) => {
+                    let limit = Limit::Probes;
+                    let rate = met.unwrap_or(0.0);
+                    return Ok(Estimate { rate, limit });
+                }
+                Answer::Not(limit) => above = Some((rate, limit)),
+            }
+            rate = match (met, above) {
+                (Some(met), Some(above)) => break (met, above),
+                (Some(rate), None) if rate >= most => {
+                    let limit = Limit::MaxRate;
+                    return Ok(Estimate { rate, limit });
+                }
+                (None, Some((rate, limit))) if rate <= MIN_RATE_PER_S => {
+                    let limit = match limit {
+                        Limit::Generator => limit,
+                        _ => Limit::MinRate,
+                    };
+                    return Ok(Estimate { rate: 0.0, limit });
+                }
+                (Some(_), None) => within(up(nth)),
+                (None, _) => within(down(nth)),
+            };
+            nth += 1;
+        };
+        while above.0 / met > 1.0 + self.precision {
+            let middle = rounded((met * above.0).sqrt());
+            match self.ask(middle).await? {
+                Answer::Meets => met = middle,
+                Answer::Not(Limit::Probes) => {
+                    let limit = Limit::Probes;
+                    return Ok(Estimate { rate: met, limit });
+                }
+                Answer::Not(limit) => above = (middle, limit),
+            }
+        }
+        Ok(Estimate {
+            rate: met,
+            limit: above.1,
+        })
+    }
+
+    /// Returns the answer from all estimates.
+    fn conclude(self, estimates: &[Estimate]) -> FoundMax {
+        let mut sorted = estimates.to_vec();
+        sorted.sort_by(|a, b| a.rate.total_cmp(&b.rate));
+        let median = sorted[(sorted.len() - 1) / 2];
+        let (lowest, highest) = (sorted[0].rate, sorted[sorted.len() - 1].rate);
+        let spread = if lowest == highest {
+            1.0
+        } else {
+            highest / lowest
+        };
+        FoundMax {
+            estimates: estimates.iter().map(|estimate| estimate.rate).collect(),
+            max_rate: median.rate,
+            spread,
+            unstable: spread > UNSTABLE_SPREAD,
+            limited_by: median.limit,
+            probes: self.probes,
+        }
+    }
+}
+
+/// Rounds a rate to four digits, so that the user can ask for the printed rate again.
+fn rounded(rate: f64) -> f64 {
+    // Rates below 1000 keep decimals. The shift is an exact power of ten in both cases.
+    let digits = rate.log10().floor() as i32;
+    let shift = 10_f64.powi((3 - digits).abs());
+    if digits <= 3 {
+        (rate * shift).round() / shift
+    } else {
+        (rate / shift).round() * shift
+    }
+}

@@ -1,0 +1,111 @@
+//! The outcome of a search, as text and as JSON.
+
+use std::path::PathBuf;
+
+use serde::Serialize;
+
+use super::{FoundMax, Limit, Probe, ProbeRow, table};
+use crate::suite::{Suite, System, goals};
+
+/// The outcome of a search. The rows of all probes are in the result directory.
+#[derive(Clone, Debug)]
+pub struct Outcome {
+    /// The result directory.
+    pub directory: PathBuf,
+    /// A description of the search for the user.
+    pub title: String,
+    /// The workload's name.
+    pub workload: String,
+    /// The system that was measured.
+    pub system: System,
+    /// The number of replicas; 0 for the null system.
+    pub replicas: usize,
+    /// The answer; none if the search ended early.
+    pub found: Option<FoundMax>,
+    /// All probes, in order.
+    pub probes: Vec<Probe>,
+    /// Whether the audit of the last probe found an acknowledged message lost, altered or duplicated, or
+    /// replicas that differ: exit code 3.
+    pub violated: bool,
+    /// The number of probes that could not be audited. They count as misses: exit code 1.
+    pub not_audited: usize,
+    /// Whether the search was interrupted: exit code 105.
+    pub interrupted: bool,
+    /// Lines for the terminal that the answer does not have.
+    pub notes: Vec<String>,
+}
+
+impl Outcome {
+    /// Returns the answer and a table of all probes.
+    pub fn text(&self) -> String {
+        let answer = match &self.found {
+            Some(found) => found.to_string(),
+            None => "nothing is found: the search ended before".to_owned(),
+        };
+        let curve = if self.probes.is_empty() {
+            String::new()
+        } else {
+            format!("\n{}", table(&self.probes))
+        };
+        format!("{}\n{answer}\n{curve}", self.title)
+    }
+
+    /// Returns the answer and all probes as a JSON object in one line.
+    pub fn json(&self) -> String {
+        let found = self.found.as_ref();
+        let rows = (1..).zip(&self.probes);
+        let answer = Answer {
+            workload: &self.workload,
+            system: self.system,
+            replicas: self.replicas,
+            max_rate_per_s: found.map(|found| found.max_rate),
+            limited_by: found.map(|found| found.limited_by),
+            estimates_per_s: found.map_or(&[], |found| &found.estimates),
+            spread: found.map(|found| found.spread),
+            unstable: found.map(|found| found.unstable),
+            interrupted: self.interrupted,
+            violated: self.violated,
+            directory: &self.directory.to_string_lossy(),
+            probes: rows.map(|(nth, probe)| ProbeRow::new(nth, probe)).collect(),
+        };
+        serde_json::to_string(&answer).expect("names and numbers have a JSON form")
+    }
+}
+
+/// The JSON object that `--format json` prints.
+#[derive(Serialize)]
+struct Answer<'a> {
+    workload: &'a str,
+    system: System,
+    replicas: usize,
+    max_rate_per_s: Option<f64>,
+    limited_by: Option<Limit>,
+    estimates_per_s: &'a [f64],
+    spread: Option<f64>,
+    unstable: Option<bool>,
+    interrupted: bool,
+    violated: bool,
+    directory: &'a str,
+    probes: Vec<ProbeRow>,
+}
+
+/// Describes the search in a few lines.
+pub(super) fn title(suite: &Suite, system: System, replicas: usize) -> String {
+    let workload = &suite.workloads[0];
+    let of = match replicas {
+        0 => String::new(),
+        1 => ", 1 replica".to_owned(),
+        many => format!(", {many} replicas"),
+    };
+    let mut title = format!("{} on {system}{of}", workload.name);
+    if let Some(polling) = &workload.polling {
+        let polls = polling.rate(&workload.population);
+        title.push_str(&format!(
+            ", with {polls} polls a second beside the rate at all times"
+        ));
+    }
+    for (operation, slo) in &workload.slo {
+        title.push_str(&format!("\nSLO of {operation}: {}", goals(slo).join(", ")));
+    }
+    title
+}

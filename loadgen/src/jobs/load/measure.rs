@@ -1,0 +1,81 @@
+//! One run on a cluster that is already up. `load` makes one, `find-max` one for each probe.
+
+use crate::check::audit;
+use crate::driver::Promise;
+use crate::driver::telegraft::target::TargetCluster;
+use crate::engine::world::Checks;
+use crate::engine::{DRAIN, Stop};
+use crate::jobs::Progress;
+use crate::jobs::run::{Done, Run, RunError, Scenario, Site, Steps, summary};
+use crate::results::{LogStorage, ReplicaMailbox, ResultDir};
+use crate::suite::{Suite, Workload};
+use crate::workload::plan::Share;
+
+/// Describes a whole run of `workload` on the cluster, with the lengths and the seed of `suite`.
+pub(crate) fn run_on(
+    cluster: &TargetCluster,
+    suite: &Suite,
+    id: String,
+    nonce: String,
+    workload: &Workload,
+) -> Run {
+    Run {
+        id,
+        suite: suite.name.clone(),
+        system: cluster.system,
+        replicas: cluster.replicas,
+        durability: LogStorage::Unknown,
+        mailbox: ReplicaMailbox::Unknown,
+        cluster_conditions: None,
+        delay_by: None,
+        client_rtt: suite.conditions.client_rtt,
+        trial: 1,
+        seed: suite.seed,
+        warmup: suite.warmup,
+        duration: suite.duration,
+        drain: DRAIN,
+        nonce,
+        share: Share::WHOLE,
+        checks: Checks::of(cluster.system.promises(), workload.consistency),
+    }
+}
+
+/// Returns where a run on the cluster is done.
+pub(crate) fn site_on<'a>(
+    cluster: &'a TargetCluster,
+    results: &'a ResultDir,
+    stop: &'a Stop,
+) -> Site<'a> {
+    Site {
+        endpoints: &cluster.endpoints,
+        scraped: cluster.system.promises().has(Promise::Metrics),
+        results,
+        stop,
+    }
+}
+
+/// Sets a run up, loads the cluster, audits it and writes the results. Returns `None` if the run was
+/// interrupted before the load.
+///
+/// # Errors
+/// When the run fails or its results cannot be written.
+pub(crate) async fn measure(
+    run: &Run,
+    scenario: &Scenario,
+    site: &Site<'_>,
+    progress: &mut Progress,
+    steps: Steps<'_>,
+) -> Result<Option<Done>, RunError> {
+    let Some(audited) = run.measure(scenario, site, None, steps, progress).await? else {
+        return Ok(None);
+    };
+    let mut done = run.conclude(scenario, site, audited)?;
+    progress.done(&summary(run, &done.measured, &done.facts, &done.judgement));
+    let findings = match &done.facts.audit {
+        audit::Verdict::Violated(findings) => findings.examples().to_vec(),
+        audit::Verdict::Impossible(why) => vec![format!("the audit was not possible: {why}")],
+        audit::Verdict::Ok { .. } | audit::Verdict::Skipped => Vec::new(),
+    };
+    done.notes = [findings, done.measured.notes.clone(), done.notes].concat();
+    Ok(Some(done))
+}

@@ -1,0 +1,219 @@
+//! The job `load`: one run on a cluster that is already up. Several machines can share the run's
+//! workload, each with its shard.
+
+mod measure;
+
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+pub(crate) use measure::{measure, run_on, site_on};
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::say;
+use tokio::time::Instant;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::check::audit;
+use crate::driver::telegraft::target::TargetCluster;
+use crate::engine::Stop;
+use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
+use crate::jobs::run::{Judgement, Run, RunError, Scenario, Steps};
+use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_dir};
+use crate::results::BuildInfo;
+use crate::suite::{self, Overrides, Suite, System, Workload};
+use crate::workload::plan::Share;
+
+/// The longest time until `--start-at`. A later start is taken for a mistake.
+const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3600);
+
+/// What to load, and how.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// The workload: a built-in name or a file.
+    pub workload: String,
+    /// The options that replace parts of the workload.
+    pub overrides: Overrides,
+    /// The replicas' URLs.
+    pub targets: Vec<String>,
+    /// The system that the replicas run.
+    pub system: System,
+    /// When the warm-up begins; by default as soon as everything is set up.
+    pub start_at: Option<SystemTime>,
+    /// This machine's share of the workload.
+    pub share: Share,
+    /// The file that the operations are recorded in.
+    pub record: Option<PathBuf>,
+    /// Whether to audit the replicas after the load.
+    pub audited: bool,
+    /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-load-<workload>`.
+    pub out: Option<PathBuf>,
+    /// The source that this program was built from.
+    pub build: BuildInfo,
+    /// Whether to show no progress on stderr.
+    pub quiet: bool,
+}
+
+impl Job {
+    /// Returns the job that loads and audits the telegraft replicas at `targets`, with defaults for
+    /// everything else.
+    pub fn new(workload: &str, targets: Vec<String>, build: BuildInfo) -> Self {
+        Job {
+            workload: workload.to_owned(),
+            overrides: Overrides::default(),
+            targets,
+            system: System::default(),
+            start_at: None,
+            share: Share::WHOLE,
+            record: None,
+            audited: true,
+            out: None,
+            build,
+            quiet: false,
+        }
+    }
+}
+
+/// The outcome of a load. The rows are in the result directory.
+#[derive(Clone, Debug)]
+pub struct Outcome {
+    /// The result directory.
+    pub directory: PathBuf,
+    /// What the audit found; none if the run was interrupted before the load.
+    pub audit: Option<audit::Verdict>,
+    /// Whether the run counts; none if it was interrupted before the load.
+    pub judgement: Option<Judgement>,
+    /// Whether the run was interrupted.
+    pub interrupted: bool,
+    /// Lines for the terminal that the report does not have.
+    pub notes: Vec<String>,
+}
+
+/// Returns a suite that has one run of one workload, as the result directory needs it.
+///
+/// # Errors
+/// When the workload or an override is wrong.
+pub fn single_run_suite(name: &str, overrides: &Overrides) -> Result<Suite, suite::SuiteError> {
+    let mut suite = suite::load_alone(name, overrides)?;
+    suite.name = format!("load-{}", suite.name);
+    suite.description.clear();
+    Ok(suite)
+}
+
+/// Loads the cluster. When `interrupt` completes, the run ends early.
+///
+/// # Errors
+/// When the run fails. What the audit finds is no error: the [`Outcome`] has it.
+pub async fn run(
+    job: Job,
+    interrupt: impl Future<Output = ()> + Send,
+) -> Result<Outcome, JobError> {
+    let stop = Stop::default();
+    stop.on(interrupt, boxed(job, stop.clone())).await
+}
+
+/// Boxes the load, so that this crate compiles it and not each caller of [`run`].
+fn boxed(job: Job, stop: Stop) -> BoxFuture<'static, Result<Outcome, JobError>> {
+    Box::pin(load(job, stop))
+}
+
+async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
+    let mut suite = single_run_suite(&job.workload, &job.overrides)?;
+    let workload = suite.workloads[0].clone();
+    if !workload.faults.is_empty() {
+        return Err(JobError::Faults(workload.name));
+    }
+    let trace = Scenario::read_trace(&workload).map_err(JobError::Scenario)?;
+    let mut scenario =
+        Scenario::new(workload.clone(), suite.seed, trace).map_err(JobError::Scenario)?;
+    let lengths = lengths(&scenario, &job.overrides, &suite)?;
+    (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
+    let id = format!("load-{}-t1", workload.name);
+    let start_at = job.start_at.map(to_instant).transpose();
+    let start_at = start_at.map_err(JobError::in_run(&id))?;
+    let own = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
+    descriptors::check(own.count(), GENERATOR_RESERVE).map_err(JobError::in_run(&id))?;
+    let cluster = TargetCluster::identify(&job.targets, job.system).await;
+    let cluster = cluster.map_err(JobError::in_run(&id))?;
+    if let Some(note) = cluster.left_out(workload.targets, job.audited) {
+        say!("{note}");
+    }
+    scenario.talk_to(cluster.reachable(workload.targets));
+    suite.systems = vec![job.system];
+    suite.replicas = vec![cluster.replicas.max(1)];
+
+    let nonce = if job.share == Share::WHOLE {
+        new_nonce()?
+    } else {
+        shared_nonce(&workload, suite.seed, job.start_at)
+    };
+    let results = result_dir(job.out.as_deref(), &result_name(&suite, job.share))?;
+    let environment = environment(results.path(), &job.build).await?;
+    results.write_suite(&suite::resolved_text(&suite, &nonce))?;
+    results.write_environment(&environment)?;
+
+    let run = Run {
+        share: job.share,
+        ..run_on(&cluster, &suite, id.clone(), nonce, &workload)
+    };
+    let mut progress = Progress::new(job.quiet, 0, Some(&[lengths]));
+    progress.begin(&run.id, lengths);
+    let site = site_on(&cluster, &results, &stop);
+    let steps = Steps {
+        sync_check: None,
+        start_at,
+        record: job.record.as_deref(),
+        audited: job.audited,
+    };
+    let done = measure(&run, &scenario, &site, &mut progress, steps).await;
+    progress.finish();
+    let mut outcome = Outcome {
+        directory: results.path().to_owned(),
+        audit: None,
+        judgement: None,
+        interrupted: stop.is_stopped(),
+        notes: Vec::new(),
+    };
+    if let Some(done) = done.map_err(JobError::in_run(&id))? {
+        outcome.notes.extend(done.notes);
+        let misses = done.judgement.misses.iter();
+        let misses = misses.map(|miss| format!("SLO missed: {miss}"));
+        outcome.notes.extend(misses);
+        outcome.audit = Some(done.facts.audit);
+        outcome.judgement = Some(done.judgement);
+    }
+    Ok(outcome)
+}
+
+/// Converts a time of the system's clock into one of the monotonic clock.
+fn to_instant(at: SystemTime) -> Result<Instant, RunError> {
+    match at.duration_since(SystemTime::now()) {
+        Ok(left) if left > LONGEST_WAIT => Err(RunError::StartTooLate {
+            left,
+            longest: LONGEST_WAIT,
+        }),
+        Ok(left) => Ok(Instant::now() + left),
+        Err(past) => Err(RunError::StartPassed(past.duration())),
+    }
+}
+
+/// Computes the nonce that all shards of one run share, without a message between them. Another run
+/// has another nonce, because it starts at another time.
+fn shared_nonce(workload: &Workload, seed: u64, start_at: Option<SystemTime>) -> String {
+    let since_epoch = start_at.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+    let text = serde_json::to_string(&(
+        workload.essence(),
+        seed,
+        since_epoch.unwrap_or_default().as_millis(),
+    ))
+    .expect("names and numbers have a JSON form");
+    // Eight digits, as every nonce.
+    format!("{:08x}", xxh3_64(text.as_bytes()) >> 32)
+}
+
+/// Returns the name of the result directory, without its time.
+fn result_name(suite: &Suite, share: Share) -> String {
+    if share == Share::WHOLE {
+        suite.name.clone()
+    } else {
+        format!("{}-shard-{}-of-{}", suite.name, share.nth + 1, share.of)
+    }
+}

@@ -1,0 +1,128 @@
+//! The jobs `bench`, `load`, `find-max` and `stress`. `run/` has the lifecycle of one run. This file has what the jobs share:
+//! their result directory, and the nonce in all names.
+
+pub mod bench;
+mod descriptors;
+mod error;
+pub mod find_max;
+pub mod load;
+mod progress;
+pub mod run;
+pub mod stress;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+pub use error::{JobError, ResumeError, SearchError};
+pub(crate) use progress::Progress;
+use rand::TryRng as _;
+use rand::rngs::SysRng;
+use telegraft_cluster::say;
+
+use crate::jobs::run::Scenario;
+use crate::results::{BuildInfo, Environment, ResultDir, ResultsError};
+use crate::suite::{self, Overrides, Suite};
+use crate::workload::bounds::MAX_DURATION;
+
+/// The parent of all result directories that the user did not name.
+const RESULTS: &str = "results";
+/// The directory for the replicas' data, inside the result directory. That one is on a real file
+/// system more often than the directory for temporary files is.
+pub(crate) const DATA: &str = "data";
+
+/// Creates the result directory of a job: `out`, or `results/<UTC yyyymmddThhmmssZ>-<name>`.
+///
+/// # Errors
+/// When it cannot be created.
+pub(crate) fn result_dir(out: Option<&Path>, name: &str) -> Result<ResultDir, ResultsError> {
+    match out {
+        Some(path) => ResultDir::create_at(path),
+        None => ResultDir::create(Path::new(RESULTS), name, SystemTime::now()),
+    }
+}
+
+/// Creates the directory for the replicas' data in a new result directory.
+///
+/// # Errors
+/// When it cannot be created.
+pub(crate) fn create_data_dir(results: &ResultDir) -> Result<PathBuf, ResultsError> {
+    let path = results.path().join(DATA);
+    fs::create_dir(&path).map_err(ResultsError::io("make", &path))?;
+    Ok(path)
+}
+
+/// Draws the nonce that tells this job's users, rooms and messages from those of all others: eight
+/// hexadecimal digits.
+///
+/// # Errors
+/// When the system gives no random numbers.
+pub(crate) fn new_nonce() -> Result<String, JobError> {
+    let nonce = SysRng.try_next_u32().map_err(JobError::Random)?;
+    Ok(format!("{nonce:08x}"))
+}
+
+/// Describes this machine, and measures the disk under `directory`.
+///
+/// # Errors
+/// When the disk cannot be written to.
+pub(crate) async fn environment(
+    directory: &Path,
+    build: &BuildInfo,
+) -> Result<Environment, ResultsError> {
+    let (directory, build) = (directory.to_owned(), build.clone());
+    let probed = tokio::task::spawn_blocking(move || Environment::probe(&directory, &build));
+    probed.await.expect("the probe does not panic")
+}
+
+/// How long a run takes.
+#[derive(Clone, Copy, Debug)]
+pub struct Lengths {
+    /// The time before anything counts.
+    pub warmup: Duration,
+    /// The time that counts.
+    pub duration: Duration,
+}
+
+/// Returns how long a run of `scenario` takes: what the user asked for, or a recording's own length.
+///
+/// # Errors
+/// When a recording is longer than a run may be.
+pub fn lengths(
+    scenario: &Scenario,
+    overrides: &Overrides,
+    suite: &Suite,
+) -> Result<Lengths, JobError> {
+    let Some(length) = scenario.length() else {
+        return Ok(Lengths {
+            warmup: suite.warmup,
+            duration: suite.duration,
+        });
+    };
+    let warmup = overrides.warmup.unwrap_or_default();
+    let left = length.saturating_sub(warmup).max(Duration::from_millis(1));
+    let duration = overrides.duration.unwrap_or(left);
+    if duration > MAX_DURATION {
+        return Err(JobError::LongRecording(duration));
+    }
+    Ok(Lengths { warmup, duration })
+}
+
+/// Describes the first workload of `suite`, and how its recording is understood if it has one.
+///
+/// # Errors
+/// When the recording is wrong or too long, or the operations cannot be drawn.
+pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError> {
+    let workload = &suite.workloads[0];
+    let (trace, understood) = Scenario::read_and_describe(workload)?.unzip();
+    let scenario = Scenario::new(workload.clone(), suite.seed, trace)?;
+    let understood = understood.unwrap_or_default();
+    let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&understood))?;
+    Ok(suite::explain(workload, lengths.warmup, lengths.duration) + &understood)
+}
+
+/// Prints how a recording was understood before it is refused as too long. Its span helps to choose a
+/// stretch or a speed.
+pub(crate) fn show_span(understood: &str) {
+    say!("{}", understood.trim_start());
+}

@@ -1,0 +1,84 @@
+//! Why a run failed.
+
+use std::time::Duration;
+
+use telegraft_cluster::local::LocalError;
+
+use super::ScenarioError;
+use crate::driver::SetUpError;
+use crate::driver::telegraft::routes::RoutesError;
+use crate::driver::telegraft::target::TargetError;
+use crate::engine::LoadError;
+use crate::faults::FaultError;
+use crate::results::ResultsError;
+use crate::workload::trace::RecordError;
+
+/// Why a run failed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum RunError {
+    /// The text says why.
+    #[error("{0}")]
+    Failed(String),
+    /// The targets cannot be loaded.
+    #[error(transparent)]
+    Target(#[from] TargetError),
+    /// A local cluster could not be started.
+    #[error(transparent)]
+    Start(#[from] LocalError),
+    /// A fault could not be carried out.
+    #[error(transparent)]
+    Fault(#[from] FaultError),
+    /// The replicas did not talk through the proxies that were to delay them.
+    #[error(
+        "the delay had no effect: {messages} messages were acknowledged, and only {carried_bytes} bytes passed through the proxies"
+    )]
+    PastProxies {
+        /// What the proxies carried.
+        carried_bytes: u64,
+        /// The number of acknowledged messages.
+        messages: u64,
+    },
+    /// `--start-at` is too late.
+    #[error(
+        "--start-at is {:.1} hours from now: at most {} hours are waited for",
+        left.as_secs_f64() / 3600.0,
+        longest.as_secs() / 3600
+    )]
+    StartTooLate {
+        /// The time until then.
+        left: Duration,
+        /// The longest that is allowed.
+        longest: Duration,
+    },
+    /// `--start-at` has passed.
+    #[error("--start-at was {:.1} s ago: all shards must set up before it", .0.as_secs_f64())]
+    StartPassed(Duration),
+    /// The run was set up so long after `--start-at`.
+    #[error("setting up took until {:.1} s after --start-at: give it more time", .0.as_secs_f64())]
+    SetUpTooLong(Duration),
+    /// The replicas' addresses cannot be used.
+    #[error(transparent)]
+    Routes(#[from] RoutesError),
+    /// The users, rooms and sessions could not be created.
+    #[error(transparent)]
+    SetUp(#[from] SetUpError),
+    /// The generator failed.
+    #[error(transparent)]
+    Load(#[from] LoadError),
+    /// The operations of the workload cannot be determined.
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
+    /// The load could not be recorded.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// A result file could not be written.
+    #[error(transparent)]
+    Results(#[from] ResultsError),
+}
+
+impl From<String> for RunError {
+    fn from(why: String) -> Self {
+        RunError::Failed(why)
+    }
+}

@@ -1,0 +1,206 @@
+//! The steps of a run in their order. They are the same for every system, and for a cluster that is already up.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use tokio::time::Instant;
+
+use super::summary::caveat;
+use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Scenario, Site};
+use crate::check::{audit, flushes};
+use crate::driver::Endpoint;
+use crate::engine::recorder::Window;
+use crate::faults::FaultError;
+use crate::faults::planned::{Steered, steer};
+use crate::jobs::Progress;
+use crate::launch::Launcher;
+use crate::results::{ClusterRow, DelayBy, ResultsError};
+use crate::workload::body;
+use crate::workload::plan::Kind;
+
+/// The steps that not every run has.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Steps<'a> {
+    /// When the warm-up begins; by default as soon as everything is set up.
+    pub(crate) start_at: Option<Instant>,
+    /// A directory on the replicas' disk, to find out whether they sync their writes.
+    pub(crate) sync_check: Option<&'a Path>,
+    /// The file that the operations are recorded in.
+    pub(crate) record: Option<&'a Path>,
+    /// Whether to audit the replicas after the load.
+    pub(crate) audited: bool,
+}
+
+/// A run whose results are not written yet.
+pub(crate) struct Audited {
+    pub(crate) measured: Measured,
+    pub(crate) facts: ClusterFacts,
+}
+
+impl Run {
+    /// Sets the run up, loads the cluster and audits it. With a `launcher`, it also carries out the workload's faults.
+    /// Returns `None` if the run was interrupted before the load.
+    pub(crate) async fn measure(
+        &self,
+        scenario: &Scenario,
+        site: &Site<'_>,
+        mut launcher: Option<&mut dyn Launcher>,
+        steps: Steps<'_>,
+        progress: &mut Progress,
+    ) -> Result<Option<Audited>, RunError> {
+        progress.stage("setting up users, rooms and sessions");
+        let preparing = async {
+            let deadline = steps.start_at.unwrap_or_else(Instant::now);
+            let mut clients = self.set_up(scenario, site, deadline).await?;
+            let flushes = match steps.sync_check {
+                Some(directory) => {
+                    let user = scenario.people().creator(0);
+                    flushes::per_write(directory, &mut clients[0], user).await
+                }
+                None => None,
+            };
+            Ok::<_, RunError>((clients, flushes))
+        };
+        let Some(prepared) = site.stop.unless_stopped(preparing).await else {
+            return Ok(None);
+        };
+        let (clients, flushes_per_write) = prepared?;
+        let start = match steps.start_at {
+            None => Instant::now() + LEAD,
+            Some(at) if Instant::now() <= at => at,
+            Some(at) => return Err(RunError::SetUpTooLong(at.elapsed())),
+        };
+        progress.stage("warming up");
+        let steering = async {
+            let Some(launcher) = launcher.as_deref_mut() else {
+                return Ok(None);
+            };
+            let (driver, faults) = (self.system.driver(), &scenario.workload().faults);
+            let steered = steer(
+                driver,
+                launcher,
+                &self.id,
+                self.window(start),
+                faults,
+                site.stop,
+            );
+            steered.await.map(Some)
+        };
+        let loading = self.load(
+            scenario,
+            site,
+            clients,
+            start,
+            steps.record,
+            |tick, leader| {
+                progress.tick(&tick, leader);
+            },
+        );
+        let (measured, steered) = tokio::join!(loading, steering);
+        let (mut measured, steered) = (measured?, steered?);
+        measured.flushes_per_write = flushes_per_write;
+        if steps.audited {
+            progress.stage("auditing");
+        }
+        let facts = match launcher.zip(steered) {
+            Some((launcher, steered)) => {
+                self.check_proxies(launcher, &measured)?;
+                let audit = self
+                    .restart_and_audit(launcher, site, &measured, &steered)
+                    .await?;
+                measured.notes.extend(steered.notes);
+                ClusterFacts {
+                    cluster_cpu_s: steered.cluster_cpu_s,
+                    events: steered.events,
+                    faults: steered.hits,
+                    audit,
+                }
+            }
+            None => ClusterFacts {
+                cluster_cpu_s: scraped_cpu_s(&measured.scraped.cluster, measured.window),
+                events: Vec::new(),
+                faults: Vec::new(),
+                audit: if steps.audited {
+                    self.audit(&measured, site).await
+                } else {
+                    self.without_audit(&measured, audit::Verdict::Skipped)
+                },
+            },
+        };
+        Ok(Some(Audited { measured, facts }))
+    }
+
+    /// Fails if the replicas talked past the proxies that were to delay them.
+    fn check_proxies(&self, launcher: &dyn Launcher, measured: &Measured) -> Result<(), RunError> {
+        if self.delay_by != Some(DelayBy::Proxies) {
+            return Ok(());
+        }
+        // Each acknowledged message has gone to one follower at least.
+        let messages = measured.collected.total[Kind::Send.index()].ok;
+        let carried_bytes = launcher.carried_bytes();
+        if carried_bytes < (messages * body::MIN_BYTES as u64).max(1) {
+            return Err(RunError::PastProxies {
+                carried_bytes,
+                messages,
+            });
+        }
+        Ok(())
+    }
+
+    /// Restarts the replicas that faults have killed, and audits all members.
+    async fn restart_and_audit(
+        &self,
+        launcher: &mut dyn Launcher,
+        site: &Site<'_>,
+        measured: &Measured,
+        steered: &Steered,
+    ) -> Result<audit::Verdict, RunError> {
+        let ended = launcher.ended();
+        if !ended.is_empty() {
+            let texts: Vec<String> = ended.into_iter().map(|(_, text)| text).collect();
+            let impossible = audit::Verdict::Impossible(texts.join("\n"));
+            return Ok(self.without_audit(measured, impossible));
+        }
+        for id in steered.down.iter().copied() {
+            let action = "restart";
+            let restarted = launcher.restart(id).await;
+            restarted.map_err(|source| FaultError::Replica { action, id, source })?;
+        }
+        let members = steered.members.iter();
+        let endpoints: Vec<Endpoint> = members.map(|it| it.url.clone().into()).collect();
+        let site = Site {
+            endpoints: &endpoints,
+            ..*site
+        };
+        Ok(self.audit(measured, &site).await)
+    }
+
+    /// Judges the run, and writes its results. The notes say why it does not count, if it does not.
+    pub(crate) fn conclude(
+        &self,
+        scenario: &Scenario,
+        site: &Site<'_>,
+        Audited { measured, facts }: Audited,
+    ) -> Result<Done, ResultsError> {
+        let judgement = self.write(scenario, site, &measured, &facts)?;
+        Ok(Done {
+            notes: caveat(self, scenario, &measured, &judgement)
+                .into_iter()
+                .collect(),
+            measured,
+            facts,
+            judgement,
+            stopped: true,
+        })
+    }
+}
+
+/// Returns the cluster's processor time within the window, in seconds, from the scrapes.
+fn scraped_cpu_s(rows: &[ClusterRow], window: Window) -> f64 {
+    let mut by_replica: BTreeMap<u64, f64> = BTreeMap::new();
+    for row in rows {
+        *by_replica.entry(row.replica).or_default() += row.cpu_cores.unwrap_or(0.0);
+    }
+    // Each row covers one second, or all of a shorter window.
+    by_replica.values().sum::<f64>() * window.length().as_secs_f64().min(1.0)
+}

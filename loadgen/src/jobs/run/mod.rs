@@ -1,0 +1,465 @@
+//! One run of a workload against running replicas: set-up, load, audit, verdict and results.
+//!
+//! `bench` starts a cluster for each run. `load` and `find-max` can use a running cluster.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `lifecycle.rs` | the steps in their order |
+//! | `verdict.rs` | whether the run counts |
+//! | `rows.rs` | the result files |
+//! | `summary.rs` | the summary for the terminal |
+//! | `machine.rs` | how busy the machine was |
+
+mod error;
+mod lifecycle;
+mod machine;
+mod rows;
+mod summary;
+mod verdict;
+
+use std::borrow::Cow;
+use std::path::Path;
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+pub use error::RunError;
+pub(crate) use lifecycle::{Audited, Steps};
+use machine::Reading;
+pub use machine::{MUCH_STOLEN, MachineUse};
+#[cfg(test)]
+pub(crate) use rows::config_hash;
+pub use summary::latency_text;
+pub(crate) use summary::summary;
+use telegraft_cluster::local::cpu_seconds;
+use telegraft_cluster::testbed::conditions::Conditions;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep_until};
+pub use verdict::{Flaw, Judgement, judge};
+pub(crate) use verdict::{all, misses};
+
+use crate::check::audit::{self, Expected, audit};
+use crate::driver::{Endpoint, Promise, Scene, SetUpError};
+use crate::engine::client::Client;
+use crate::engine::collect::{Collected, Collector, Tick};
+use crate::engine::findings::Findings;
+use crate::engine::ledger::Ledger;
+use crate::engine::recorder::{Timing, Window, Writes};
+use crate::engine::world::Checks;
+use crate::engine::{Load, SECONDS_CAPACITY, Stop, Work, set_up};
+use crate::results::{DelayBy, EventRow, LogStorage, ReplicaMailbox, ResultDir, ResultsError};
+use crate::scrape::{Scraped, Scraper};
+use crate::suite::{System, Targets};
+use crate::workload::plan::Share;
+use crate::workload::trace::{RecordError, Recording, RecordingPart};
+pub use crate::workload::{Scenario, ScenarioError};
+
+/// The time between the end of the set-up and the start of the load. The load's threads start
+/// meanwhile, so that the first operations are punctual.
+pub const LEAD: Duration = Duration::from_millis(50);
+
+/// The settings of one run.
+#[derive(Clone, Debug)]
+pub struct Run {
+    /// The run's name, unique in its result directory: `telegraft-3-write-heavy-t1`.
+    pub id: String,
+    /// The suite's name.
+    pub suite: String,
+    /// The system under test.
+    pub system: System,
+    /// The number of replicas; 0 if there are none or the number is unknown.
+    pub replicas: usize,
+    /// Where the replicas keep their logs.
+    pub durability: LogStorage,
+    /// The replicas' mailbox.
+    pub mailbox: ReplicaMailbox,
+    /// The network and the disks that the replicas pretend to have; none if they have none, or if that is unknown.
+    pub cluster_conditions: Option<Conditions>,
+    /// What delays the messages between the replicas; none without a delay.
+    pub delay_by: Option<DelayBy>,
+    /// The delay between clients and replicas, there and back.
+    pub client_rtt: Duration,
+    /// The trial's number, from 1.
+    pub trial: u32,
+    /// Seed of the plan.
+    pub seed: u64,
+    /// The warm-up, which is not measured.
+    pub warmup: Duration,
+    /// The measured time.
+    pub duration: Duration,
+    /// How long operations may take to complete after the measured time.
+    pub drain: Duration,
+    /// A part of every name that the run creates.
+    pub nonce: String,
+    /// This machine's share of the load.
+    pub share: Share,
+    /// How strictly answers are checked.
+    pub checks: Checks,
+}
+
+/// The measurements of a run.
+#[derive(Debug)]
+pub struct Measured {
+    /// The clients with their records, ordered by number.
+    pub clients: Vec<Client>,
+    /// Counts and latencies.
+    pub collected: Collected,
+    /// When writes succeeded.
+    pub writes: Writes,
+    /// How punctual the generator was.
+    pub timing: Timing,
+    /// The window that was measured. A stop ends it early.
+    pub window: Window,
+    /// When the window started.
+    pub began: SystemTime,
+    /// Processor time of this process within the window, in seconds.
+    pub generator_cpu_s: f64,
+    /// How busy this machine was within the window; none if the kernel does not say it.
+    pub machine: Option<MachineUse>,
+    /// The scrapes of the replicas; empty if they were not scraped.
+    pub scraped: Scraped,
+    /// The disk's flushes for each write of a single client, before the load; none if that is unknown.
+    pub flushes_per_write: Option<f64>,
+    /// The version of another system than Telegraft.
+    pub system_version: Option<String>,
+    /// Notes for the user.
+    pub notes: Vec<String>,
+}
+
+impl Measured {
+    /// Returns the share of the processors' time that the host of this virtual machine took, if it was much.
+    pub(crate) fn disturbance(&self) -> Option<f64> {
+        Some(self.machine?.stolen).filter(|stolen| *stolen > MUCH_STOLEN)
+    }
+
+    /// Returns the address of a leader that the clients should have used but did not know.
+    fn outsider(&self) -> Option<&str> {
+        self.clients.first()?.outsider()
+    }
+}
+
+/// What happened to the cluster during a run.
+#[derive(Clone, Debug)]
+pub struct ClusterFacts {
+    /// Processor time of the cluster's processes within the window, in seconds.
+    pub cluster_cpu_s: f64,
+    /// The starts and the ends of faults.
+    pub events: Vec<EventRow>,
+    /// When each fault hit a replica, and until when its effect counts.
+    pub faults: Vec<(Instant, Instant)>,
+    /// The result of the audit.
+    pub audit: audit::Verdict,
+}
+
+/// A finished run whose results are written.
+#[derive(Debug)]
+pub struct Done {
+    /// The measurements.
+    pub measured: Measured,
+    /// What happened to the cluster.
+    pub facts: ClusterFacts,
+    /// Whether the run counts.
+    pub judgement: Judgement,
+    /// Whether all replicas stopped as requested. Always true for a cluster that this run did not start.
+    pub stopped: bool,
+    /// Notes for the user.
+    pub notes: Vec<String>,
+}
+
+/// The cluster and the result directory of a run.
+#[derive(Debug)]
+pub struct Site<'a> {
+    /// The replicas.
+    pub endpoints: &'a [Endpoint],
+    /// Whether the replicas are scraped every second.
+    pub scraped: bool,
+    /// The result directory.
+    pub results: &'a ResultDir,
+    /// Ends the load early.
+    pub stop: &'a Stop,
+}
+
+impl Site<'_> {
+    fn urls(&self) -> Vec<String> {
+        self.endpoints.iter().map(|e| e.url.clone()).collect()
+    }
+}
+
+impl Run {
+    /// Creates the users, the rooms and the first messages. If several machines share the load,
+    /// they must all be ready by `deadline`.
+    ///
+    /// # Errors
+    /// Something could not be created.
+    pub async fn set_up(
+        &self,
+        scenario: &Scenario,
+        site: &Site<'_>,
+        deadline: Instant,
+    ) -> Result<Vec<Client>, SetUpError> {
+        let workload = scenario.workload();
+        let scene = Scene {
+            nonce: self.nonce.clone(),
+            people: Arc::clone(scenario.people()),
+            connections: workload.connections(),
+            consistency: workload.consistency,
+            targets: workload.targets,
+            prefill_bytes: workload.message_bytes.typical(),
+            share: self.share,
+            all_users: workload.is_closed(),
+            deadline,
+        };
+        set_up(self.system.driver(), scene, site.endpoints, self.checks).await
+    }
+
+    /// Returns the work of this machine's clients.
+    fn work(&self, scenario: &Scenario, clients: &[Client]) -> Result<Work, ScenarioError> {
+        let numbers = clients.iter().map(|client| client.number() as usize);
+        if let Some(plans) = scenario.client_plans(self.seed, numbers)? {
+            return Ok(Work::Closed(plans));
+        }
+        let timeline = scenario.timeline(self.seed, self.warmup, self.duration)?;
+        Ok(Work::Open(timeline.of_machine(self.share)))
+    }
+
+    /// Returns the measured window if the load starts at `start`.
+    pub fn window(&self, start: Instant) -> Window {
+        let from = start + self.warmup;
+        Window {
+            from,
+            to: from + self.duration,
+        }
+    }
+
+    /// Loads the cluster from `start` on. `look` gets every second and the leader's id.
+    ///
+    /// # Errors
+    /// The load or the recording failed, or results cannot be written.
+    pub async fn load(
+        &self,
+        scenario: &Scenario,
+        site: &Site<'_>,
+        mut clients: Vec<Client>,
+        start: Instant,
+        record: Option<&Path>,
+        mut look: impl FnMut(Tick, Option<u64>),
+    ) -> Result<Measured, RunError> {
+        for client in &mut clients {
+            client.set_round_trip(self.client_rtt);
+        }
+        let window = self.window(start);
+        let until_start = start.saturating_duration_since(Instant::now());
+        let began = SystemTime::now() + until_start + self.warmup;
+        let threads = thread::available_parallelism().map_or(1, usize::from);
+        let threads = threads.min(clients.len()).max(1);
+        let (recording, parts) = match record {
+            Some(path) => {
+                let begun = Recording::begin(path, threads)?;
+                (Some(begun.0), begun.1)
+            }
+            None => (None, Vec::new()),
+        };
+        let (seconds, collected) = mpsc::channel(SECONDS_CAPACITY);
+        let load = Load {
+            work: self.work(scenario, &clients)?,
+            clients,
+            start,
+            window,
+            drain: self.drain,
+            threads,
+            stop: site.stop.clone(),
+            seconds,
+            recording: parts,
+        };
+        let hlog = site.results.create_interval_hlog(&self.id, began)?;
+        let kinds = scenario.kinds().to_vec();
+        let collector = Collector::new(&self.id, kinds, threads, window, hlog);
+        let scraper = if site.scraped {
+            Some(Scraper::new(self.id.clone(), &site.urls())?.at_least_once_in(self.duration))
+        } else {
+            None
+        };
+        let leader = scraper.as_ref().map(Scraper::leader);
+        let (over, is_over) = oneshot::channel::<()>();
+        let loading = async {
+            let loaded = load.run().await;
+            // Without a scraper, nobody receives this.
+            let _ = over.send(());
+            loaded
+        };
+        let scraping = async {
+            let ended = async {
+                let stop = site.stop.clone();
+                tokio::select! {
+                    () = sleep_until(window.to) => {}
+                    () = stop.stopped() => {}
+                    _ = is_over => {}
+                }
+            };
+            match scraper {
+                Some(scraper) => scraper.run(window.from, ended).await,
+                None => Scraped::default(),
+            }
+        };
+        let collecting = collector.run(collected, |tick| {
+            look(tick, leader.as_ref().and_then(|leader| *leader.borrow()));
+        });
+        let (loaded, collected, scraped, (generator_cpu_s, machine)) = tokio::join!(
+            loading,
+            collecting,
+            scraping,
+            processors_in(window, site.stop)
+        );
+        let (mut loaded, collected) = (loaded?, collected?);
+        loaded.clients.sort_unstable_by_key(Client::number);
+        let mut measured = Measured {
+            clients: loaded.clients,
+            collected,
+            writes: loaded.writes,
+            timing: loaded.timing,
+            window: window.until(site.stop),
+            began,
+            generator_cpu_s,
+            machine,
+            scraped,
+            flushes_per_write: None,
+            system_version: None,
+            notes: Vec::new(),
+        };
+        if let Some(leader) = measured.outsider() {
+            let note = format!(
+                "{leader} led during the run and is none of the targets: they passed writes on to it, \
+                 and the results say targets=any"
+            );
+            measured.notes.push(note);
+        }
+        if let Some(recording) = recording {
+            match finish(recording, loaded.recording, scenario).await {
+                Ok(note) => measured.notes.push(note),
+                // An early stop may leave nothing to record. The measurements are still good.
+                Err(why) if site.stop.is_stopped() => {
+                    measured.notes.push(format!("not recorded: {why}"));
+                }
+                Err(why) => return Err(why.into()),
+            }
+        }
+        Ok(measured)
+    }
+
+    /// Returns the verdict if the replicas' messages were not compared: `otherwise`, unless a
+    /// client got a wrong answer.
+    pub fn without_audit(&self, measured: &Measured, otherwise: audit::Verdict) -> audit::Verdict {
+        let wrong = wrong_answers(measured);
+        if self.checks == Checks::Shape || wrong.is_empty() {
+            otherwise
+        } else {
+            audit::Verdict::Violated(wrong)
+        }
+    }
+
+    /// Compares the replicas' messages with the acknowledged ones.
+    pub async fn audit(&self, measured: &Measured, site: &Site<'_>) -> audit::Verdict {
+        if self.checks == Checks::Shape {
+            return audit::Verdict::Skipped;
+        }
+        let world = measured.clients.first().map(Client::world);
+        let rooms = world.map_or_else(Vec::new, |world| world.rooms.clone());
+        let created = measured
+            .clients
+            .iter()
+            .flat_map(|client| client.created.clone());
+        let ledgers: Vec<Ledger> = measured.clients.iter().map(|c| c.ledger.clone()).collect();
+        let last_index = ledgers.iter().map(|ledger| ledger.last_index).max();
+        let expected = Expected {
+            nonce: self.nonce.clone(),
+            rooms: rooms.into_iter().chain(created).collect(),
+            share: self.share,
+            ledgers,
+            gapless: self.system.promises().has(Promise::Numbers),
+        };
+        let (driver, urls) = (self.system.driver(), site.urls());
+        let found = tokio::select! {
+            found = audit(driver, expected, &urls, last_index.unwrap_or(0)) => found,
+            () = interrupted(site.stop) => audit::Verdict::Skipped,
+        };
+        match found {
+            audit::Verdict::Violated(findings) => {
+                let mut all = wrong_answers(measured);
+                all.merge(findings);
+                audit::Verdict::Violated(all)
+            }
+            other => self.without_audit(measured, other),
+        }
+    }
+
+    /// Judges the run and writes its results.
+    ///
+    /// # Errors
+    /// The results cannot be written.
+    pub fn write(
+        &self,
+        scenario: &Scenario,
+        site: &Site<'_>,
+        measured: &Measured,
+        facts: &ClusterFacts,
+    ) -> Result<Judgement, ResultsError> {
+        let judgement = judge(scenario, self, measured, facts, site.stop);
+        let mut scenario = Cow::Borrowed(scenario);
+        if measured.outsider().is_some() {
+            scenario.to_mut().talk_to(Targets::Any);
+        }
+        rows::write(self, &scenario, site.results, measured, facts, &judgement)?;
+        Ok(judgement)
+    }
+}
+
+/// Returns the wrong answers that clients got during the load.
+fn wrong_answers(measured: &Measured) -> Findings {
+    let mut findings = Findings::default();
+    for client in &measured.clients {
+        findings.merge(client.findings.clone());
+    }
+    findings
+}
+
+/// Waits for a stop during the audit. A stop before it does not count, because an interrupted run
+/// is audited too.
+async fn interrupted(stop: &Stop) {
+    if stop.is_stopped() {
+        std::future::pending::<()>().await;
+    }
+    stop.stopped().await;
+}
+
+async fn finish(
+    recording: Recording,
+    parts: Vec<RecordingPart>,
+    scenario: &Scenario,
+) -> Result<String, RecordError> {
+    drop(parts);
+    let names = scenario.names();
+    let written = tokio::task::spawn_blocking(move || {
+        recording.finish(&|user| names.user(user), &|room| names.room(room))
+    });
+    let summary = written.await.expect("writing a recording does not panic")?;
+    Ok(format!(
+        "recorded {} operations in {}",
+        summary.steps,
+        summary.path.display()
+    ))
+}
+
+/// Returns this process's processor time within the window, in seconds, and how busy the machine was.
+async fn processors_in(window: Window, stop: &Stop) -> (f64, Option<MachineUse>) {
+    // This fails only without /proc.
+    let own = || cpu_seconds(std::process::id()).unwrap_or(0.0);
+    let reached = |moment| stop.unless_stopped(sleep_until(moment));
+    reached(window.from).await;
+    let (own_before, machine_before) = (own(), Reading::now());
+    reached(window.to).await;
+    let machine = Reading::now().zip(machine_before);
+    (
+        (own() - own_before).max(0.0),
+        machine.and_then(|(now, before)| now.since(&before)),
+    )
+}

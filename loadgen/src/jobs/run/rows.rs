@@ -1,0 +1,224 @@
+//! Writes the results of a run.
+
+use std::num::NonZeroU64;
+use std::time::Duration;
+
+use hdrhistogram::Histogram;
+use serde::Serialize;
+use tokio::time::Instant;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::verdict::all;
+use super::{ClusterFacts, Judgement, Measured, Run, Scenario};
+use crate::check::audit;
+use crate::driver::ATTEMPT_LIMIT;
+use crate::engine::collect;
+use crate::engine::recorder::Counts;
+use crate::results::{
+    ArrivalModel, DelayBy, Operation, ReadConsistency, ResultDir, ResultsError, RunRow, Word as _,
+    utc,
+};
+use crate::suite::Workload;
+
+/// Everything that must be equal in trials of one configuration.
+#[derive(Serialize)]
+struct Configuration<'a> {
+    system: &'a str,
+    replicas: usize,
+    workload_name: &'a str,
+    workload: &'a Workload,
+    /// The recording's hash.
+    trace: Option<u64>,
+    warmup: Duration,
+    duration: Duration,
+    durability: &'a str,
+    mailbox: &'a str,
+    /// None on the machine's own network and disk, so that earlier versions have the same hash.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    conditions: Option<[u128; 5]>,
+    /// Whether proxies make the delay. It is left out otherwise, for the same reason.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    proxies: bool,
+}
+
+/// Writes the histograms and the rows of a run.
+pub(super) fn write(
+    run: &Run,
+    scenario: &Scenario,
+    results: &ResultDir,
+    measured: &Measured,
+    facts: &ClusterFacts,
+    judgement: &Judgement,
+) -> Result<(), ResultsError> {
+    let mut log = results.create_total_hlog(&run.id, measured.began)?;
+    for kind in scenario.kinds() {
+        let counts = &measured.collected.total[kind.index()];
+        collect::write(
+            &mut log,
+            *kind,
+            Duration::ZERO,
+            measured.window.length(),
+            counts,
+        )?;
+    }
+    log.finish()?;
+    results.append_intervals(&measured.collected.rows)?;
+    let scraped = &measured.scraped;
+    results.append_cluster(&scraped.cluster)?;
+    results.append_stages(&scraped.stages)?;
+    let mut events = [facts.events.as_slice(), &scraped.events].concat();
+    events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    results.append_events(&events)?;
+    let rows = Rows {
+        run,
+        scenario,
+        measured,
+        facts,
+        judgement,
+    };
+    // These rows come last: if a run has them, it has all other results too.
+    results.append_run(&rows.all())
+}
+
+struct Rows<'a> {
+    run: &'a Run,
+    scenario: &'a Scenario,
+    measured: &'a Measured,
+    facts: &'a ClusterFacts,
+    judgement: &'a Judgement,
+}
+
+impl Rows<'_> {
+    fn all(&self) -> Vec<RunRow> {
+        let total = &self.measured.collected.total;
+        let kinds = self.scenario.kinds().iter();
+        kinds
+            .map(|kind| self.row(Operation::Kind(*kind), &total[kind.index()]))
+            .chain([self.row(Operation::All, &all(total))])
+            .collect()
+    }
+
+    fn row(&self, op: Operation, counts: &Counts) -> RunRow {
+        let Rows {
+            run,
+            measured,
+            facts,
+            judgement,
+            ..
+        } = self;
+        let workload = self.scenario.workload();
+        let (promises, election) = (
+            run.system.promises(),
+            run.system.driver().election_timeout(),
+        );
+        let timing = &measured.timing;
+        let cluster = &run.cluster_conditions;
+        let seconds = measured.window.length().as_secs_f64().max(1e-3);
+        let p99 = |histogram: &Histogram<u64>| {
+            (!histogram.is_empty()).then(|| histogram.value_at_quantile(0.99))
+        };
+        RunRow {
+            run_id: run.id.clone(),
+            config_hash: config_hash(run, self.scenario),
+            suite: run.suite.clone(),
+            workload: workload.name.clone(),
+            system: run.system.into(),
+            replicas: run.replicas,
+            durability: run.durability.into(),
+            consistency: ReadConsistency::from(promises.consistency(workload.consistency)).into(),
+            mailbox: run.mailbox.into(),
+            targets: workload.targets.into(),
+            arrival: ArrivalModel::from(&workload.arrival).into(),
+            clients: workload.connections(),
+            connections: workload.connections(),
+            message_bytes: self.scenario.message_bytes(),
+            target_rate_per_s: self.scenario.offered_per_s(run.warmup, run.duration),
+            trial: run.trial,
+            seed: run.seed,
+            started_at: utc::rfc3339(measured.began),
+            warmup_s: run.warmup.as_secs_f64(),
+            generator_cpu_cores: measured.generator_cpu_s / seconds,
+            cluster_cpu_cores: facts.cluster_cpu_s.max(0.0) / seconds,
+            schedule_lag_p99_us: p99(&timing.lag),
+            audit: facts.audit.result(),
+            verdict: judgement.verdict().into(),
+            failover_ms: failover_ms(measured, facts),
+            shard: run.share.into(),
+            queue_p99_us: p99(&timing.queue),
+            generator_delay_p99_us: p99(&timing.delay),
+            steady: judgement.steady.clone(),
+            slo: judgement.slo.clone(),
+            audited_replicas: match facts.audit {
+                audit::Verdict::Ok { replicas } => Some(replicas),
+                _ => None,
+            },
+            generator_busy: Some(timing.busy),
+            machine_busy: measured.machine.map(|machine| machine.busy),
+            machine_stolen: measured.machine.map(|machine| machine.stolen),
+            rtt_us: cluster.map(|it| micros(it.network.round_trip)),
+            jitter_us: cluster.map(|it| micros(it.network.jitter)),
+            bandwidth_bytes_per_s: cluster
+                .and_then(|it| it.network.bytes_per_s)
+                .map(NonZeroU64::get),
+            sync_time_us: cluster.map(|it| micros(it.sync_time)),
+            client_rtt_us: Some(micros(run.client_rtt)),
+            flushes_per_write: measured.flushes_per_write,
+            system_version: measured.system_version.clone(),
+            promises: Some(promises),
+            delay_by: run.delay_by.map(Into::into),
+            election_min_ms: election.as_ref().map(|range| micros(*range.start()) / 1000),
+            election_max_ms: election.as_ref().map(|range| micros(*range.end()) / 1000),
+            attempt_limit_ms: Some(micros(ATTEMPT_LIMIT) / 1000),
+            ..counts.run_row(op, seconds)
+        }
+    }
+}
+
+fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).expect("conditions are bounded")
+}
+
+/// Returns a hash that is equal for runs of the same workload on the same system. Suite, trial,
+/// seed and shard may differ.
+pub(crate) fn config_hash(run: &Run, scenario: &Scenario) -> String {
+    let cluster = run.cluster_conditions.unwrap_or_default();
+    let conditions = [
+        cluster.network.round_trip.as_nanos(),
+        cluster.network.jitter.as_nanos(),
+        cluster
+            .network
+            .bytes_per_s
+            .map_or(0, |rate| rate.get().into()),
+        cluster.sync_time.as_nanos(),
+        run.client_rtt.as_nanos(),
+    ];
+    let configuration = Configuration {
+        system: run.system.name(),
+        replicas: run.replicas,
+        workload_name: &scenario.workload().name,
+        workload: &scenario.workload().essence(),
+        trace: scenario.trace().map(|trace| trace.hash),
+        warmup: run.warmup,
+        duration: run.duration,
+        durability: run.durability.name(),
+        mailbox: run.mailbox.name(),
+        conditions: Some(conditions).filter(|all| all.iter().any(|one| *one > 0)),
+        proxies: run.delay_by == Some(DelayBy::Proxies),
+    };
+    let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");
+    format!("{:016x}", xxh3_64(&bytes))
+}
+
+/// Returns the longest time without a successful write after a fault, in milliseconds; none without
+/// faults.
+pub(super) fn failover_ms(measured: &Measured, facts: &ClusterFacts) -> Option<f64> {
+    let milli = |moment: Instant| {
+        let since = moment.saturating_duration_since(measured.window.from);
+        u64::try_from(since.as_millis()).expect("runs are bounded")
+    };
+    let gaps = facts.faults.iter().map(|(lost, until)| {
+        let gap = measured.writes.longest_gap(milli(*lost), milli(*until));
+        gap as f64
+    });
+    gaps.max_by(f64::total_cmp)
+}

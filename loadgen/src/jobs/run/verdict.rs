@@ -1,0 +1,375 @@
+//! Decides whether a run counts.
+
+use std::time::Duration;
+
+use super::{ClusterFacts, Measured, Run, Scenario};
+use crate::check::audit;
+use crate::check::slo::{self, Miss};
+use crate::check::steady::{self, Steadiness};
+use crate::engine::Stop;
+use crate::engine::recorder::{ByKind, Counts};
+use crate::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult};
+use crate::suite::{Arrival, Workload};
+use crate::workload::plan::Kind;
+
+/// The largest share of operations that may fail, if the workload sets no other. With more
+/// failures, the run does not measure its workload.
+const MAX_ERRORS: f64 = 0.01;
+/// The largest 99th percentile of how late operations start, in microseconds. Response times
+/// include this delay, which the generator causes.
+const MAX_LAG_US: u64 = 5_000;
+/// A larger delay is fine if it is at most this share of the 99th percentile of response times.
+const LAG_SHARE: f64 = 0.05;
+/// A generator thread that has a processor for a larger share of the time is the bottleneck.
+const MAX_BUSY: f64 = 0.95;
+/// The largest 99th percentile of how late the generator's timers fire, in microseconds. Answers
+/// are noticed just as late.
+const MAX_DELAY_US: u64 = 20_000;
+/// From this share of the processors' time on, what the host takes may be why the generator is late.
+const MUCH_STOLEN: f64 = 0.02;
+/// If the median response time of an open loop grows by at least this share, a queue grows: the
+/// offered rate is higher than the system's throughput, and latencies depend on the length of the
+/// run.
+const GROWS: f64 = 1.0;
+
+/// Why a run does not count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flaw {
+    /// The audit found something.
+    AuditFailed,
+    /// The audit failed.
+    NotAudited,
+    /// The run was ended early.
+    Interrupted,
+    /// No operation was due in the measured time.
+    NothingDue,
+    /// The generator was the bottleneck.
+    GeneratorSaturated,
+    /// Too many operations did not succeed.
+    Errors,
+    /// Operations started late although connections were free.
+    ScheduleMissed,
+    /// The throughput changed during the run.
+    NotSteady,
+    /// Response times grew during the run.
+    QueueGrew,
+}
+
+impl Flaw {
+    /// Returns the verdict in `runs.csv`.
+    pub fn verdict(self) -> RunVerdict {
+        match self {
+            Flaw::AuditFailed | Flaw::NotAudited => RunVerdict::AuditFailed,
+            Flaw::Interrupted => RunVerdict::Interrupted,
+            Flaw::NothingDue => RunVerdict::NothingDue,
+            Flaw::GeneratorSaturated => RunVerdict::GeneratorSaturated,
+            Flaw::Errors => RunVerdict::Errors,
+            Flaw::ScheduleMissed => RunVerdict::ScheduleMissed,
+            Flaw::NotSteady | Flaw::QueueGrew => RunVerdict::NotSteady,
+        }
+    }
+
+    /// Says what to change so that the next run of the workload counts.
+    pub fn advice(self, workload: &Workload) -> &'static str {
+        match (self, &workload.arrival) {
+            (Flaw::AuditFailed, _) => {
+                "The cluster broke a promise: keep its data, which shows what happened."
+            }
+            (Flaw::NotAudited, _) => "All replicas must run and answer until the audit is over.",
+            (Flaw::Interrupted, _) => "Let it run to its end.",
+            (Flaw::NothingDue, Arrival::Open { .. }) => {
+                "Ask for a higher --rate or a longer --duration."
+            }
+            (Flaw::NothingDue, _) => "Ask for a longer --duration or a shorter --warmup.",
+            (Flaw::GeneratorSaturated | Flaw::ScheduleMissed, Arrival::Closed { .. }) => {
+                "Take fewer --clients, leave the generator more of the machine, or share the load \
+                 among several machines (telegraft load --shard)."
+            }
+            (Flaw::GeneratorSaturated | Flaw::ScheduleMissed, Arrival::Open { .. }) => {
+                "Take a lower --rate, leave the generator more of the machine, or share the load \
+                 among several machines (telegraft load --shard)."
+            }
+            (Flaw::GeneratorSaturated | Flaw::ScheduleMissed, Arrival::Trace { .. }) => {
+                "Take a lower --speed, leave the generator more of the machine, or share the load \
+                 among several machines (telegraft load --shard)."
+            }
+            (Flaw::Errors, _) => {
+                "intervals.csv says what failed, and when. If the cluster had too much to do, take \
+                 fewer --clients or a lower --rate; if it is meant to fail, raise max_errors in the \
+                 workload's file."
+            }
+            (Flaw::NotSteady, _) => "Take a longer --warmup and a longer --duration.",
+            (Flaw::QueueGrew, _) => {
+                "Take a lower --rate: telegraft find-max searches the highest that the cluster bears."
+            }
+        }
+    }
+}
+
+/// Whether a run counts, and whether it met its SLOs.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Judgement {
+    /// Why the run does not count; none if it counts.
+    pub flaw: Option<Flaw>,
+    /// The flaw in words, with the numbers of this run; empty if the run counts.
+    pub reason: String,
+    /// Whether the throughput was steady.
+    pub steady: OrOther<SteadyResult>,
+    /// Whether the run met its SLOs.
+    pub slo: OrOther<SloResult>,
+    /// The missed goals of the workload's SLOs.
+    pub misses: Vec<Miss>,
+}
+
+impl Judgement {
+    /// Returns the verdict in `runs.csv`.
+    pub fn verdict(&self) -> RunVerdict {
+        self.flaw.map_or(RunVerdict::Valid, Flaw::verdict)
+    }
+}
+
+/// Returns the sum over all kinds of operations.
+pub(crate) fn all(total: &ByKind) -> Counts {
+    let mut all = Counts::default();
+    for counts in total {
+        all.add(counts);
+    }
+    all
+}
+
+/// Judges a run.
+pub fn judge(
+    scenario: &Scenario,
+    run: &Run,
+    measured: &Measured,
+    facts: &ClusterFacts,
+    stop: &Stop,
+) -> Judgement {
+    let workload = scenario.workload();
+    let all = all(&measured.collected.total);
+    let steadiness = steadiness(workload, facts, measured);
+    let grows = match &steadiness {
+        Ok(Steadiness::Steady) => queue_grows(workload, measured),
+        _ => None,
+    };
+    let (steady, unsteady) = match (&steadiness, &grows) {
+        (_, Some(grows)) => (grows.clone(), Some(Flaw::QueueGrew)),
+        (Ok(fine @ (Steadiness::Steady | Steadiness::NotJudged { .. })), _) => {
+            (fine.to_string(), None)
+        }
+        (Ok(unsteady), _) => (unsteady.to_string(), Some(Flaw::NotSteady)),
+        (Err(why), _) => (format!("not judged: {why}"), None),
+    };
+    let flaw = if matches!(facts.audit, audit::Verdict::Violated(_)) {
+        Some((Flaw::AuditFailed, facts.audit.text()))
+    } else if stop.is_stopped() {
+        // This comes before a failed audit, because a resumed suite repeats an interrupted run.
+        Some((Flaw::Interrupted, "it was ended early".to_owned()))
+    } else if matches!(facts.audit, audit::Verdict::Impossible(_)) {
+        Some((Flaw::NotAudited, facts.audit.text()))
+    } else if all.due() == 0 {
+        Some((Flaw::NothingDue, nothing_due(scenario, run)))
+    } else {
+        // A saturated generator causes the other flaws too, so it comes first.
+        saturated(measured)
+            .map(|reason| (Flaw::GeneratorSaturated, reason + &stolen(measured)))
+            .or_else(|| too_many_errors(workload, &all).map(|reason| (Flaw::Errors, reason)))
+            .or_else(|| {
+                let reason = late(measured, &all)?;
+                Some((Flaw::ScheduleMissed, reason + &stolen(measured)))
+            })
+            .or_else(|| unsteady.map(|flaw| (flaw, steady.clone())))
+    };
+    // SLOs are only for whole runs.
+    let whole = !stop.is_stopped();
+    let misses = if whole {
+        misses(
+            workload,
+            &measured.collected.total,
+            measured.window.length(),
+        )
+    } else {
+        Vec::new()
+    };
+    Judgement {
+        flaw: flaw.as_ref().map(|(flaw, _)| *flaw),
+        reason: flaw.map_or_else(String::new, |(_, reason)| reason),
+        steady: steady.into(),
+        slo: match (workload.slo.is_empty() || !whole, misses.is_empty()) {
+            (true, _) => SloResult::NotJudged.into(),
+            (false, true) => SloResult::Met.into(),
+            (false, false) => {
+                let texts: Vec<String> = misses.iter().map(Miss::to_string).collect();
+                SloResult::missed(&texts)
+            }
+        },
+        misses,
+    }
+}
+
+/// Says why no operation was due.
+fn nothing_due(scenario: &Scenario, run: &Run) -> String {
+    // Rounded to a millisecond, because a recording can end at any nanosecond.
+    let seconds = |length: Duration| format!("{} s", length.as_millis() as f64 / 1e3);
+    let [warmup, duration] = [run.warmup, run.duration].map(seconds);
+    match &scenario.workload().arrival {
+        Arrival::Closed { .. } => format!(
+            "no client began an operation in the {duration} that counted: each was thinking, or \
+             waited for an answer from before"
+        ),
+        Arrival::Open { .. } => {
+            let offered = scenario.offered_per_s(run.warmup, run.duration);
+            let own = offered.unwrap_or(0.0) / f64::from(run.share.of);
+            format!("nothing was due in the {duration} that counted, at {own} operations a second")
+        }
+        Arrival::Trace { .. } => format!(
+            "the recording has no operation in the {duration} that counted, after a warm-up of \
+             {warmup}"
+        ),
+    }
+}
+
+/// Returns the goals of the workload's SLOs that the operations of a measured time miss.
+pub(crate) fn misses(workload: &Workload, total: &ByKind, length: Duration) -> Vec<Miss> {
+    let seconds = length.as_secs_f64().max(1e-3);
+    let mut misses = Vec::new();
+    for (operation, slo) in &workload.slo {
+        let kind = Kind::ALL.into_iter().find(|kind| kind.name() == operation);
+        let counts = match kind {
+            Some(kind) => total[kind.index()].clone(),
+            None => all(total),
+        };
+        let at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
+        let measured = slo::Measured {
+            operation,
+            due: counts.due(),
+            missed: counts.missed(),
+            ok_per_s: counts.ok as f64 / seconds,
+            response_p50: at(500),
+            response_p90: at(900),
+            response_p95: at(950),
+            response_p99: at(990),
+            response_p999: at(999),
+            response_max: at(1000),
+        };
+        misses.extend(slo::judge(&measured, slo));
+    }
+    misses
+}
+
+/// Returns whether the throughput was steady, or why that is not judged.
+fn steadiness(
+    workload: &Workload,
+    facts: &ClusterFacts,
+    measured: &Measured,
+) -> Result<Steadiness, &'static str> {
+    if !facts.faults.is_empty() {
+        return Err("replicas were hit by faults");
+    }
+    match &workload.arrival {
+        Arrival::Trace { .. } => return Err("a recording offers what it offers"),
+        Arrival::Open { stages, .. } => {
+            let first = stages.first().map(|stage| stage.rate);
+            let changes = |stage: &crate::suite::Stage| {
+                Some(stage.rate) != first || stage.to.is_some_and(|to| Some(to) != first)
+            };
+            if stages.iter().any(changes) {
+                return Err("the offered load changes");
+            }
+        }
+        Arrival::Closed { .. } => {}
+    }
+    Ok(steady::judge(&whole(measured, &measured.collected.ok)))
+}
+
+/// Returns the values of the window's whole seconds.
+fn whole(measured: &Measured, per_second: &[u64]) -> Vec<f64> {
+    let whole = usize::try_from(measured.window.length().as_secs()).expect("runs are bounded");
+    let seconds = per_second.iter().take(whole);
+    seconds.map(|value| *value as f64).collect()
+}
+
+/// Says that the queue of an open loop grew, if it did. The throughput does not show this, because
+/// it follows the offered rate for a while. The response times do.
+fn queue_grows(workload: &Workload, measured: &Measured) -> Option<String> {
+    if workload.is_closed() {
+        return None;
+    }
+    match steady::judge(&whole(measured, &measured.collected.p50_us)) {
+        Steadiness::Trend { change, .. } | Steadiness::Shift { change, .. } if change >= GROWS => {
+            Some(format!(
+                "the median response time grows by {:.0} % over the window: more is offered than \
+                 is done",
+                change * 100.0
+            ))
+        }
+        _ => None,
+    }
+}
+
+fn too_many_errors(workload: &Workload, all: &Counts) -> Option<String> {
+    if all.ok == 0 {
+        return Some("nothing succeeded".to_owned());
+    }
+    // With faults, operations are expected to fail.
+    let default = if workload.faults.is_empty() {
+        MAX_ERRORS
+    } else {
+        1.0
+    };
+    let most = workload.max_errors.unwrap_or(default);
+    let share = all.missed() as f64 / all.due() as f64;
+    (share > most).then(|| {
+        format!(
+            "{} of {} operations ({:.2} %) failed, are unknown or unfinished: more than {:.2} %",
+            all.missed(),
+            all.due(),
+            share * 100.0,
+            most * 100.0
+        )
+    })
+}
+
+/// Says why the generator was the bottleneck, if it was. The null system is judged like the others.
+/// Otherwise only the others would lose their slow trials on a busy machine, and would look better
+/// in comparison.
+fn saturated(measured: &Measured) -> Option<String> {
+    let timing = &measured.timing;
+    if timing.busy > MAX_BUSY {
+        return Some(format!(
+            "a thread of the generator was busy for {:.0} % of the time",
+            timing.busy * 100.0
+        ));
+    }
+    let delay = timing.delay.value_at_quantile(0.99);
+    (delay > MAX_DELAY_US).then(|| {
+        format!(
+            "the generator came {:.1} ms late to what it had to do (99th percentile)",
+            delay as f64 / 1e3
+        )
+    })
+}
+
+/// Says how much processor time the host took, if that may be why the generator was late.
+fn stolen(measured: &Measured) -> String {
+    let share = measured.machine.map_or(0.0, |machine| machine.stolen);
+    if share < MUCH_STOLEN {
+        return String::new();
+    }
+    format!(
+        ", while the host of this virtual machine gave {:.0} % of the processors' time to others",
+        share * 100.0
+    )
+}
+
+fn late(measured: &Measured, all: &Counts) -> Option<String> {
+    let lag = measured.timing.lag.value_at_quantile(0.99);
+    let response = all.response.value_at_quantile(0.99);
+    let much = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
+    much.then(|| {
+        format!(
+            "operations were taken up {:.1} ms late (99th percentile) though connections were free",
+            lag as f64 / 1e3
+        )
+    })
+}

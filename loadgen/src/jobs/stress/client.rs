@@ -1,0 +1,408 @@
+//! A client of a stress run. It has one operation open at a time, and records each in the history: its
+//! invocation before the request is sent, and its completion after the answer.
+//!
+//! A process in the history ends with an operation whose outcome is unknown. The client then goes on as
+//! a new process.
+
+mod again;
+mod reads;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use reqwest::Method;
+use telegraft_cluster::chat::SESSION_WINDOW;
+use telegraft_cluster::http::api::{MessageSent, NewMessage};
+use telegraft_history::{Completion, Op};
+use tokio::time::{Instant, sleep};
+
+use self::again::Acknowledged;
+use super::pages;
+use super::world::{Room, World};
+use crate::driver::telegraft::call::{Caller, Request, key};
+use crate::driver::telegraft::connections::Connections;
+use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
+use crate::driver::{Failed, Limits, Tries, Trouble};
+use crate::engine::client::Outcome;
+use crate::engine::recorder::Times;
+use crate::workload::body::{self, MIN_BYTES, MessageId};
+use crate::workload::draw::Draws;
+use crate::workload::plan::Kind;
+
+/// The random stream of the clients' choices.
+const STREAM: u64 = 0xc11e;
+/// The longest pause between two operations of a client; the mean is half of it. With 30 clients, about
+/// 500 operations begin in a second. That is enough for every kind of race, and the history of a long run
+/// is still small enough to be checked.
+const MAX_THINK: Duration = Duration::from_millis(100);
+/// The percentage of writes that repeat an old write. That write is seconds old, so another replica may
+/// lead by now.
+const REPEATED_PERCENT: u64 = 5;
+/// The highest limit of a room's page; an inbox's may be twice as high.
+const PAGE: u64 = 40;
+/// The longest body of a usual message in addition to [`MIN_BYTES`], in bytes. Short bodies keep the
+/// replicas' logs small.
+const FILLING: usize = 200;
+/// The size of a typical body, in bytes.
+pub(super) const TYPICAL_BYTES: usize = MIN_BYTES + FILLING / 2;
+/// The size of a body that fills disks, in bytes.
+pub(super) const BALLAST_BYTES: usize = 32 << 10;
+
+/// The limits of a usual write. It may have to wait for an election and a server's own deadline.
+const WRITE: Limits = Limits {
+    operation: Duration::from_secs(8),
+    attempt: Duration::from_millis(2_500),
+};
+/// The limits of a write that is retried while earlier tries are still on their way.
+const STORM: Limits = Limits {
+    operation: Duration::from_secs(4),
+    attempt: Duration::from_millis(25),
+};
+/// The limits of a write that the client gives up before an election could end.
+const IMPATIENT: Limits = Limits {
+    operation: Duration::from_millis(250),
+    attempt: Duration::from_millis(250),
+};
+/// The limits of a read.
+const READ: Limits = Limits {
+    operation: Duration::from_secs(3),
+    attempt: Duration::from_secs(3),
+};
+/// The limits of a write that is sent once. They are longer than a server's own deadline, because a
+/// server's answer says more than a time-out.
+const ONCE: Limits = Limits {
+    operation: Duration::from_secs(6),
+    attempt: Duration::from_secs(6),
+};
+
+/// How a write is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum How {
+    /// With an idempotency key and retries.
+    Keyed,
+    /// With a key and a retry every few milliseconds.
+    Storm,
+    /// With a key, and given up soon, so that its outcome is often unknown.
+    Impatient,
+    /// Without a key, once.
+    Unkeyed,
+    /// With an unused key of this sequence number, which is below the session's window. The cluster must
+    /// refuse it.
+    Below(u64),
+}
+
+/// A client of a stress run.
+#[derive(Debug)]
+pub(super) struct Client {
+    world: Arc<World>,
+    /// The client's number, unique in the run.
+    number: u32,
+    /// The client's number among those with the same routes.
+    nth: usize,
+    /// The client's current process in the history.
+    process: u64,
+    caller: Caller,
+    draws: Draws,
+    /// The id of its session.
+    session: u64,
+    /// The sequence number of its next write with a key.
+    sequence: u64,
+    /// A sequence number that was skipped, and that is below the session's window by now.
+    skipped: Option<u64>,
+    /// An acknowledged write that the client will repeat.
+    acknowledged: Option<Acknowledged>,
+    /// The number of messages that it began to send.
+    messages: u32,
+    /// The cursors of inboxes, by user id.
+    cursors: BTreeMap<u64, u64>,
+    /// The room of its last write, and the write's log index.
+    written: Option<(usize, u64)>,
+}
+
+impl Client {
+    /// Creates a client. `nth` is its number among the clients with the same `routes`.
+    pub(super) fn new(
+        world: Arc<World>,
+        number: u32,
+        nth: usize,
+        connections: Connections,
+        routes: Arc<Routes>,
+        session: u64,
+    ) -> Self {
+        let process = world.journal.process();
+        Client {
+            draws: Draws::new(world.seed, STREAM, u64::from(number)),
+            process,
+            caller: Caller::new(connections, routes, nth),
+            world,
+            number,
+            nth,
+            session,
+            sequence: 1,
+            skipped: None,
+            acknowledged: None,
+            messages: 0,
+            cursors: BTreeMap::new(),
+            written: None,
+        }
+    }
+
+    /// Does operations until the load is over.
+    pub(super) async fn run(mut self) {
+        loop {
+            let micros = u64::try_from(MAX_THINK.as_micros()).unwrap_or(u64::MAX);
+            let think = Duration::from_micros(self.draws.below(micros));
+            let over = self.world.until;
+            let mut rush = false;
+            tokio::select! {
+                () = sleep(think) => {}
+                () = self.world.live.rushes() => rush = true,
+                () = self.world.stop.stopped() => {}
+            }
+            if self.world.stop.is_stopped() || Instant::now() >= over {
+                return;
+            }
+            match self.draws.below(100) {
+                0..50 if self.world.live.take_large() => self.fill().await,
+                _ if rush => self.send().await,
+                0..45 => self.send().await,
+                45..80 => self.read().await,
+                _ => self.inbox().await,
+            }
+        }
+    }
+
+    /// Sends a large message to the room for such messages.
+    async fn fill(&mut self) {
+        let world = Arc::clone(&self.world);
+        let (room, author) = &world.ballast;
+        self.write(None, room, *author, BALLAST_BYTES, How::Keyed)
+            .await;
+    }
+
+    /// Sends a message in a random way, or repeats an old one.
+    async fn send(&mut self) {
+        if self.draws.below(100) < REPEATED_PERCENT
+            && let Some(first) = self.acknowledged.take()
+        {
+            return self.repeat(&first).await;
+        }
+        let world = Arc::clone(&self.world);
+        let user = &world.users[self.draws.place(world.users.len())];
+        let nth = user.rooms[self.draws.place(user.rooms.len())];
+        let bytes = MIN_BYTES + self.draws.place(FILLING);
+        let how = match (self.skipped.take(), self.draws.below(100)) {
+            (Some(sequence), _) => How::Below(sequence),
+            (None, 0..20) => How::Unkeyed,
+            (None, 20..32) => How::Storm,
+            (None, 32..40) => How::Impatient,
+            (None, 40..43) => {
+                // The next write moves the session's window past the skipped number.
+                self.skipped = Some(self.sequence);
+                self.sequence += SESSION_WINDOW + 1;
+                How::Keyed
+            }
+            _ => How::Keyed,
+        };
+        let sent = self
+            .write(Some(nth), &world.rooms[nth], user.id, bytes, how)
+            .await;
+        if !sent {
+            // The window may not have moved.
+            self.skipped = None;
+        }
+    }
+
+    /// Sends a message. Returns whether it was acknowledged.
+    async fn write(
+        &mut self,
+        nth: Option<usize>,
+        room: &Room,
+        author: u64,
+        bytes: usize,
+        how: How,
+    ) -> bool {
+        let world = Arc::clone(&self.world);
+        let message = MessageId {
+            client: self.number,
+            number: self.messages,
+        };
+        self.messages += 1;
+        let op = Op::Send {
+            room: room.id,
+            id: pages::id(&world.nonce, message),
+        };
+        let mut text = Vec::with_capacity(bytes);
+        body::write(&mut text, &world.nonce, message, bytes);
+        let text = String::from_utf8(text).expect("ASCII");
+        let body = NewMessage {
+            author,
+            body: text.into(),
+        };
+        let body = serde_json::to_vec(&body).expect("numbers and text have a JSON form");
+        let body = Bytes::from(body);
+        let path = format!("/v1/rooms/{}/messages", room.id);
+        let sequence = match how {
+            How::Unkeyed => None,
+            How::Below(sequence) => Some(sequence),
+            How::Keyed | How::Storm | How::Impatient => {
+                self.sequence += 1;
+                Some(self.sequence - 1)
+            }
+        };
+        let request = Request {
+            method: Method::POST,
+            path: &path,
+            body: Some(body.clone()),
+            key: sequence.map(|sequence| key(self.session, sequence)),
+        };
+        self.caller.limits = match how {
+            How::Keyed | How::Below(_) => WRITE,
+            How::Storm => STORM,
+            How::Impatient => IMPATIENT,
+            How::Unkeyed => ONCE,
+        };
+        let (mut tries, began) = (Tries::default(), Instant::now());
+        world.journal.invoke(self.process, &op);
+        let stop = world.stop.clone();
+        let answer = tokio::select! {
+            biased;
+            answer = async {
+                if how == How::Unkeyed {
+                    let place = self.next_place();
+                    self.caller.once(&request, place, &mut tries).await
+                } else {
+                    self.caller.call(&request, &mut tries).await
+                }
+            } => Some(answer),
+            () = stop.stopped() => None,
+        };
+        let completion = match &answer {
+            // The run was stopped, and the client no longer waits for the answer.
+            None => Completion::Unknown,
+            Some(Ok(bytes)) => self.sent(nth, room, bytes, how),
+            Some(Err(failed)) => {
+                self.judge_refusal(&op, failed, how);
+                if failed.maybe {
+                    Completion::Unknown
+                } else {
+                    Completion::Fail
+                }
+            }
+        };
+        self.done(Kind::Send, &op, &completion, began, &tries);
+        let Completion::Sent { .. } = completion else {
+            return false;
+        };
+        if let (Some(sequence), Some(Ok(answer)), Some(_)) = (sequence, answer, nth) {
+            // Keep the first one until it is repeated, so that it is old by then.
+            self.acknowledged.get_or_insert(Acknowledged {
+                sequence,
+                path,
+                body,
+                answer,
+            });
+        }
+        true
+    }
+
+    /// Checks the answer to a message, and returns its completion for the history.
+    fn sent(&mut self, nth: Option<usize>, room: &Room, bytes: &Bytes, how: How) -> Completion {
+        let world = &self.world;
+        let sent: MessageSent = match serde_json::from_slice(bytes) {
+            Ok(sent) => sent,
+            Err(error) => {
+                world
+                    .live
+                    .add_wrong(|| format!("a message was sent and the answer is {error}"));
+                return Completion::Unknown;
+            }
+        };
+        if sent.room_id != room.id {
+            let (was, is) = (room.id, sent.room_id);
+            let text = || format!("a message for room {was} was acknowledged for room {is}");
+            world.live.add_wrong(text);
+        }
+        if let How::Below(sequence) = how {
+            world.live.add_wrong(|| {
+                format!(
+                    "session {} accepted the write {sequence}, which is below its window",
+                    self.session
+                )
+            });
+        }
+        room.learn(sent.seq);
+        if let Some(nth) = nth {
+            self.written = Some((nth, sent.index));
+        }
+        Completion::Sent {
+            seq: sent.seq,
+            log_index: sent.index,
+            term: sent.term,
+        }
+    }
+
+    /// Notes a refusal that no replica may give: the room, the user and the session exist.
+    fn judge_refusal(&self, op: &Op, failed: &Failed, how: How) {
+        let Trouble::Status(status) = failed.trouble else {
+            return;
+        };
+        let live = &self.world.live;
+        match (status, how) {
+            (409, How::Below(_)) => {
+                live.below_window.fetch_add(1, Ordering::Relaxed);
+            }
+            (408 | 500.., _) => {}
+            _ => live.add_wrong(|| format!("{op:?} was refused: {failed}")),
+        }
+    }
+
+    /// Records the outcome of an operation in the history and the measurements.
+    fn done(
+        &mut self,
+        kind: Kind,
+        op: &Op,
+        completion: &Completion,
+        began: Instant,
+        tries: &Tries,
+    ) {
+        self.world.journal.complete(self.process, op, completion);
+        self.count(kind, completion, began, tries);
+    }
+
+    /// Records the outcome of an operation in the measurements.
+    fn count(&mut self, kind: Kind, completion: &Completion, began: Instant, tries: &Tries) {
+        let world = &self.world;
+        let done = Instant::now();
+        let (outcome, count) = match completion {
+            Completion::Fail => (Outcome::Failed, &world.live.failed),
+            Completion::Unknown => (Outcome::Unknown, &world.live.unknown),
+            _ => (Outcome::Ok, &world.live.ok),
+        };
+        count.fetch_add(1, Ordering::Relaxed);
+        let retries = tries.attempts.saturating_sub(1);
+        world.live.retries.fetch_add(retries, Ordering::Relaxed);
+        let times = Times {
+            due: began,
+            taken: began,
+            done,
+        };
+        let recorder = world.recorder.lock();
+        recorder
+            .unwrap_or_else(PoisonError::into_inner)
+            .record(kind, times, outcome, tries);
+        if outcome == Outcome::Unknown {
+            self.process = world.journal.process();
+        }
+    }
+
+    /// Returns the replica for the next operation.
+    fn next_place(&mut self) -> ReplicaIndex {
+        let place = self.caller.routes.first(self.nth, self.caller.operations);
+        self.caller.operations += 1;
+        place
+    }
+}

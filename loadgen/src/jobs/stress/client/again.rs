@@ -1,0 +1,109 @@
+//! Repeats acknowledged writes much later, like a client that has lost the answer. The cluster must give
+//! the first answer again and must not apply the write again, even if another replica leads by now.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use reqwest::Method;
+use telegraft_cluster::chat::SESSION_WINDOW;
+use telegraft_cluster::http::api::MessageSent;
+
+use super::{Client, ONCE};
+use crate::driver::telegraft::call::{Request, key};
+use crate::driver::{Failed, Tries, Trouble};
+
+/// An acknowledged write with a key.
+#[derive(Clone, Debug)]
+pub(super) struct Acknowledged {
+    pub(super) sequence: u64,
+    pub(super) path: String,
+    pub(super) body: Bytes,
+    pub(super) answer: Bytes,
+}
+
+impl Client {
+    /// Sends the write again, to a random replica, and checks the answer. The history has the write
+    /// already; its check notices a message that appears twice.
+    pub(super) async fn repeat(&mut self, first: &Acknowledged) {
+        let world = Arc::clone(&self.world);
+        let request = Request {
+            method: Method::POST,
+            path: &first.path,
+            body: Some(first.body.clone()),
+            key: Some(key(self.session, first.sequence)),
+        };
+        let place = self.draws.place(self.caller.routes.count());
+        self.caller.limits = ONCE;
+        let mut tries = Tries::default();
+        let answer = tokio::select! {
+            biased;
+            answer = self.caller.once(&request, place, &mut tries) => answer,
+            () = world.stop.stopped() => return,
+        };
+        world
+            .live
+            .retries
+            .fetch_add(tries.attempts, Ordering::Relaxed);
+        let newest = self.sequence.saturating_sub(1);
+        if let Some(wrong) = judge(first, &answer, newest) {
+            let (session, sequence) = (self.session, first.sequence);
+            let text = || format!("write {sequence} of session {session}, sent again: {wrong}");
+            world.live.add_wrong(text);
+        }
+    }
+}
+
+/// Returns what is wrong with the answer to the repeated write. `newest` is the highest sequence number
+/// that the session has sent.
+fn judge(first: &Acknowledged, again: &Result<Bytes, Failed>, newest: u64) -> Option<String> {
+    let sent = |answer: &Bytes| serde_json::from_slice::<MessageSent>(answer);
+    match again {
+        Ok(answer) => match (sent(&first.answer), sent(answer)) {
+            (Ok(first), Ok(again)) if first == again => None,
+            (first, again) => Some(format!("first {first:?}, then {again:?}")),
+        },
+        Err(failed) => match failed.trouble {
+            // The session's window may have moved past the write.
+            Trouble::Status(409) if newest - first.sequence >= SESSION_WINDOW => None,
+            Trouble::Status(status) if status < 500 && status != 408 => Some(failed.to_string()),
+            _ => None,
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer(seq: u64) -> Bytes {
+        format!(r#"{{"room_id":1,"seq":{seq},"index":20,"term":3}}"#).into()
+    }
+
+    fn refused(status: u16) -> Result<Bytes, Failed> {
+        Err(Failed {
+            trouble: Trouble::Status(status),
+            maybe: false,
+            detail: String::new(),
+        })
+    }
+
+    #[test]
+    fn the_first_answer_is_required_until_the_window_has_passed() {
+        let first = Acknowledged {
+            sequence: 7,
+            path: String::new(),
+            body: Bytes::new(),
+            answer: answer(5),
+        };
+        let is_wrong = |again, newest| judge(&first, &again, newest).is_some();
+        assert!(!is_wrong(Ok(answer(5)), 8));
+        assert!(is_wrong(Ok(answer(6)), 8), "the write was applied again");
+        assert!(is_wrong(Ok(Bytes::from("{}")), 8));
+        let passed = 7 + SESSION_WINDOW;
+        assert!(is_wrong(refused(409), passed - 1));
+        assert!(!is_wrong(refused(409), passed));
+        assert!(is_wrong(refused(404), passed));
+        assert!(!is_wrong(refused(503), 8), "a temporary refusal");
+    }
+}

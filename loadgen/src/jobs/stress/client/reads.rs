@@ -1,0 +1,177 @@
+//! A client's reads: pages of rooms and inboxes, with any consistency, from one replica each.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use telegraft_history::{Completion, Consistency, Op};
+use tokio::time::Instant;
+
+use super::{Client, PAGE, READ};
+use crate::driver::telegraft::call::Request;
+use crate::driver::telegraft::routes::ReplicaIndex;
+use crate::driver::{Tries, Trouble};
+use crate::jobs::stress::ReadError;
+use crate::jobs::stress::live::Source;
+use crate::jobs::stress::pages::{self, Answer};
+use crate::workload::plan::Kind;
+
+impl Client {
+    /// Reads a page of a random room.
+    pub(super) async fn read(&mut self) {
+        let world = Arc::clone(&self.world);
+        let mut nth = self.draws.place(world.rooms.len());
+        let mut consistency = self.consistency();
+        let mut min_index = 0;
+        if let Some((room, index)) = self.written
+            && self.draws.below(3) == 0
+        {
+            // A replica that lags must wait for the client's own write if it is asked for that index.
+            (nth, min_index) = (room, index);
+            consistency = Consistency::Local;
+        }
+        let room = &world.rooms[nth];
+        let known = room.known.load(Ordering::Relaxed);
+        let after = match self.draws.below(20) {
+            0 => 0,
+            1 => known + self.draws.below(PAGE),
+            2 => self.draws.below(known + 1),
+            _ => known.saturating_sub(self.draws.below(PAGE)),
+        };
+        let place = self.next_place();
+        let limit = u32::try_from(1 + self.draws.below(PAGE)).expect("pages are small");
+        let op = Op::Read {
+            room: room.id,
+            after,
+            limit,
+            consistency,
+            replica: place as u64 + 1,
+            min_index,
+        };
+        let path = pages::read_path(room.id, after, limit, consistency, min_index);
+        let answered = self.ask(Kind::Read, op, &path, place, |bytes| {
+            pages::read(bytes, &world.nonce)
+        });
+        if let Answer::Completed(Completion::Read { values, .. }) = answered.await
+            && let Some((seq, _)) = values.last()
+        {
+            room.learn(*seq);
+        }
+    }
+
+    /// Reads the next page of a user's inbox.
+    pub(super) async fn inbox(&mut self) {
+        let world = Arc::clone(&self.world);
+        // Each client reads for two users only, so that their cursors advance.
+        let count = world.users.len();
+        let nth = (self.number as usize + self.draws.place(2)) % count;
+        let user = world.users[nth].id;
+        let after = self.cursors.get(&user).copied().unwrap_or(0);
+        let place = self.next_place();
+        let limit = u32::try_from(1 + self.draws.below(2 * PAGE)).expect("pages are small");
+        let consistency = self.consistency();
+        let op = Op::Inbox {
+            user,
+            after,
+            limit,
+            consistency,
+            replica: place as u64 + 1,
+        };
+        let path = pages::inbox_path(user, after, limit, consistency);
+        let answered = self.ask(Kind::Inbox, op, &path, place, |bytes| {
+            pages::inbox(bytes, &world.nonce)
+        });
+        let next = match answered.await {
+            Answer::Completed(Completion::Inbox { cursor, .. }) => cursor,
+            Answer::Completed(_) => after,
+            // Mostly start again with 0: the offered cursor is often outdated before the next read.
+            Answer::Dropped { through } if self.draws.below(4) == 0 => through,
+            Answer::Dropped { .. } => 0,
+        };
+        self.cursors.insert(user, next);
+    }
+
+    /// Asks the replica at `place`, without retries: a failed read had no effect.
+    async fn ask(
+        &mut self,
+        kind: Kind,
+        op: Op,
+        path: &str,
+        place: ReplicaIndex,
+        parse: impl Fn(&Bytes) -> Result<Completion, ReadError>,
+    ) -> Answer {
+        let world = Arc::clone(&self.world);
+        let request = Request::get(path);
+        self.caller.limits = READ;
+        let (mut tries, began) = (Tries::default(), Instant::now());
+        let (replica, source) = match &op {
+            Op::Inbox { user, replica, .. } => (*replica, Source::Inbox(*user)),
+            Op::Read { room, replica, .. } => (*replica, Source::Room(*room)),
+            Op::Send { .. } => unreachable!("only reads are asked"),
+        };
+        let life = world.live.life(replica);
+        // Look this up before the request: a later answer to another client does not count.
+        let knew = world.live.knew(replica, source, life);
+        world.journal.invoke(self.process, &op);
+        let answer = tokio::select! {
+            biased;
+            answer = self.caller.try_once(&request, place, &mut tries) => Some(answer),
+            () = world.stop.stopped() => None,
+        };
+        let completion = match answer {
+            None => Completion::Fail,
+            Some(Ok(bytes)) => {
+                world.live.answered(replica, source, life);
+                parse(&bytes).unwrap_or_else(|why| {
+                    world.live.add_wrong(|| format!("{op:?}: {why}"));
+                    Completion::Fail
+                })
+            }
+            Some(Err(refusal)) => {
+                if let Some(through) = pages::dropped_through(&refusal) {
+                    // The check of the history decides whether the cluster may have dropped them.
+                    world.journal.dropped(self.process, &op, through);
+                    world.live.dropped.fetch_add(1, Ordering::Relaxed);
+                    self.count(kind, &Completion::Fail, began, &tries);
+                    return Answer::Dropped { through };
+                }
+                let failed = refusal.failed;
+                let must_know = !matches!(
+                    op,
+                    Op::Read {
+                        consistency: Consistency::Local,
+                        min_index: 0,
+                        ..
+                    } | Op::Inbox {
+                        consistency: Consistency::Local,
+                        ..
+                    }
+                );
+                // A local read may fail on a replica that was just started and has not applied its log
+                // yet, but not if the same process has answered for the source before.
+                let must_know = must_know || (knew && world.live.knew(replica, source, life));
+                if let Trouble::Status(status) = failed.trouble
+                    && (must_know || status != 404)
+                    && status < 500
+                    && status != 408
+                {
+                    world
+                        .live
+                        .add_wrong(|| format!("{op:?} was refused: {failed}"));
+                }
+                Completion::Fail
+            }
+        };
+        self.done(kind, &op, &completion, began, &tries);
+        Answer::Completed(completion)
+    }
+
+    /// Draws the consistency of a read.
+    fn consistency(&mut self) -> Consistency {
+        match self.draws.below(10) {
+            0..4 => Consistency::Linearizable,
+            4..6 => Consistency::Lease,
+            _ => Consistency::Local,
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Why a stress run fails.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use rand::rngs::SysError;
+use telegraft_cluster::local::LocalError;
+use tokio::task::JoinError;
+
+use crate::driver::telegraft::routes::RoutesError;
+use crate::driver::{Failed, SetUpError};
+use crate::faults::FaultError;
+use crate::faults::kind::FaultKind;
+use crate::faults::schedule::TooShort;
+use crate::jobs::JobError;
+use crate::results::ResultsError;
+use crate::workload::units::duration_text;
+
+/// Why a stress run gives no verdict.
+#[derive(Debug, thiserror::Error)]
+pub enum StressError {
+    /// The options make no sense, or this machine does not allow them.
+    #[error(transparent)]
+    Usage(#[from] UsageError),
+    /// The system gives no random numbers for the seed.
+    #[error("the system gives no random numbers: {0}")]
+    Random(SysError),
+    /// The result directory cannot be prepared.
+    #[error(transparent)]
+    Job(#[from] JobError),
+    /// A local cluster could not be started.
+    #[error(transparent)]
+    Start(#[from] LocalError),
+    /// The run failed.
+    #[error(transparent)]
+    Run(#[from] RunFailure),
+    /// The run was interrupted before anything was recorded.
+    #[error("interrupted before the load began")]
+    Interrupted,
+    /// The run was interrupted while its history was checked, or twice. The history is complete.
+    #[error("interrupted before the history was checked: `telegraft check {}` judges it", .0.display())]
+    Unchecked(PathBuf),
+    /// The history cannot be checked.
+    #[error(transparent)]
+    Check(#[from] telegraft_history::HistoryError),
+    /// The thread that checked the history has panicked.
+    #[error("the check: {0}")]
+    CheckPanicked(JoinError),
+    /// A result file could not be written.
+    #[error(transparent)]
+    Results(#[from] ResultsError),
+}
+
+/// Why the options of a stress run make no sense, or this machine does not allow them.
+#[derive(Debug, thiserror::Error)]
+pub enum UsageError {
+    /// The machine does not allow network namespaces.
+    #[error("--netns: {0}")]
+    Namespaces(LocalError),
+    /// A kind of fault that the user asked for is not possible.
+    #[error("--faults {kind}: {reason}")]
+    Fault {
+        /// The kind of fault.
+        kind: FaultKind,
+        /// Why it is not possible.
+        reason: Impossible,
+    },
+    /// The run is too short.
+    #[error(transparent)]
+    TooShort(#[from] TooShort),
+    /// The run is longer than allowed.
+    #[error("a run takes {} at most", duration_text(*.0))]
+    TooLong(Duration),
+    /// There are no replicas, no clients or no rooms.
+    #[error("replicas, clients and rooms are at least one each")]
+    Zero,
+    /// There are more replicas, clients or rooms than allowed.
+    #[error("--{what} {count}: a stress run has at most {most} {what}")]
+    TooMany {
+        /// What is counted, which is also the name of its option.
+        what: &'static str,
+        /// The number that was asked for.
+        count: usize,
+        /// The limit.
+        most: usize,
+    },
+}
+
+/// Why a kind of fault is not possible.
+#[derive(Debug, thiserror::Error)]
+pub enum Impossible {
+    /// It is a fault of links, and there is one replica.
+    #[error("one replica alone has no links")]
+    NoLinks,
+    /// There is one replica, which must stay a member.
+    #[error("the only replica cannot be removed")]
+    OnlyMember,
+    /// Network namespaces have no such fault.
+    #[error("network namespaces can only cut links")]
+    CutsOnly,
+    /// The machine does not allow small disks.
+    #[error(transparent)]
+    NoSmallDisks(LocalError),
+}
+
+/// What went wrong in a run, apart from promises that the cluster broke.
+#[derive(Debug, thiserror::Error)]
+pub enum RunFailure {
+    /// A fault could not be carried out, or ended.
+    #[error(transparent)]
+    Fault(#[from] FaultError),
+    /// Replicas have ended by themselves too often.
+    #[error("replicas died {0} times by themselves")]
+    Deaths(usize),
+    /// The replicas' addresses cannot be used.
+    #[error(transparent)]
+    Routes(#[from] RoutesError),
+    /// The users, rooms and sessions could not be created.
+    #[error(transparent)]
+    SetUp(#[from] SetUpError),
+    /// The cluster did not recover after the faults.
+    #[error("it did not heal within {} s: {replicas}", limit.as_secs())]
+    NotHealed {
+        /// How long the run waited.
+        limit: Duration,
+        /// The state of each replica.
+        replicas: String,
+    },
+    /// A replica that was removed did not join again after the faults.
+    #[error("not all replicas were members again within {} s", .0.as_secs())]
+    NotMembers(Duration),
+    /// A healed replica does not answer a read.
+    #[error("replica {replica} is healed, and {path}: {reason}")]
+    Read {
+        /// The replica.
+        replica: u64,
+        /// The path of the read.
+        path: String,
+        /// What is wrong with the answer.
+        reason: ReadError,
+    },
+    /// A healed replica does not give its digest.
+    #[error("replica {replica} does not tell its digest at {index}")]
+    NoDigest {
+        /// The replica.
+        replica: u64,
+        /// The log index.
+        index: u64,
+    },
+    /// Clients did not end after the load.
+    #[error("clients did not end")]
+    ClientsHang,
+    /// A task has panicked.
+    #[error("{task} failed: {source}")]
+    Task {
+        /// What the task did.
+        task: &'static str,
+        /// How it ended.
+        source: JoinError,
+    },
+    /// A result file could not be written.
+    #[error(transparent)]
+    Results(#[from] ResultsError),
+}
+
+/// Why a read gives no page.
+#[derive(Debug, thiserror::Error)]
+pub enum ReadError {
+    /// The request failed.
+    #[error(transparent)]
+    Request(#[from] Failed),
+    /// The answer is not the expected JSON.
+    #[error("the answer cannot be read: {0}")]
+    Answer(#[from] serde_json::Error),
+    /// The cursor in the answer is not a log index.
+    #[error("the cursor {0:?} is no number")]
+    Cursor(String),
+}

@@ -1,0 +1,188 @@
+//! The state that the parts of a run share while it goes on.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::watch;
+
+use crate::engine::findings::Findings;
+
+/// Counters and signals for all parts of a run.
+#[derive(Debug, Default)]
+pub(super) struct LiveState {
+    /// The number of operations that succeeded.
+    pub(super) ok: AtomicU64,
+    /// The number of operations that certainly had no effect.
+    pub(super) failed: AtomicU64,
+    /// The number of operations that may have had an effect.
+    pub(super) unknown: AtomicU64,
+    /// The number of writes that a session has refused because they were below its window.
+    pub(super) below_window: AtomicU64,
+    /// The number of reads that were refused because their messages were dropped.
+    pub(super) dropped: AtomicU64,
+    /// The number of retries.
+    pub(super) retries: AtomicU64,
+    /// The number of large messages that clients still have to send, so that a replica notices its full
+    /// disk.
+    pub(super) flood: AtomicU64,
+    /// Whether a fault is about to begin. All clients then write without a pause.
+    pub(super) rush: watch::Sender<bool>,
+    /// The leader's id; 0 if it is not known.
+    pub(super) leader: AtomicU64,
+    /// Descriptions of the current faults, by their index in the schedule.
+    faults: Mutex<BTreeMap<usize, String>>,
+    /// Answers that no replica may give, whatever happens.
+    wrong: Mutex<Findings>,
+    lives: Mutex<Lives>,
+}
+
+/// A room or a user's inbox that clients read, by its id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Source {
+    Room(u64),
+    Inbox(u64),
+}
+
+/// The sources that each process of a replica knows. A replica that is restarted has a new process, or
+/// *life*.
+#[derive(Debug, Default)]
+struct Lives {
+    /// The number of restarts of each replica, which is the number of its current life.
+    starts: HashMap<u64, u64>,
+    /// The last life in which a replica has answered for a source.
+    knows: HashMap<(u64, Source), u64>,
+    /// The checkpoints that were received, by replica and life. A restart resets a replica's own count.
+    checkpoints: HashMap<(u64, u64), u64>,
+}
+
+impl LiveState {
+    /// Notes that a fault begins.
+    pub(super) fn fault_begins(&self, nth: usize, description: &str) {
+        lock(&self.faults).insert(nth, description.to_owned());
+    }
+
+    /// Notes that a fault has ended.
+    pub(super) fn fault_ends(&self, nth: usize) {
+        lock(&self.faults).remove(&nth);
+    }
+
+    /// Waits until a fault is about to begin.
+    pub(super) async fn rushes(&self) {
+        // This cannot fail: the sender lives as long as `self`.
+        let _ = self.rush.subscribe().wait_for(|rush| *rush).await;
+    }
+
+    /// Describes the current faults.
+    pub(super) fn current_faults(&self) -> String {
+        let faults = lock(&self.faults);
+        let texts: Vec<&str> = faults.values().map(String::as_str).collect();
+        texts.join("; ")
+    }
+
+    /// Notes an answer that no replica may give.
+    pub(super) fn add_wrong(&self, text: impl FnOnce() -> String) {
+        lock(&self.wrong).add(text);
+    }
+
+    /// Returns the answers that no replica may give.
+    pub(super) fn wrong(&self) -> Findings {
+        lock(&self.wrong).clone()
+    }
+
+    /// Notes that a replica begins a new life. It reads its log first, and may not yet know what it knew
+    /// before. Call this before the new process can answer.
+    pub(super) fn replica_starts(&self, replica: u64) {
+        *lock(&self.lives).starts.entry(replica).or_default() += 1;
+    }
+
+    /// Returns the number of the replica's current life.
+    pub(super) fn life(&self, replica: u64) -> u64 {
+        let lives = lock(&self.lives);
+        lives.starts.get(&replica).copied().unwrap_or(0)
+    }
+
+    /// Notes that a replica that was asked in `life` has answered for `source`. If that life still goes
+    /// on, the replica knows the source from now on.
+    pub(super) fn answered(&self, replica: u64, source: Source, life: u64) {
+        if self.life(replica) == life {
+            lock(&self.lives).knows.insert((replica, source), life);
+        }
+    }
+
+    /// Whether the replica has answered for `source` in `life`, and that life still goes on. Then it may
+    /// not answer that the source does not exist.
+    pub(super) fn knew(&self, replica: u64, source: Source, life: u64) -> bool {
+        let knows = lock(&self.lives).knows.get(&(replica, source)).copied();
+        knows == Some(life) && self.life(replica) == life
+    }
+
+    /// Notes the count of received checkpoints that a replica has given when it was asked in `life`.
+    pub(super) fn note_checkpoints(&self, replica: u64, life: u64, count: u64) {
+        if self.life(replica) == life {
+            lock(&self.lives).checkpoints.insert((replica, life), count);
+        }
+    }
+
+    /// Returns the checkpoints that all replicas have received. One that came just before a kill may be missing.
+    pub(super) fn checkpoints_received(&self) -> u64 {
+        lock(&self.lives).checkpoints.values().sum()
+    }
+
+    /// Takes one of the large messages that clients still have to send. Returns false if there is none.
+    pub(super) fn take_large(&self) -> bool {
+        let mut left = self.flood.load(Ordering::Relaxed);
+        while let Some(less) = left.checked_sub(1) {
+            let taken =
+                self.flood
+                    .compare_exchange_weak(left, less, Ordering::Relaxed, Ordering::Relaxed);
+            match taken {
+                Ok(_) => return true,
+                Err(now) => left = now,
+            }
+        }
+        false
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn received_checkpoints_add_up_over_restarts() {
+        let live = LiveState::default();
+        live.note_checkpoints(2, 0, 1);
+        live.note_checkpoints(2, 0, 2);
+        live.replica_starts(2);
+        // The old process was asked, and the new one has answered.
+        live.note_checkpoints(2, 0, 0);
+        live.note_checkpoints(2, 1, 1);
+        assert_eq!(live.checkpoints_received(), 3);
+    }
+
+    #[test]
+    fn a_replica_knows_its_sources_until_it_is_restarted() {
+        let live = LiveState::default();
+        let room = Source::Room(4);
+        let first = live.life(2);
+        assert!(!live.knew(2, room, first), "it has not answered yet");
+        live.answered(2, room, first);
+        assert!(live.knew(2, room, first));
+        assert!(!live.knew(1, room, first), "another replica");
+        assert!(!live.knew(2, Source::Inbox(4), first), "another source");
+        live.replica_starts(2);
+        assert!(!live.knew(2, room, first), "that life is over");
+        live.answered(2, room, first);
+        assert!(
+            !live.knew(2, room, live.life(2)),
+            "the answer came from the life before"
+        );
+        live.answered(2, room, live.life(2));
+        assert!(live.knew(2, room, live.life(2)));
+    }
+}

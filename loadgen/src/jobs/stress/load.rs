@@ -1,0 +1,324 @@
+//! Loads a cluster while the nemesis carries out the schedule, and reads everything afterwards.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use telegraft_cluster::local::{LinkCounts, cpu_seconds};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
+
+use super::client::Client;
+use super::files::RunFiles;
+use super::journal::Journal;
+use super::live::LiveState;
+use super::monitor::{count_checkpoints, watch};
+use super::nemesis::{Nemesis, State};
+use super::plan::Plan;
+use super::progress::Progress;
+use super::rows::{self, pass_seconds};
+use super::settle::{Readers, settled};
+use super::world::{Room, World, set_up};
+use super::{RunFailure, StressError, verdict};
+use crate::driver::telegraft::connections::Connections;
+use crate::driver::telegraft::inspector::Inspector;
+use crate::driver::telegraft::routes::{Routes, RoutesError};
+use crate::engine::collect::{Collected, Collector};
+use crate::engine::recorder::{Recorder, Window};
+use crate::engine::{SECONDS_CAPACITY, Stop};
+use crate::faults::Injector;
+use crate::launch::Launcher;
+use crate::results::{EventKind, EventRow, ResultsError, Word as _};
+use crate::suite::Targets;
+
+/// How long clients may take to end after the load: a little longer than the longest operation.
+const LAST_OPERATIONS: Duration = Duration::from_secs(15);
+
+/// The outcome of the load.
+pub(super) struct Loaded {
+    pub(super) state: State,
+    /// The faults and their ends, in order.
+    pub(super) events: Vec<EventRow>,
+    pub(super) cluster_cpu_s: f64,
+    pub(super) collected: Collected,
+    pub(super) window: Window,
+    pub(super) began: SystemTime,
+    pub(super) generator_cpu_s: f64,
+    pub(super) links: LinkCounts,
+    pub(super) cuts_counted: bool,
+    pub(super) live: Arc<LiveState>,
+    /// The changes of the leader.
+    pub(super) leaders: Vec<EventRow>,
+    /// How long the replicas took to recover after the faults.
+    pub(super) heal: Option<Duration>,
+    /// What failed, apart from promises that the cluster broke.
+    pub(super) failures: Vec<String>,
+}
+
+/// The outcome of the load, and the check of its history.
+pub(super) struct Checked {
+    pub(super) loaded: Loaded,
+    /// Whether the run was interrupted before the check.
+    pub(super) interrupted: bool,
+    pub(super) history: telegraft_history::Verdict,
+}
+
+/// A run that has begun, with the handles that all its steps use.
+pub(super) struct Running<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) files: &'a RunFiles,
+    pub(super) journal: Arc<Journal>,
+    pub(super) stop: &'a Stop,
+    pub(super) progress: &'a Progress,
+}
+
+impl Running<'_> {
+    /// Loads the cluster, and checks the history.
+    pub(super) async fn load_and_check(
+        &self,
+        cluster: &mut dyn Launcher,
+    ) -> Result<Checked, StressError> {
+        let Some(loaded) = self.load(cluster).await? else {
+            return Err(StressError::Interrupted);
+        };
+        let path = &self.files.history;
+        self.journal
+            .finish()
+            .map_err(ResultsError::io("write", path))?;
+        self.progress.stage("checking the history");
+        let interrupted = self.stop.is_stopped();
+        let check = verdict::check(path);
+        let history = if interrupted {
+            check.await?
+        } else {
+            // An interruption during the check ends the run without a verdict.
+            let checked = self.stop.unless_stopped(check).await;
+            checked.unwrap_or_else(|| Err(StressError::Unchecked(path.clone())))?
+        };
+        Ok(Checked {
+            loaded,
+            interrupted,
+            history,
+        })
+    }
+
+    /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas have
+    /// recovered, and reads everything. Returns `None` if the run was interrupted before the load.
+    async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<Loaded>, RunFailure> {
+        let Running {
+            plan,
+            files,
+            journal,
+            stop,
+            progress,
+        } = self;
+        let job = &plan.job;
+        let urls = cluster.urls();
+        progress.stage("setting up users, rooms and sessions");
+        let setting_up = set_up(&urls, &files.nonce, job.rooms, job.clients, journal);
+        let Some(people) = stop.unless_stopped(setting_up).await else {
+            return Ok(None);
+        };
+        let people = people?;
+        let from = Instant::now();
+        let window = Window {
+            from,
+            to: from + job.duration,
+        };
+        let (began, cpu_before) = (SystemTime::now(), own_cpu_s());
+        let recorder = Recorder::new(window, Stop::clone(stop), false);
+        let recorder = Arc::new(Mutex::new(recorder));
+        let hlog = files.results.create_interval_hlog(&files.run_id, began)?;
+        let collector = Collector::new(&files.run_id, rows::KINDS.to_vec(), 1, window, hlog);
+        let (seconds, passed) = mpsc::channel(SECONDS_CAPACITY);
+        let live = Arc::new(LiveState::default());
+        let inspector = Inspector::new(&urls);
+        let connections = Connections::default();
+        let readers = Readers {
+            connections: connections.clone(),
+            routes: Arc::new(Routes::new(&urls, Targets::Any)?),
+            journal: Arc::clone(journal),
+            nonce: files.nonce.clone(),
+            rooms: people.rooms.clone(),
+            ballast: people.ballast.0,
+            users: people.users.iter().map(|user| user.id).collect(),
+        };
+        let (ballast, filler) = people.ballast;
+        let world = Arc::new(World {
+            nonce: files.nonce.clone(),
+            seed: plan.seed,
+            rooms: people.rooms.into_iter().map(Room::new).collect(),
+            users: people.users,
+            ballast: (Room::new(ballast), filler),
+            journal: Arc::clone(journal),
+            live: Arc::clone(&live),
+            recorder: Arc::clone(&recorder),
+            stop: Stop::clone(stop),
+            until: window.to,
+        });
+        let mut clients = start_clients(&world, &connections, &urls, &people.sessions)?;
+        progress.stage(&format!(
+            "{} clients, {} faults",
+            job.clients,
+            plan.schedule.faults.len()
+        ));
+
+        // Ends the tasks that watch the load, once the clients have ended.
+        let over = Stop::default();
+        let witness = |event: EventKind, id, detail: &str| {
+            journal.nemesis(event.name(), (id > 0).then_some(id), detail);
+            if event == EventKind::Start {
+                live.replica_starts(id);
+            }
+        };
+        let mut nemesis = Nemesis {
+            injector: Injector::new(cluster, &files.run_id, window.from).witnessed_by(witness),
+            inspector: inspector.clone(),
+            journal: Arc::clone(journal),
+            live: Arc::clone(&live),
+            stop: Stop::clone(stop),
+            from: window.from,
+            over: window.to,
+            state: State::default(),
+        };
+        let faults = async {
+            let mut failures = Vec::new();
+            if let Err(failure) = nemesis.carry_out(&plan.schedule).await {
+                failures.push(failure.to_string());
+            }
+            if let Err(failure) = nemesis.heal().await {
+                failures.push(failure.to_string());
+            }
+            let cluster_cpu_s = nemesis.injector.cluster.cpu_s();
+            let recovery = start_recovery(inspector.clone(), job.replicas);
+            // A client that waits for a replica that was down gets its answer soon.
+            let last = async { while clients.join_next().await.is_some() {} };
+            if timeout(LAST_OPERATIONS, last).await.is_err() {
+                failures.push(RunFailure::ClientsHang.to_string());
+                clients.shutdown().await;
+            }
+            over.stop();
+            (failures, recovery, cluster_cpu_s)
+        };
+        let watching = watch(
+            inspector.clone(),
+            Arc::clone(&live),
+            Arc::clone(journal),
+            files.run_id.clone(),
+            window.from,
+            over.clone(),
+        );
+        let showing = progress.show(Arc::clone(&live), window.from, window.to, over.clone());
+        let passing = pass_seconds(&recorder, seconds, over.clone());
+        let collecting = collector.run(passed, |_| {});
+        let ((mut failures, recovery, cluster_cpu_s), leaders, (), (), collected) =
+            tokio::join!(faults, watching, showing, passing, collecting);
+        let collected = collected?;
+        let generator_cpu_s = own_cpu_s() - cpu_before;
+        let mut heal = None;
+        if !stop.is_stopped() {
+            let reading = self.read_everything(recovery, &inspector, &readers, &mut heal);
+            if let Some(Err(failure)) = stop.unless_stopped(reading).await {
+                failures.push(failure.to_string());
+            }
+        }
+        count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
+        let Nemesis {
+            injector, state, ..
+        } = nemesis;
+        let Injector {
+            cluster, events, ..
+        } = injector;
+        let died = cluster.ended().into_iter().map(|(_, message)| message);
+        failures.extend(died);
+        let links = cluster.link_counts().unwrap_or_else(|error| {
+            failures.push(error.to_string());
+            LinkCounts::default()
+        });
+        Ok(Some(Loaded {
+            links,
+            cuts_counted: cluster.counts_cuts(),
+            state,
+            events,
+            cluster_cpu_s,
+            collected,
+            window: window.until(stop),
+            began,
+            generator_cpu_s,
+            live: Arc::clone(&live),
+            leaders,
+            heal,
+            failures,
+        }))
+    }
+
+    /// Waits until the replicas have recovered, sets `heal` to the time that it took, and reads every room
+    /// and every inbox.
+    async fn read_everything(
+        &self,
+        mut recovery: JoinSet<Result<Duration, RunFailure>>,
+        inspector: &Inspector,
+        readers: &Readers,
+        heal: &mut Option<Duration>,
+    ) -> Result<(), RunFailure> {
+        self.progress.stage("waiting until everyone has caught up");
+        let recovered = recovery.join_next().await.expect("it has one task");
+        *heal = Some(recovered.map_err(|source| RunFailure::Task {
+            task: "waiting for the replicas",
+            source,
+        })??);
+        // The clients' last operations may have come after the recovery, so wait for these, too.
+        let index = settled(inspector, self.plan.job.replicas).await?;
+        self.progress
+            .stage("reading every room and inbox from every replica");
+        readers.read_all(inspector, index).await
+    }
+}
+
+/// Starts a task that waits until the replicas have recovered, and returns how long that took. The task
+/// ends when the set is dropped.
+fn start_recovery(inspector: Inspector, replicas: usize) -> JoinSet<Result<Duration, RunFailure>> {
+    let ended = Instant::now();
+    let mut recovery = JoinSet::new();
+    recovery.spawn(async move {
+        settled(&inspector, replicas).await?;
+        Ok(ended.elapsed())
+    });
+    recovery
+}
+
+/// Starts the clients. One third follows the leader, one third stays with one replica each, and one third
+/// goes from replica to replica. Each third has its own numbers, so that with any number of replicas each
+/// has clients that stay with it.
+fn start_clients(
+    world: &Arc<World>,
+    connections: &Connections,
+    urls: &[String],
+    sessions: &[u64],
+) -> Result<JoinSet<()>, RoutesError> {
+    let routes = [
+        Arc::new(Routes::new(urls, Targets::Leader)?),
+        Arc::new(Routes::new(urls, Targets::Any)?),
+        Arc::new(Routes::new(urls, Targets::RoundRobin)?),
+    ];
+    let mut clients = JoinSet::new();
+    for (number, session) in (0_u32..).zip(sessions) {
+        let third = number as usize % routes.len();
+        let nth = number as usize / routes.len();
+        let client = Client::new(
+            Arc::clone(world),
+            number,
+            nth,
+            connections.clone(),
+            Arc::clone(&routes[third]),
+            *session,
+        );
+        clients.spawn(client.run());
+    }
+    Ok(clients)
+}
+
+/// Returns the processor time of this process, in seconds.
+fn own_cpu_s() -> f64 {
+    cpu_seconds(std::process::id()).unwrap_or(0.0)
+}

@@ -1,0 +1,161 @@
+//! The job `stress`: runs a cluster of real processes under faults, records the clients' operations as a
+//! history, and checks that the history is consistent.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `plan.rs`, `config.rs` | the plan of a run, and its `suite.toml` |
+//! | `lifecycle.rs`, `load.rs`, `files.rs` | a run from its start to its verdict |
+//! | `world.rs`, `client.rs`, `pages.rs` | the clients, and how their answers enter the history |
+//! | `nemesis.rs`, `tally.rs` | carrying out the faults, and counting those that had an effect |
+//! | `monitor.rs` | polling the replicas for the leader and for their digests |
+//! | `journal.rs` | writing the history |
+//! | `settle.rs` | after the faults: waiting until all replicas have recovered, and reading everything |
+//! | `checked.rs` | whether the history has enough for a verdict |
+//! | `verdict.rs`, `rows.rs`, `summary.rs` | `verdict.json`, the rows, and the printed summary |
+//! | `live.rs`, `progress.rs` | the state that the parts of a run share, and the progress on stderr |
+
+mod checked;
+mod client;
+mod config;
+mod error;
+mod files;
+mod journal;
+mod lifecycle;
+mod live;
+mod load;
+mod monitor;
+mod nemesis;
+mod pages;
+mod plan;
+mod progress;
+mod rows;
+mod settle;
+mod summary;
+mod tally;
+mod verdict;
+mod world;
+
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::time::Duration;
+
+pub use error::{Impossible, ReadError, RunFailure, StressError, UsageError};
+use plan::Plan;
+pub use tally::{Tallies, Tally};
+use telegraft_cluster::node::Mailbox;
+pub use verdict::{Judgement, LinkTotals, StressVerdict};
+
+use crate::engine::Stop;
+pub use crate::faults::kind::{Action, FaultKind, Shape, Style, Which, Whom};
+pub use crate::faults::schedule::{Fault, Request, Schedule, TooShort, shortest};
+use crate::results::BuildInfo;
+
+/// A stress run, as the user wants it.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// The number of replicas.
+    pub replicas: usize,
+    /// How long the load and the faults last.
+    pub duration: Duration,
+    /// Seed for the schedule, the links and the clients; random by default.
+    pub seed: Option<u64>,
+    /// The kinds of faults; by default all that this machine allows.
+    pub faults: Option<Vec<FaultKind>>,
+    /// The number of clients. Each has one operation open at a time.
+    pub clients: usize,
+    /// The number of rooms that they write to.
+    pub rooms: usize,
+    /// The order in which the replicas' consensus actors take their messages.
+    pub mailbox: Mailbox,
+    /// Whether each replica runs in its own network namespace, instead of behind proxies.
+    pub namespaces: bool,
+    /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-stress`.
+    pub out: Option<PathBuf>,
+    /// The `telegraft` binary that the replicas run.
+    pub binary: PathBuf,
+    /// The source that the binary was built from.
+    pub build: BuildInfo,
+    /// Whether to show no progress on stderr.
+    pub quiet: bool,
+}
+
+/// Options that only some runs need, in addition to the [`Job`].
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct MoreOptions {
+    /// The cluster drops old messages, and keeps at least this many. By default it keeps all.
+    pub retain_messages: Option<u64>,
+}
+
+/// The outcome of a stress run. The files are in the result directory.
+#[derive(Debug)]
+pub struct Outcome {
+    /// The result directory.
+    pub directory: PathBuf,
+    /// The content of `verdict/<run_id>.json`.
+    pub verdict: StressVerdict,
+    /// A summary of the verdict for the terminal.
+    pub summary: String,
+}
+
+/// Makes a stress run. When `interrupt` completes for the first time, the load ends early and its history
+/// is checked. When it completes again, or during the check, the run ends at once. In any case no process
+/// is left running.
+///
+/// # Errors
+/// When there is no verdict. Violations are no errors: the [`Outcome`] has them.
+pub async fn run(job: Job, interrupt: impl AsyncFnMut()) -> Result<Outcome, StressError> {
+    run_with(job, MoreOptions::default(), interrupt).await
+}
+
+/// Like [`run`], with more options.
+///
+/// # Errors
+/// Those of [`run`].
+pub async fn run_with(
+    job: Job,
+    more: MoreOptions,
+    mut interrupt: impl AsyncFnMut(),
+) -> Result<Outcome, StressError> {
+    plan::check(&job)?;
+    let plan = Plan::new(job, more)?;
+    let files = files::prepare(&plan)?;
+    let history = files.history.clone();
+    let stop = Stop::default();
+    let mut work = boxed(plan, files, stop.clone());
+    tokio::select! {
+        outcome = &mut work => return outcome,
+        () = interrupt() => stop.stop(),
+    }
+    tokio::select! {
+        outcome = work => outcome,
+        // Dropping the future ends the processes that it has started.
+        () = interrupt() => Err(StressError::Unchecked(history)),
+    }
+}
+
+/// Boxes the work, so that this crate compiles it and not each caller of [`run`].
+fn boxed(
+    plan: Plan,
+    files: files::RunFiles,
+    stop: Stop,
+) -> Pin<Box<dyn Future<Output = Result<Outcome, StressError>>>> {
+    Box::pin(lifecycle::run(plan, files, stop))
+}
+
+/// Describes the schedule without running it.
+///
+/// # Errors
+/// When the options make no sense, or this machine does not allow them.
+pub fn explain(job: Job) -> Result<String, StressError> {
+    explain_with(job, MoreOptions::default())
+}
+
+/// Like [`explain`], with more options.
+///
+/// # Errors
+/// Those of [`explain`].
+pub fn explain_with(job: Job, more: MoreOptions) -> Result<String, StressError> {
+    plan::check(&job)?;
+    Ok(Plan::new(job, more)?.text())
+}

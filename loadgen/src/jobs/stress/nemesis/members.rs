@@ -1,0 +1,96 @@
+//! Removes a replica from the cluster, and lets it join again.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use telegraft_cluster::local::Replica;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::POLL;
+use crate::driver::telegraft::inspector::Inspector;
+use crate::driver::telegraft::members::Member;
+use crate::engine::Stop;
+use crate::jobs::stress::RunFailure;
+use crate::jobs::stress::settle::HEAL;
+
+/// A replica that is no member for a while.
+#[derive(Debug)]
+pub(super) struct Away {
+    /// Whether the cluster has removed it.
+    is_removed: Arc<AtomicBool>,
+    /// Lets it join again.
+    back: Stop,
+    /// Ends when the replica votes again. Dropping it gives the replica up.
+    task: JoinSet<()>,
+}
+
+impl Away {
+    /// Begins to remove a replica. Other faults can delay this.
+    pub(super) fn begin(inspector: &Inspector, replica: &Replica) -> Self {
+        let is_removed = Arc::new(AtomicBool::new(false));
+        let back = Stop::default();
+        let member = Member::new(inspector.clone(), replica);
+        let mut task = JoinSet::new();
+        task.spawn({
+            let (is_removed, back) = (Arc::clone(&is_removed), back.clone());
+            async move {
+                while !back.is_stopped() {
+                    if member.leave().await {
+                        is_removed.store(true, Ordering::Relaxed);
+                        break;
+                    }
+                    sleep(POLL).await;
+                }
+                back.stopped().await;
+                member.join(None).await;
+            }
+        });
+        Away {
+            is_removed,
+            back,
+            task,
+        }
+    }
+
+    /// Whether the cluster has removed the replica.
+    pub(super) fn is_removed(&self) -> bool {
+        self.is_removed.load(Ordering::Relaxed)
+    }
+
+    /// Lets the replica join again. Other faults can delay this.
+    pub(super) fn end(&self) {
+        self.back.stop();
+    }
+
+    /// Whether the replica votes again.
+    pub(super) fn is_over(&self) -> bool {
+        self.task.is_empty()
+    }
+
+    /// Notes whether the replica votes again.
+    pub(super) fn update(&mut self) {
+        while self.task.try_join_next().is_some() {}
+    }
+}
+
+/// Waits until all replicas vote. All faults must have ended.
+pub(super) async fn all_join(
+    inspector: &Inspector,
+    replicas: &[Replica],
+    away: &mut Option<Away>,
+) -> Result<(), RunFailure> {
+    let joining = async {
+        if let Some(away) = away {
+            away.end();
+            // It may still wait for the answer to its last request.
+            while away.task.join_next().await.is_some() {}
+        }
+        for replica in replicas {
+            Member::new(inspector.clone(), replica).join(None).await;
+        }
+    };
+    timeout(HEAL, joining)
+        .await
+        .map_err(|_| RunFailure::NotMembers(HEAL))
+}

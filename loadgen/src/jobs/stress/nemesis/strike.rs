@@ -1,0 +1,279 @@
+//! Begins and ends a fault, and finds out whether it had an effect.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+
+use telegraft_cluster::local::LinkCounts;
+use telegraft_cluster::raft::NodeId;
+use tokio::time::{Instant, sleep};
+
+use super::members::Away;
+use super::{Current, EXTENSION, LAST_ANSWERS, Nemesis, POLL, RUSH};
+use crate::faults::FaultError;
+use crate::faults::kind::{Action, FaultKind};
+use crate::faults::schedule::Fault;
+use crate::faults::targets::{Choice, links_text};
+use crate::jobs::stress::RunFailure;
+use crate::jobs::stress::plan::FLOOD;
+use crate::results::EventKind;
+
+/// The metric that counts how often a replica has found its disk full.
+const DISK_FULLS: &str = "telegraft_disk_fulls_total";
+
+impl Nemesis<'_> {
+    /// Begins a fault while all clients write. A fault can only harm operations that are open when it
+    /// begins.
+    pub(super) async fn begin(&mut self, nth: usize, fault: &Fault) -> Result<(), RunFailure> {
+        let choice = self.choice(fault).await;
+        self.live.rush.send_replace(true);
+        sleep(RUSH).await;
+        let begun = self.strike(nth, fault, &choice).await;
+        self.live.rush.send_replace(false);
+        begun
+    }
+
+    /// Begins a fault on the replicas or links that `choice` gives.
+    async fn strike(
+        &mut self,
+        nth: usize,
+        fault: &Fault,
+        choice: &Choice,
+    ) -> Result<(), RunFailure> {
+        let action = fault.action;
+        if Instant::now() >= self.over {
+            // Earlier faults have lasted longer than planned. Without load this one would show nothing.
+            let at = fault.at;
+            let note = format!("{action} at {at:?}: the load was over before it could begin");
+            self.state.notes.push(note);
+            return Ok(());
+        }
+        let kind = action.kind();
+        let hit = match action {
+            Action::Kill(whom)
+            | Action::Pause(whom)
+            | Action::Restart(whom)
+            | Action::DiskFull(whom) => choice.replicas(whom),
+            Action::Members(whom) => {
+                if self.state.away.as_ref().is_some_and(|away| !away.is_over()) {
+                    let at = fault.at;
+                    let note =
+                        format!("{action} at {at:?}: another replica has not joined again yet");
+                    self.state.notes.push(note);
+                    return Ok(());
+                }
+                choice.replicas(whom)
+            }
+            _ => Vec::new(),
+        };
+        let links = choice.links(&action);
+        if hit.is_empty() && links.is_empty() {
+            let at = fault.at;
+            let note = format!("{action} at {at:?}: no replica runs that it could hit");
+            self.state.notes.push(note);
+            return Ok(());
+        }
+        let whom = if kind.is_of_links() {
+            links_text(links.keys())
+        } else {
+            ids_text(&hit)
+        };
+        let led = match choice.leader {
+            Some(id) => format!("{id} leads"),
+            None => "nobody is known to lead".to_owned(),
+        };
+        let detail = format!("{action}: {whom} ({led})");
+        self.live.fault_begins(nth, &format!("{action} ({whom})"));
+        let mut disk_fulls = BTreeMap::new();
+        for id in hit.iter().filter(|_| kind == FaultKind::DiskFull) {
+            // A replica that does not answer has just been started.
+            let count = self.inspector.counter(*id, DISK_FULLS).await.unwrap_or(0);
+            disk_fulls.insert(*id, (self.live.life(*id), count));
+        }
+        let mut current = Current {
+            action,
+            until: Instant::now() + fault.lasts,
+            hit,
+            links,
+            before: self.link_counts()?,
+            disk_fulls,
+            had_effect: false,
+        };
+        // Write this first, so that the effects come after it in the history.
+        match current.hit.as_slice() {
+            [] => self.injector.record(kind.into(), 0, &detail),
+            hit => {
+                for id in hit {
+                    self.injector.record(kind.into(), *id, &detail);
+                }
+            }
+        }
+        match action {
+            Action::Kill(_) => {
+                for id in &current.hit {
+                    self.injector.kill(*id).await?;
+                }
+                current.had_effect = true;
+            }
+            Action::Pause(_) => {
+                for id in &current.hit {
+                    self.injector.pause(*id).await?;
+                }
+                current.had_effect = true;
+            }
+            Action::Restart(_) => {
+                for id in &current.hit {
+                    current.had_effect |= self.restart(*id).await?;
+                }
+            }
+            Action::DiskFull(_) => {
+                for id in &current.hit {
+                    self.injector.fill_disk(*id)?;
+                }
+                self.live.flood.store(FLOOD, Ordering::Relaxed);
+            }
+            Action::Members(_) => {
+                let mut replicas = self.injector.cluster.replicas().into_iter();
+                let replica = replicas.find(|replica| current.hit.contains(&replica.id));
+                self.state.away = replica.map(|replica| Away::begin(&self.inspector, &replica));
+            }
+            _ => {}
+        }
+        self.state.tallies.entry(kind).or_default().done += 1;
+        self.state.current.insert(nth, current);
+        self.set_links()
+    }
+
+    /// Ends a replica with SIGTERM and starts it again. Returns whether it ended cleanly. If it takes too
+    /// long, the launcher kills it, and the run notes it like a replica that ended by itself.
+    async fn restart(&mut self, id: NodeId) -> Result<bool, RunFailure> {
+        let ended = self.injector.terminate(id).await;
+        let clean = ended.is_ok();
+        if let Err(error) = ended {
+            self.injector
+                .record(EventKind::Kill, id, "it did not end well at SIGTERM");
+            self.state.deaths.push(error.to_string());
+        }
+        sleep(LAST_ANSWERS).await;
+        self.injector.start(id).await?;
+        Ok(clean)
+    }
+
+    /// Ends a fault, if it goes on.
+    pub(super) async fn end(&mut self, nth: usize) -> Result<(), RunFailure> {
+        let Some(current) = self.state.current.remove(&nth) else {
+            return Ok(());
+        };
+        let kind = current.action.kind();
+        // If this fails, end the fault first and return the error afterwards.
+        let had_effect = self.had_effect(&current).await;
+        if matches!(had_effect, Ok(true)) {
+            self.state.tallies.entry(kind).or_default().happened += 1;
+        }
+        let end = kind.end();
+        for id in &current.hit {
+            // Undo only what the fault still does: a paused replica that has ended by itself was restarted
+            // since.
+            match kind {
+                FaultKind::Kill if self.injector.is_down(*id) => self.injector.start(*id).await?,
+                FaultKind::Pause => self.injector.resume(*id).await?,
+                FaultKind::DiskFull => self.injector.free_disk(*id)?,
+                FaultKind::Members => {
+                    if let Some(away) = &self.state.away {
+                        away.end();
+                    }
+                    self.injector.record(end, *id, "");
+                }
+                _ => {}
+            }
+        }
+        if !self.injector.has_full_disk() {
+            self.live.flood.store(0, Ordering::Relaxed);
+        }
+        self.set_links()?;
+        if kind.is_of_links() {
+            self.injector.record(end, 0, &current.action.to_string());
+        }
+        self.live.fault_ends(nth);
+        had_effect.map(drop)
+    }
+
+    /// Waits until a fault has had an effect, if it is the first of its kind, but at most [`EXTENSION`].
+    pub(super) async fn wait_for_effect(&mut self, nth: usize) -> Result<(), RunFailure> {
+        let until = (Instant::now() + EXTENSION).min(self.over);
+        while let Some(current) = self.state.current.get(&nth) {
+            let tally = self.state.tallies.get(&current.action.kind());
+            let first = tally.is_none_or(|tally| tally.happened == 0);
+            if !first || self.had_effect(current).await? || Instant::now() >= until {
+                break;
+            }
+            if !self.reached(Instant::now() + POLL).await? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a fault has had an effect: judged by the counts of the links and the replicas' metrics since
+    /// it began.
+    ///
+    /// # Errors
+    /// When the links cannot be counted.
+    async fn had_effect(&self, current: &Current) -> Result<bool, RunFailure> {
+        if current.had_effect {
+            return Ok(true);
+        }
+        let now = self.link_counts()?;
+        let before = current.before;
+        Ok(match current.action.kind() {
+            FaultKind::Kill | FaultKind::Pause | FaultKind::Restart => false,
+            FaultKind::Partition => {
+                // All cuts belong to this fault: there is one partition at a time.
+                now.dropped_by_cuts > before.dropped_by_cuts || now.broken > before.broken
+            }
+            FaultKind::Delay => now.delayed > before.delayed,
+            FaultKind::Throttle => now.throttled > before.throttled,
+            FaultKind::Loss => now.lost > before.lost,
+            FaultKind::Duplicate => now.duplicated > before.duplicated,
+            FaultKind::Reorder => now.reordered > before.reordered,
+            FaultKind::Members => self.state.away.as_ref().is_some_and(Away::is_removed),
+            FaultKind::DiskFull => self.noticed_full_disk(current).await,
+        })
+    }
+
+    /// Whether a replica that the fault has hit has found its disk full since.
+    async fn noticed_full_disk(&self, current: &Current) -> bool {
+        for (id, (life, count)) in &current.disk_fulls {
+            // A restart resets the metrics.
+            let before = if self.live.life(*id) == *life {
+                *count
+            } else {
+                0
+            };
+            let now = self.inspector.counter(*id, DISK_FULLS).await;
+            if now.is_some_and(|now| now > before) {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn link_counts(&self) -> Result<LinkCounts, FaultError> {
+        self.injector
+            .cluster
+            .link_counts()
+            .map_err(FaultError::Links)
+    }
+
+    /// Gives the links the current faults.
+    fn set_links(&mut self) -> Result<(), RunFailure> {
+        let current = self.state.current.values();
+        let faults = current.flat_map(|current| current.links.clone());
+        Ok(self.injector.set_links(faults)?)
+    }
+}
+
+/// Formats replicas: `replica 1, 3`.
+fn ids_text(ids: &[NodeId]) -> String {
+    let texts: Vec<String> = ids.iter().map(NodeId::to_string).collect();
+    format!("replica {}", texts.join(", "))
+}

@@ -1,0 +1,125 @@
+//! Converts the pages that replicas return into completions for the history.
+
+use bytes::Bytes;
+use telegraft_cluster::http::api::{InboxPage, MessagePage, Problem};
+use telegraft_history::{Completion, Consistency};
+
+use super::ReadError;
+use crate::driver::Trouble;
+use crate::driver::telegraft::call::FailedTry;
+use crate::workload::body::{self, MessageId};
+
+/// The length to which an altered body is cut in the history, in characters.
+const MAX_SHOWN: usize = 64;
+
+/// Returns the id of a message in the history. The message's body begins with it.
+pub(super) fn id(nonce: &str, message: MessageId) -> String {
+    format!("{nonce}-{}-{}", message.client, message.number)
+}
+
+/// Returns the id of the message with the body `text`. A body that differs from the sent one anywhere gets
+/// an id of its own, which the check of the history reports as a message that nobody has sent.
+fn id_of(text: &str, nonce: &str) -> String {
+    if let Some((message, bytes)) = body::id(text, nonce)
+        && bytes == text.len()
+    {
+        let mut whole = Vec::with_capacity(bytes);
+        body::write(&mut whole, nonce, message, bytes);
+        if whole == text.as_bytes() {
+            return id(nonce, message);
+        }
+    }
+    let shown: String = text.chars().take(MAX_SHOWN).collect();
+    format!("altered: {shown}")
+}
+
+/// Returns the path and query for a page of a room.
+pub(super) fn read_path(
+    room: u64,
+    after: u64,
+    limit: u32,
+    consistency: Consistency,
+    min_index: u64,
+) -> String {
+    let consistency = consistency.name();
+    let mut path =
+        format!("/v1/rooms/{room}/messages?after={after}&limit={limit}&consistency={consistency}");
+    if min_index > 0 {
+        path.push_str(&format!("&min_index={min_index}"));
+    }
+    path
+}
+
+/// Returns the path and query for a page of an inbox.
+pub(super) fn inbox_path(user: u64, after: u64, limit: u32, consistency: Consistency) -> String {
+    let consistency = consistency.name();
+    format!("/v1/users/{user}/inbox?after={after}&limit={limit}&consistency={consistency}")
+}
+
+/// The outcome of a read.
+pub(super) enum Answer {
+    Completed(Completion),
+    /// The messages up to this seq or cursor are dropped. The client can go on from there.
+    Dropped {
+        through: u64,
+    },
+}
+
+/// Returns the last dropped seq or cursor, if a read was refused because of dropped messages.
+pub(super) fn dropped_through(refusal: &FailedTry) -> Option<u64> {
+    if refusal.failed.trouble != Trouble::Status(410) {
+        return None;
+    }
+    let problem: Problem = serde_json::from_slice(&refusal.body).ok()?;
+    match problem.first_seq {
+        Some(first) => first.checked_sub(1),
+        None => problem.cursor?.parse().ok(),
+    }
+}
+
+/// Parses a page of a room.
+pub(super) fn read(bytes: &Bytes, nonce: &str) -> Result<Completion, ReadError> {
+    let page: MessagePage<'_> = serde_json::from_slice(bytes)?;
+    let values = page.messages.iter();
+    let values = values.map(|message| (message.seq, id_of(&message.body, nonce)));
+    Ok(Completion::Read {
+        values: values.collect(),
+        applied_index: page.applied_index,
+    })
+}
+
+/// Parses a page of an inbox.
+pub(super) fn inbox(bytes: &Bytes, nonce: &str) -> Result<Completion, ReadError> {
+    let page: InboxPage<'_> = serde_json::from_slice(bytes)?;
+    let cursor = page.cursor.parse();
+    let cursor = cursor.map_err(|_| ReadError::Cursor(page.cursor.clone()))?;
+    let values = page.messages.iter();
+    let values = values.map(|message| (message.room_id, message.seq, id_of(&message.body, nonce)));
+    Ok(Completion::Inbox {
+        values: values.collect(),
+        applied_index: page.applied_index,
+        cursor,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unaltered_body_has_the_id_of_its_message() {
+        let message = MessageId {
+            client: 3,
+            number: 14,
+        };
+        let mut body = Vec::new();
+        body::write(&mut body, "5f3a9c21", message, 80);
+        let body = String::from_utf8(body).expect("ASCII");
+        assert_eq!(id_of(&body, "5f3a9c21"), "5f3a9c21-3-14");
+        let mut altered = body.clone();
+        altered.replace_range(70..71, "~");
+        for other in [&altered, &body[..79], "hello"] {
+            assert!(id_of(other, "5f3a9c21").starts_with("altered: "), "{other}");
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! The complete plan of a run: its seed, its kinds of faults and its schedule.
+
+use std::time::Duration;
+
+use rand::TryRng as _;
+use rand::rngs::SysRng;
+use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
+use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Mailbox};
+use telegraft_history::MAX_HISTORY_BYTES;
+
+use super::client::BALLAST_BYTES;
+use super::{Impossible, Job, MoreOptions, StressError, UsageError};
+use crate::faults::kind::FaultKind;
+use crate::faults::schedule::{Request, Schedule, possible};
+use crate::workload::units::duration_text;
+
+/// The longest run: half a day.
+const MAX_DURATION: Duration = Duration::from_secs(12 * 60 * 60);
+/// The most clients. Each has its own connections, and one process can open about ten thousand.
+const MAX_CLIENTS: usize = 10_000;
+/// The most rooms. A room has as many members as there are rooms, and each of these million
+/// memberships costs a write before the load begins.
+const MAX_ROOMS: usize = 1_000;
+/// The most replicas, which all run on this machine.
+const MAX_REPLICAS: usize = 99;
+/// What one client adds to the history in a second if faults seldom stop it, in bytes (measured).
+const HISTORY_PER_CLIENT: u64 = 25_000;
+
+/// The size of the replicas' log segments, in bytes. Small segments are sealed often, and their replica
+/// soon notices a full disk.
+const SEGMENT_BYTES: u64 = 2 << 20;
+/// The room on a disk for segments that a replica allocates in advance, in bytes.
+const DISK_BASE: u64 = 32 << 20;
+/// The room on a disk for what one client writes in a second, in bytes: twice what it needs.
+const DISK_PER_CLIENT: u64 = 8 << 10;
+/// The number of large messages that clients send to a cluster with a full disk. They need more room than
+/// the two segments that a replica has allocated in advance, so the replica notices.
+pub(super) const FLOOD: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
+/// The room on a disk for these messages, for each fault, in bytes: twice what they need.
+const DISK_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
+
+/// The plan of a run.
+#[derive(Clone, Debug)]
+pub(super) struct Plan {
+    pub(super) job: Job,
+    /// How many messages the cluster keeps; none for all.
+    pub(super) retain_messages: Option<u64>,
+    pub(super) seed: u64,
+    /// The kinds of faults in the schedule.
+    pub(super) kinds: Vec<FaultKind>,
+    /// The kinds of faults that are left out, and why.
+    pub(super) skipped: Vec<String>,
+    pub(super) schedule: Schedule,
+}
+
+impl Plan {
+    /// Makes a plan.
+    ///
+    /// # Errors
+    /// [`StressError::Usage`] if an option makes no sense or this machine does not allow it.
+    pub(super) fn new(job: Job, more: MoreOptions) -> Result<Plan, StressError> {
+        if job.namespaces {
+            can_use_namespaces().map_err(UsageError::Namespaces)?;
+        }
+        let seed = match job.seed {
+            Some(seed) => seed,
+            None => u64::from(SysRng.try_next_u32().map_err(StressError::Random)?),
+        };
+        let (mut kinds, mut skipped) = (Vec::new(), Vec::new());
+        for kind in FaultKind::ALL {
+            let asked = job.faults.as_ref().map(|kinds| kinds.contains(&kind));
+            match (asked, check_possible(kind, &job)) {
+                (Some(false), _) => {}
+                (Some(true) | None, Ok(())) => kinds.push(kind),
+                (None, Err(why)) => skipped.push(format!("{kind} is left out: {why}")),
+                (Some(true), Err(reason)) => {
+                    return Err(UsageError::Fault { kind, reason }.into());
+                }
+            }
+        }
+        let mut schedule = Schedule::draw(&Request {
+            seed,
+            duration: job.duration,
+            replicas: job.replicas,
+            kinds: kinds.clone(),
+        })
+        .map_err(UsageError::TooShort)?;
+        if job.namespaces
+            && kinds.contains(&FaultKind::Partition)
+            && let Err(why) = can_count_cuts()
+        {
+            schedule.cut_in_silence();
+            skipped.push(format!(
+                "links are cut in silence only, and what meets a cut is not counted: {why}"
+            ));
+        }
+        Ok(Plan {
+            schedule,
+            job,
+            retain_messages: more.retain_messages,
+            seed,
+            kinds,
+            skipped,
+        })
+    }
+
+    /// Returns the size of the replicas' log segments.
+    pub(super) fn segment_bytes(&self) -> u64 {
+        if self.retain_messages.is_some() {
+            // Replicas remove whole segments. With the smallest ones, a replica may need a checkpoint after a few
+            // seconds away.
+            MIN_SEGMENT_BYTES
+        } else {
+            SEGMENT_BYTES
+        }
+    }
+
+    /// Returns how the replicas reach each other.
+    pub(super) fn links(&self) -> Links {
+        if self.job.namespaces {
+            Links::Namespaces
+        } else {
+            Links::Faulty { seed: self.seed }
+        }
+    }
+
+    /// Returns the size of the replicas' disks; none if the schedule has no full disk.
+    pub(super) fn disk(&self) -> Option<DiskLimit> {
+        if !self.kinds.contains(&FaultKind::DiskFull) {
+            return None;
+        }
+        let faults = self.schedule.faults.iter();
+        let fulls = faults.filter(|fault| fault.action.kind() == FaultKind::DiskFull);
+        let clients = self.job.clients as u64;
+        Some(DiskLimit {
+            bytes: DISK_BASE
+                + DISK_PER_CLIENT * clients * self.job.duration.as_secs()
+                + DISK_PER_FAULT * fulls.count() as u64,
+        })
+    }
+
+    /// Returns the command that repeats the run.
+    pub(super) fn command(&self) -> String {
+        let Job {
+            replicas,
+            duration,
+            clients,
+            rooms,
+            ..
+        } = self.job;
+        let kinds: Vec<&str> = self.kinds.iter().map(|kind| kind.name()).collect();
+        let mut command = format!(
+            "telegraft stress --replicas {replicas} --duration {} --seed {} --faults {} \
+             --clients {clients} --rooms {rooms}",
+            duration_text(duration),
+            self.seed,
+            kinds.join(",")
+        );
+        if let Some(messages) = self.retain_messages {
+            command.push_str(&format!(" --retain-messages {messages}"));
+        }
+        if self.job.mailbox == Mailbox::Fifo {
+            command.push_str(" --mailbox fifo");
+        }
+        if self.job.namespaces {
+            command.push_str(" --netns");
+        }
+        command
+    }
+
+    /// Returns what the user should know before the run begins.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut notes = self.skipped.clone();
+        let bytes = HISTORY_PER_CLIENT * self.job.clients as u64 * self.job.duration.as_secs();
+        if bytes > MAX_HISTORY_BYTES {
+            notes.push(format!(
+                "the history may grow to {} GiB, and only {} GiB can be checked: use fewer clients \
+                 or a shorter run",
+                bytes.div_ceil(1 << 30),
+                MAX_HISTORY_BYTES >> 30
+            ));
+        }
+        notes
+    }
+
+    /// Describes the plan for the user.
+    pub(super) fn text(&self) -> String {
+        let mut text = format!("{}\n\n", self.command());
+        let notes = self.notes();
+        for line in &notes {
+            text.push_str(&format!("{line}\n"));
+        }
+        if !notes.is_empty() {
+            text.push('\n');
+        }
+        text.push_str(&format!("{}\n", self.schedule));
+        text
+    }
+}
+
+/// Checks whether a kind of fault is possible in this run and on this machine.
+fn check_possible(kind: FaultKind, job: &Job) -> Result<(), Impossible> {
+    if !possible(kind, job.replicas) {
+        return Err(match kind {
+            FaultKind::Members => Impossible::OnlyMember,
+            _ => Impossible::NoLinks,
+        });
+    }
+    match kind {
+        FaultKind::DiskFull => can_mount().map_err(Impossible::NoSmallDisks),
+        FaultKind::Kill | FaultKind::Pause | FaultKind::Restart | FaultKind::Partition => Ok(()),
+        _ if job.namespaces => Err(Impossible::CutsOnly),
+        _ => Ok(()),
+    }
+}
+
+/// Checks the job's numbers against their bounds.
+pub(super) fn check(job: &Job) -> Result<(), UsageError> {
+    if job.duration > MAX_DURATION {
+        return Err(UsageError::TooLong(MAX_DURATION));
+    }
+    for (what, count, most) in [
+        ("replicas", job.replicas, MAX_REPLICAS),
+        ("clients", job.clients, MAX_CLIENTS),
+        ("rooms", job.rooms, MAX_ROOMS),
+    ] {
+        if count == 0 {
+            return Err(UsageError::Zero);
+        }
+        if count > most {
+            return Err(UsageError::TooMany { what, count, most });
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,155 @@
+//! The rows of a stress run in the result files: rates and latencies under faults.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use serde::Serialize;
+use telegraft_cluster::node::Mailbox;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::config;
+use super::plan::Plan;
+use crate::engine::Stop;
+use crate::engine::collect::{self, Collected};
+use crate::engine::recorder::{Counts, Recorder, Second, Window};
+use crate::jobs::run::all;
+use crate::results::{
+    ArrivalModel, AuditResult, LogStorage, Operation, OrOther, ReadConsistency, ReplicaMailbox,
+    ResultDir, ResultsError, RunRow, RunVerdict, Word as _, utc,
+};
+use crate::suite::System;
+use crate::workload::plan::Kind;
+
+/// The kinds of operations that clients do.
+pub(super) const KINDS: [Kind; 3] = [Kind::Send, Kind::Read, Kind::Inbox];
+
+/// Sends the measurements of every second when it is over, until `stop`.
+pub(super) async fn pass_seconds(
+    recorder: &Mutex<Recorder>,
+    seconds: mpsc::Sender<Second>,
+    stop: Stop,
+) {
+    let mut ticks = interval(Duration::from_secs(1));
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            _ = ticks.tick() => {}
+            () = stop.stopped() => {}
+        }
+        let over = stop.is_stopped();
+        let mut passed = Vec::new();
+        {
+            let mut recorder = recorder.lock().unwrap_or_else(PoisonError::into_inner);
+            if over {
+                recorder.finish();
+            } else {
+                recorder.pass(Instant::now(), 0);
+            }
+            passed.extend(std::iter::from_fn(|| recorder.take_over()));
+        }
+        for second in passed {
+            // The receiver has been dropped only if a file could not be written. Its own error says so.
+            let _ = seconds.send(second).await;
+        }
+        if over {
+            return;
+        }
+    }
+}
+
+/// The values from which the rows are made.
+pub(super) struct Known<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) run_id: &'a str,
+    pub(super) durability: LogStorage,
+    pub(super) collected: &'a Collected,
+    pub(super) window: Window,
+    pub(super) began: SystemTime,
+    /// The processor time of this process in the window, in seconds.
+    pub(super) generator_cpu_s: f64,
+    /// The processor time of the replicas in the window, in seconds. Of a killed replica, the time since
+    /// the last poll is missing, which is at most 0.2 s.
+    pub(super) cluster_cpu_s: f64,
+    pub(super) audit: OrOther<AuditResult>,
+    pub(super) verdict: RunVerdict,
+}
+
+/// The configuration of a run. Runs that differ only in their seed are comparable and have the same hash.
+#[derive(Serialize)]
+struct Configuration<'a> {
+    replicas: usize,
+    clients: usize,
+    rooms: usize,
+    duration: Duration,
+    durability: &'a str,
+    mailbox: Mailbox,
+    links: &'a str,
+    kinds: &'a [super::FaultKind],
+}
+
+/// Writes the rows and the latency histograms.
+///
+/// # Errors
+/// When a file cannot be written.
+pub(super) fn write(results: &ResultDir, known: &Known<'_>) -> Result<(), ResultsError> {
+    let mut log = results.create_total_hlog(known.run_id, known.began)?;
+    for kind in KINDS {
+        let counts = &known.collected.total[kind.index()];
+        let length = known.window.length();
+        collect::write(&mut log, kind, Duration::ZERO, length, counts)?;
+    }
+    log.finish()?;
+    results.append_intervals(&known.collected.rows)?;
+    let total = &known.collected.total;
+    let rows = KINDS
+        .iter()
+        .map(|kind| known.row(Operation::Kind(*kind), &total[kind.index()]))
+        .chain([known.row(Operation::All, &all(total))]);
+    results.append_run(&rows.collect::<Vec<_>>())
+}
+
+impl Known<'_> {
+    fn row(&self, op: Operation, counts: &Counts) -> RunRow {
+        let job = &self.plan.job;
+        let seconds = self.window.length().as_secs_f64().max(1e-3);
+        let configuration = Configuration {
+            replicas: job.replicas,
+            clients: job.clients,
+            rooms: job.rooms,
+            duration: job.duration,
+            durability: self.durability.name(),
+            mailbox: job.mailbox,
+            links: config::links(self.plan),
+            kinds: &self.plan.kinds,
+        };
+        let bytes = serde_json::to_vec(&configuration).expect("plain data has a JSON form");
+        RunRow {
+            run_id: self.run_id.to_owned(),
+            config_hash: format!("{:016x}", xxh3_64(&bytes)),
+            suite: RunRow::STRESS.to_owned(),
+            workload: RunRow::STRESS.to_owned(),
+            system: System::default().into(),
+            promises: Some(System::default().promises()),
+            replicas: job.replicas,
+            durability: self.durability.into(),
+            consistency: ReadConsistency::Mixed.into(),
+            mailbox: ReplicaMailbox::from(job.mailbox).into(),
+            targets: RunRow::MIXED_TARGETS.into(),
+            arrival: ArrivalModel::Closed.into(),
+            clients: job.clients,
+            connections: job.clients,
+            message_bytes: super::client::TYPICAL_BYTES,
+            trial: 1,
+            seed: self.plan.seed,
+            started_at: utc::rfc3339(self.began),
+            generator_cpu_cores: self.generator_cpu_s.max(0.0) / seconds,
+            cluster_cpu_cores: self.cluster_cpu_s.max(0.0) / seconds,
+            audit: self.audit.clone(),
+            verdict: self.verdict.into(),
+            steady: "not judged: faults".into(),
+            ..counts.run_row(op, seconds)
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! After the faults: waits until all replicas have caught up, and then reads every room and every inbox
+//! completely from every replica.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use telegraft_history::{Completion, Consistency, Op};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use super::journal::Journal;
+use super::pages::{self, Answer};
+use super::{ReadError, RunFailure};
+use crate::driver::telegraft::call::{Caller, Request};
+use crate::driver::telegraft::connections::Connections;
+use crate::driver::telegraft::inspector::{Inspector, leader};
+use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
+use crate::driver::{Limits, Tries};
+
+/// How long the replicas may take to catch up. One that was down may have to replay the whole run.
+pub(super) const HEAL: Duration = Duration::from_secs(60);
+/// How often the replicas are polled.
+const POLL: Duration = Duration::from_millis(50);
+/// The time limits for reading a page. The replicas have nothing else to do.
+const ANSWER: Limits = Limits {
+    operation: Duration::from_secs(20),
+    attempt: Duration::from_secs(20),
+};
+/// The number of messages on a page of small messages.
+const PAGE: u32 = 500;
+/// The number of messages on a page of large messages.
+const LARGE_PAGE: u32 = 50;
+
+/// Waits until there is a leader and all replicas have applied its whole log. Returns the last index.
+///
+/// # Errors
+/// When that takes longer than [`HEAL`]. The error has the state of each replica.
+pub(super) async fn settled(inspector: &Inspector, replicas: usize) -> Result<u64, RunFailure> {
+    let deadline = Instant::now() + HEAL;
+    let mut before = None;
+    loop {
+        let view = inspector.statuses().await;
+        let leads = leader(&view);
+        let last = view.values().map(|status| status.last_index).max();
+        let caught_up = leads.is_some()
+            && view.len() == replicas
+            && view
+                .values()
+                .all(|status| Some(status.applied_index) == last);
+        // Require this twice with the same index: a write may still be in a mailbox and in no log.
+        if let Some(last) = last.filter(|_| caught_up && before == last) {
+            return Ok(last);
+        }
+        before = last.filter(|_| caught_up);
+        if Instant::now() >= deadline {
+            let each = (1..=replicas as u64).map(|id| match view.get(&id) {
+                Some(status) => format!(
+                    "replica {id} is {} in term {} and has applied {} of {}",
+                    status.role, status.term, status.applied_index, status.last_index
+                ),
+                None => format!("replica {id} does not answer"),
+            });
+            return Err(RunFailure::NotHealed {
+                limit: HEAL,
+                replicas: each.collect::<Vec<_>>().join("; "),
+            });
+        }
+        sleep(POLL).await;
+    }
+}
+
+/// Reads all rooms and inboxes from all replicas.
+#[derive(Clone, Debug)]
+pub(super) struct Readers {
+    pub(super) connections: Connections,
+    pub(super) routes: Arc<Routes>,
+    pub(super) journal: Arc<Journal>,
+    pub(super) nonce: String,
+    /// The ids of the rooms with small messages.
+    pub(super) rooms: Vec<u64>,
+    /// The id of the room with large messages.
+    pub(super) ballast: u64,
+    /// The ids of the users whose inboxes are read.
+    pub(super) users: Vec<u64>,
+}
+
+impl Readers {
+    /// Reads every room and every inbox from every replica, page by page, and the digests at `index`.
+    /// Writes all answers into the history.
+    ///
+    /// # Errors
+    /// When a replica does not answer.
+    pub(super) async fn read_all(
+        &self,
+        inspector: &Inspector,
+        index: u64,
+    ) -> Result<(), RunFailure> {
+        let mut tasks = JoinSet::new();
+        for place in 0..self.routes.count() {
+            for consistency in [Consistency::Local, Consistency::Linearizable] {
+                let readers = self.clone();
+                tasks.spawn(async move { readers.one(place, consistency, index).await });
+            }
+        }
+        while let Some(read) = tasks.join_next().await {
+            read.map_err(|source| RunFailure::Task {
+                task: "reading everything",
+                source,
+            })??;
+        }
+        let ids: Vec<u64> = (1..=self.routes.count() as u64).collect();
+        let digests = inspector.digests(ids.clone(), index).await;
+        for (id, answer) in &digests {
+            self.journal.digest(*id, answer.index, &answer.digest);
+        }
+        match ids.iter().find(|id| !digests.contains_key(id)) {
+            Some(id) => Err(RunFailure::NoDigest {
+                replica: *id,
+                index,
+            }),
+            None => Ok(()),
+        }
+    }
+
+    /// Reads every room from one replica, and its part of the inboxes.
+    async fn one(
+        &self,
+        place: ReplicaIndex,
+        consistency: Consistency,
+        min_index: u64,
+    ) -> Result<(), RunFailure> {
+        let mut caller = Caller::new(self.connections.clone(), Arc::clone(&self.routes), place);
+        caller.limits = ANSWER;
+        let reader = Reader {
+            readers: self,
+            process: self.journal.process(),
+            caller,
+            place,
+            consistency,
+        };
+        let rooms = self.rooms.iter().map(|room| (*room, PAGE));
+        for (room, limit) in rooms.chain([(self.ballast, LARGE_PAGE)]) {
+            reader.room(room, limit, min_index).await?;
+        }
+        for (nth, user) in self.users.iter().enumerate() {
+            // An inbox repeats the messages of rooms for each member. So a linearizable read from one
+            // replica is enough, and local reads are made from all replicas.
+            if consistency == Consistency::Local || nth % self.routes.count() == place {
+                reader.inbox(*user).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Reads from one replica with one consistency, as one process of the history.
+struct Reader<'a> {
+    readers: &'a Readers,
+    process: u64,
+    caller: Caller,
+    place: ReplicaIndex,
+    consistency: Consistency,
+}
+
+impl Reader<'_> {
+    /// Reads a room page by page.
+    async fn room(&self, room: u64, limit: u32, min_index: u64) -> Result<(), RunFailure> {
+        let mut after = 0;
+        loop {
+            let op = Op::Read {
+                room,
+                after,
+                limit,
+                consistency: self.consistency,
+                replica: self.place as u64 + 1,
+                min_index,
+            };
+            let path = pages::read_path(room, after, limit, self.consistency, min_index);
+            let next = match self.ask(&op, &path, pages::read).await? {
+                Answer::Completed(Completion::Read { values, .. })
+                    if values.len() == limit as usize =>
+                {
+                    values.last().map_or(after, |(seq, _)| *seq)
+                }
+                Answer::Dropped { through } => through,
+                // A page that is not full is the last one.
+                Answer::Completed(_) => after,
+            };
+            if next <= after {
+                return Ok(());
+            }
+            after = next;
+        }
+    }
+
+    /// Reads an inbox page by page.
+    async fn inbox(&self, user: u64) -> Result<(), RunFailure> {
+        let mut after = 0;
+        loop {
+            let op = Op::Inbox {
+                user,
+                after,
+                limit: PAGE,
+                consistency: self.consistency,
+                replica: self.place as u64 + 1,
+            };
+            let path = pages::inbox_path(user, after, PAGE, self.consistency);
+            let page = self.ask(&op, &path, pages::inbox).await?;
+            match page {
+                Answer::Dropped { through } if through > after => after = through,
+                Answer::Completed(Completion::Inbox { values, cursor, .. })
+                    if values.len() == PAGE as usize && cursor > after =>
+                {
+                    after = cursor;
+                }
+                _ => return Ok(()),
+            }
+        }
+    }
+
+    /// Reads one page and writes the operation into the history.
+    async fn ask(
+        &self,
+        op: &Op,
+        path: &str,
+        parse: impl Fn(&Bytes, &str) -> Result<Completion, ReadError>,
+    ) -> Result<Answer, RunFailure> {
+        let Readers { journal, nonce, .. } = self.readers;
+        let request = Request::get(path);
+        journal.invoke(self.process, op);
+        let answer = self
+            .caller
+            .try_once(&request, self.place, &mut Tries::default())
+            .await;
+        if let Some(through) = answer.as_ref().err().and_then(pages::dropped_through) {
+            journal.dropped(self.process, op, through);
+            return Ok(Answer::Dropped { through });
+        }
+        let answer = answer.map_err(|refusal| ReadError::Request(refusal.failed));
+        let page = answer.and_then(|bytes| parse(&bytes, nonce));
+        journal.complete(self.process, op, page.as_ref().unwrap_or(&Completion::Fail));
+        page.map(Answer::Completed)
+            .map_err(|reason| RunFailure::Read {
+                replica: self.place as u64 + 1,
+                path: path.to_owned(),
+                reason,
+            })
+    }
+}

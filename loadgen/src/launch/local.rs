@@ -1,0 +1,133 @@
+//! Clusters on this machine.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::PathBuf;
+
+use telegraft_cluster::local::{
+    Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica, cpu_seconds,
+};
+use telegraft_cluster::raft::NodeId;
+
+use super::keep::keep;
+use super::{Launcher, Launching, together};
+
+/// Starts a cluster, and waits until it serves. From then on, all links have `delay`.
+///
+/// # Errors
+/// When a replica cannot be started, or no leader serves in time.
+pub(crate) async fn start(
+    options: LocalOptions,
+    extras: Extras,
+    delay: LinkFault,
+) -> Result<Box<dyn Launcher>, LocalError> {
+    let vanishing_data = options.disk.map(|_| options.data_dir.clone());
+    let mut local = Local {
+        cluster: LocalCluster::start_with(options, extras).await?,
+        delay,
+        vanishing_data,
+        cpu_s: BTreeMap::new(),
+    };
+    if delay != LinkFault::default() {
+        let ids: Vec<NodeId> = local.replicas().iter().map(|each| each.id).collect();
+        for from in &ids {
+            for to in ids.iter().filter(|to| *to != from) {
+                local.set_link(*from, *to, LinkFault::default())?;
+            }
+        }
+    }
+    Ok(Box::new(local))
+}
+
+struct Local {
+    cluster: LocalCluster,
+    delay: LinkFault,
+    /// The directory of the replicas' data, if their disks vanish with the cluster.
+    vanishing_data: Option<PathBuf>,
+    /// The processor time of each process when it was last read, in seconds, by process id.
+    cpu_s: BTreeMap<u32, f64>,
+}
+
+impl Launcher for Local {
+    fn replicas(&self) -> Vec<Replica> {
+        self.cluster.replicas()
+    }
+
+    fn kill(&mut self, id: NodeId) -> Launching<'_> {
+        self.cpu_s();
+        Box::pin(self.cluster.kill(id))
+    }
+
+    fn terminate(&mut self, id: NodeId) -> Launching<'_> {
+        self.cpu_s();
+        Box::pin(self.cluster.terminate(id))
+    }
+
+    fn restart(&mut self, id: NodeId) -> Launching<'_> {
+        Box::pin(self.cluster.restart(id))
+    }
+
+    fn pause(&mut self, id: NodeId) -> Launching<'_> {
+        Box::pin(self.cluster.pause(id))
+    }
+
+    fn resume(&mut self, id: NodeId) -> Launching<'_> {
+        Box::pin(self.cluster.resume(id))
+    }
+
+    fn add(&mut self) -> Result<Replica, LocalError> {
+        self.cluster.add()
+    }
+
+    fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError> {
+        self.cluster.set_link(from, to, together(self.delay, fault))
+    }
+
+    fn link_counts(&self) -> Result<LinkCounts, LocalError> {
+        self.cluster.link_counts()
+    }
+
+    fn counts_cuts(&self) -> bool {
+        self.cluster.counts_cuts()
+    }
+
+    fn carried_bytes(&self) -> u64 {
+        self.cluster.carried_bytes()
+    }
+
+    fn set_disk_full(&mut self, id: NodeId, is_full: bool) -> Result<(), LocalError> {
+        if is_full {
+            self.cluster.fill_disk(id)
+        } else {
+            self.cluster.free_disk(id)
+        }
+    }
+
+    fn ended(&self) -> Vec<(NodeId, String)> {
+        self.cluster.ended()
+    }
+
+    fn cpu_s(&mut self) -> f64 {
+        for replica in self.cluster.replicas() {
+            if let Ok(seconds) = cpu_seconds(replica.pid) {
+                self.cpu_s.insert(replica.pid, seconds);
+            }
+        }
+        self.cpu_s.values().sum()
+    }
+
+    fn keep_data(&self) -> io::Result<()> {
+        match &self.vanishing_data {
+            Some(data_dir) => keep(data_dir, self.replicas().len()),
+            None => Ok(()),
+        }
+    }
+
+    fn stop(self: Box<Self>) -> Launching<'static> {
+        self.cluster.stop()
+    }
+
+    fn kill_all(self: Box<Self>) -> Launching<'static> {
+        self.cluster.kill_all()
+    }
+}

@@ -1,0 +1,89 @@
+//! The processes of a cluster, and their links. Nothing outside this module knows where a replica runs, or its process id.
+
+mod keep;
+pub(crate) mod local;
+
+use std::io;
+
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::local::{LinkCounts, LinkFault, LocalError, Replica};
+use telegraft_cluster::raft::NodeId;
+
+/// A step that takes time.
+pub(crate) type Launching<'a> = BoxFuture<'a, Result<(), LocalError>>;
+
+/// Controls a cluster that it has started. Dropping it kills all processes.
+pub(crate) trait Launcher: Send + Sync {
+    /// Returns all replicas in the order of their ids, also those that do not run.
+    fn replicas(&self) -> Vec<Replica>;
+
+    /// Returns the addresses of all replicas.
+    fn urls(&self) -> Vec<String> {
+        self.replicas().into_iter().map(|each| each.url).collect()
+    }
+
+    /// Sends SIGKILL, and waits until the process is gone.
+    fn kill(&mut self, id: NodeId) -> Launching<'_>;
+
+    /// Sends SIGTERM, and waits until the process is gone. It fails if the process does not end cleanly.
+    fn terminate(&mut self, id: NodeId) -> Launching<'_>;
+
+    /// Starts a replica again. It does not serve yet.
+    fn restart(&mut self, id: NodeId) -> Launching<'_>;
+
+    /// Sends SIGSTOP.
+    fn pause(&mut self, id: NodeId) -> Launching<'_>;
+
+    /// Sends SIGCONT.
+    fn resume(&mut self, id: NodeId) -> Launching<'_>;
+
+    /// Starts a new replica, which is no member yet.
+    fn add(&mut self) -> Result<Replica, LocalError>;
+
+    /// Sets the fault of a link. It adds to the delay that all links of the cluster have.
+    fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError>;
+
+    /// Returns what the links have done so far.
+    fn link_counts(&self) -> Result<LinkCounts, LocalError>;
+
+    /// Whether [`link_counts`](Self::link_counts) shows the effect of cuts.
+    fn counts_cuts(&self) -> bool;
+
+    /// Returns the bytes that have passed through byte proxies.
+    fn carried_bytes(&self) -> u64;
+
+    /// Fills a replica's disk, or frees it.
+    fn set_disk_full(&mut self, id: NodeId, is_full: bool) -> Result<(), LocalError>;
+
+    /// Returns the replicas that have ended by themselves, each with its exit status and the end of its log.
+    fn ended(&self) -> Vec<(NodeId, String)>;
+
+    /// Returns the processor time of all processes so far, in seconds. One that has ended by itself counts until the
+    /// last call before that.
+    fn cpu_s(&mut self) -> f64;
+
+    /// Copies the replicas' data to a place where it outlives the cluster, unless it is in one.
+    fn keep_data(&self) -> io::Result<()>;
+
+    /// Ends all replicas with SIGTERM. It fails if one does not end cleanly.
+    fn stop(self: Box<Self>) -> Launching<'static>;
+
+    /// Kills all replicas. This is quicker, because no leader looks for a successor.
+    fn kill_all(self: Box<Self>) -> Launching<'static>;
+}
+
+/// Combines two faults of the same link.
+pub(crate) fn together(one: LinkFault, other: LinkFault) -> LinkFault {
+    LinkFault {
+        cut: one.cut.or(other.cut),
+        delay: one.delay + other.delay,
+        jitter: one.jitter + other.jitter,
+        bytes_per_s: match (one.bytes_per_s, other.bytes_per_s) {
+            (Some(one), Some(other)) => Some(one.min(other)),
+            (one, other) => one.or(other),
+        },
+        loss: one.loss.max(other.loss),
+        duplicate: one.duplicate.max(other.duplicate),
+        reorder: one.reorder.max(other.reorder),
+    }
+}

@@ -1,0 +1,203 @@
+//! Errors of recordings.
+
+use std::path::{Path, PathBuf};
+use std::{fmt, io};
+
+use super::columns::{COLUMNS, UnknownOperation};
+use super::layout::LayoutError;
+use super::time::TimeError;
+use super::{MAX_LINES, MAX_NAME_BYTES, MAX_NAMES};
+use crate::csv_reader::{Cause, Failure};
+use crate::workload::printable;
+
+/// An error in reading a recording.
+#[derive(Debug)]
+pub enum TraceError {
+    /// The file cannot be read.
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
+    /// A line is wrong.
+    Line {
+        /// The file.
+        path: PathBuf,
+        /// The number of the line at which the record starts, from 1.
+        line: u64,
+        /// The column, if the error is in one that Telegraft writes. `reason` names any other one.
+        column: Option<&'static str>,
+        /// What is wrong, and what is allowed.
+        reason: String,
+    },
+}
+
+impl fmt::Display for TraceError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            TraceError::Io { path, source } => {
+                write!(f, "cannot read {}: {source}", path.display())
+            }
+            TraceError::Line {
+                path,
+                line,
+                column,
+                reason,
+            } => {
+                write!(f, "{}:{line}: ", path.display())?;
+                if let Some(column) = column {
+                    write!(f, "column {column}: ")?;
+                }
+                f.write_str(reason)
+            }
+        }
+    }
+}
+
+impl std::error::Error for TraceError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            TraceError::Io { source, .. } => Some(source),
+            TraceError::Line { .. } => None,
+        }
+    }
+}
+
+/// A [`TraceError`] without the file's path.
+#[derive(Debug)]
+pub(super) enum ParseError {
+    Io(io::Error),
+    /// The line with this number is wrong.
+    Line(u64, LineError),
+}
+
+impl From<Failure> for ParseError {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Io(error) => ParseError::Io(error),
+            Failure::Line(line, wrong) => ParseError::Line(line, wrong.cause.into()),
+        }
+    }
+}
+
+impl ParseError {
+    pub(super) fn in_file(self, path: &Path) -> TraceError {
+        let path = path.to_owned();
+        let (line, error) = match self {
+            ParseError::Io(source) => return TraceError::Io { path, source },
+            ParseError::Line(line, error) => (line, error),
+        };
+        let (column, reason) = match &error {
+            LineError::Field(name, cause) if COLUMNS.contains(&name.as_str()) => (
+                COLUMNS.into_iter().find(|own| own == name),
+                cause.to_string(),
+            ),
+            _ => (None, error.to_string()),
+        };
+        TraceError::Line {
+            path,
+            line,
+            column,
+            reason,
+        }
+    }
+}
+
+/// What is wrong with a line.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LineError {
+    #[error(transparent)]
+    Csv(#[from] Cause),
+    #[error(transparent)]
+    Layout(#[from] LayoutError),
+    /// A value in the column with this name is wrong.
+    #[error("column {name}: {1}", name = printable(.0))]
+    Field(String, FieldError),
+    #[error("a recording has at most {0} lines")]
+    TooManyLines(u64),
+    #[error("there are no lines below the head of the file")]
+    NoLines,
+    #[error("no row has a user: name another column with --columns user=NAME")]
+    NoUsers,
+}
+
+/// A field whose value a recording does not allow.
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub(super) enum FieldError {
+    #[error(transparent)]
+    Number(#[from] Cause),
+    #[error(transparent)]
+    Time(#[from] TimeError),
+    #[error(transparent)]
+    Operation(#[from] UnknownOperation),
+    #[error("it is empty: sends, reads and joins have a room")]
+    NoRoom,
+    #[error("it has {0} bytes, and a name has at most {MAX_NAME_BYTES} (is a quote left open?)")]
+    LongName(usize),
+    #[error("there are more than {MAX_NAMES} of them")]
+    TooManyNames,
+    #[error("{size} is out of range: {what} from {min} to {max}, or it is left empty")]
+    SizeOutOfRange {
+        size: u64,
+        /// What the size counts.
+        what: &'static str,
+        min: u32,
+        max: u32,
+    },
+}
+
+/// An error in recording a load.
+#[derive(Debug, thiserror::Error)]
+pub enum RecordError {
+    /// A file operation failed.
+    #[error("cannot {action} {}: {source}", path.display())]
+    Io {
+        /// The operation, as `write`.
+        action: &'static str,
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
+    /// The disk was too slow for the load, so operations are missing.
+    #[error(
+        "{lost} of {steps} operations were not recorded, because the disk was slower than the \
+         load; a recording with holes is none, so {} was not written",
+        path.display()
+    )]
+    Lost {
+        /// The recording.
+        path: PathBuf,
+        /// The number of missing operations.
+        lost: u64,
+        /// The number of all operations.
+        steps: u64,
+    },
+    /// There are more operations than [`Trace::read`](super::Trace::read) accepts.
+    #[error("more than {MAX_LINES} operations were to be recorded in {}", path.display())]
+    TooMany {
+        /// The recording.
+        path: PathBuf,
+    },
+    /// There is no operation to record. [`Trace::read`](super::Trace::read) refuses a file without lines.
+    #[error("no operation was recorded, so {} was not written", path.display())]
+    Nothing {
+        /// The recording.
+        path: PathBuf,
+    },
+}
+
+impl RecordError {
+    /// Returns a function that adds the failed action and the path to an I/O error.
+    pub(super) fn io<'a>(
+        action: &'static str,
+        path: &'a Path,
+    ) -> impl FnOnce(io::Error) -> RecordError + 'a {
+        move |source| RecordError::Io {
+            action,
+            path: path.to_owned(),
+            source,
+        }
+    }
+}

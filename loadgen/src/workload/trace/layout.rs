@@ -1,0 +1,256 @@
+//! Finds the meaning of a file's columns from their names.
+
+use std::fmt::Write as _;
+
+use strum::EnumCount as _;
+
+use super::columns::COLUMNS;
+use super::error::{FieldError, LineError};
+use super::{Columns, Meaning};
+use crate::csv_reader::{Row, normal_name, shown};
+use crate::workload::printable;
+
+/// The names that each meaning usually has.
+const USUAL_NAMES: [(Meaning, &[&str]); Meaning::COUNT] = [
+    (Meaning::Offset, &["offset"]),
+    (Meaning::Time, &["timestamp", "time", "date", "sent", "ts"]),
+    (Meaning::Date, &["date"]),
+    (Meaning::User, &["user", "author", "username"]),
+    (Meaning::Operation, &["operation"]),
+    (Meaning::Room, &["room", "channel"]),
+    (Meaning::Size, &["size"]),
+    (Meaning::Text, &["text", "body", "message"]),
+];
+
+/// The most column names in a message.
+const MAX_LISTED: usize = 40;
+
+/// The meaning of a file's columns.
+#[derive(Debug)]
+pub(super) struct Layout {
+    /// The names of all columns, as the file spells them.
+    names: Vec<String>,
+    /// The position of the column for each meaning.
+    places: [Option<usize>; Meaning::COUNT],
+    /// Whether the file has the five columns that Telegraft writes. Spaces then belong to a name.
+    pub(super) is_recording: bool,
+}
+
+/// All that is wrong with the column names, so that one command can mend it.
+#[derive(Debug, thiserror::Error)]
+#[error("{}. The columns are: {names}", sentences(problems))]
+pub(super) struct LayoutError {
+    problems: Vec<ColumnProblem>,
+    names: String,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum ColumnProblem {
+    #[error("no column has the {0}: name it with --columns {0}=NAME")]
+    Missing(Meaning),
+    #[error("there is no column {1:?} for the {0}")]
+    Unknown(Meaning, String),
+    #[error("there are two columns {0:?}: rename one")]
+    SameName(String),
+    #[error(
+        "both {1:?} and {2:?} could be the {0}: choose one, as with --columns {0}={name}",
+        name = normal_name(.1)
+    )]
+    TwoCandidates(Meaning, String, String),
+}
+
+fn sentences(problems: &[ColumnProblem]) -> String {
+    let texts: Vec<String> = problems.iter().map(ToString::to_string).collect();
+    texts.join("; ")
+}
+
+/// Lists names from a file for a message.
+fn listed<'a>(names: impl Iterator<Item = &'a String>) -> String {
+    let names: Vec<&String> = names.filter(|name| !name.is_empty()).collect();
+    let first = names.iter().take(MAX_LISTED);
+    let first: Vec<String> = first.map(|name| printable(&shown(name))).collect();
+    let mut text = first.join(", ");
+    if names.len() > MAX_LISTED {
+        write!(text, " and {} more", names.len() - MAX_LISTED).expect("a string takes it");
+    }
+    text
+}
+
+/// Returns the names by which the line with the column names is recognized.
+pub(super) fn known_names(chosen: &Columns) -> Vec<String> {
+    let usual = USUAL_NAMES
+        .iter()
+        .flat_map(|(_, names)| names.iter().copied());
+    let chosen = chosen.0.values().map(String::as_str);
+    let names = usual.chain(chosen).filter(|name| !name.is_empty());
+    let mut names: Vec<String> = names.map(normal_name).collect();
+    names.sort();
+    names.dedup();
+    names
+}
+
+impl Layout {
+    /// Gives meanings to the columns with these `names`. The `chosen` names win over the usual ones.
+    ///
+    /// # Errors
+    /// There is no column for the time or the user, a chosen one is missing, or a meaning has two candidates.
+    pub(super) fn find(names: &[String], chosen: &Columns) -> Result<Layout, LayoutError> {
+        let normal: Vec<String> = names.iter().map(|name| normal_name(name)).collect();
+        let search = Search {
+            names,
+            normal: &normal,
+            chosen,
+            has_own_columns: COLUMNS
+                .iter()
+                .all(|own| normal.iter().any(|name| name == own)),
+        };
+        let mut layout = Layout {
+            names: names.to_vec(),
+            places: [None; Meaning::COUNT],
+            is_recording: false,
+        };
+        let mut problems = Vec::new();
+        for (meaning, usual) in USUAL_NAMES {
+            if !search.is_chosen(meaning) && search.is_superseded(meaning, &layout) {
+                continue;
+            }
+            let required = matches!(meaning, Meaning::Time | Meaning::User);
+            match search.place(meaning, usual) {
+                Ok(None) if required && !search.is_superseded(meaning, &layout) => {
+                    problems.push(ColumnProblem::Missing(meaning));
+                }
+                Ok(place) => layout.places[meaning as usize] = place,
+                Err(problem) => problems.push(problem),
+            }
+        }
+        if !problems.is_empty() {
+            let names = listed(names.iter());
+            return Err(LayoutError { problems, names });
+        }
+        layout.is_recording = search.has_own_columns && layout.place(Meaning::Room).is_some();
+        Ok(layout)
+    }
+
+    /// Returns the name of a column that looks like a time, if `offset` is used in its place.
+    pub(super) fn superseded_time(&self) -> Option<&str> {
+        self.place(Meaning::Offset)?;
+        let (_, usual) = USUAL_NAMES.iter().find(|(of, _)| *of == Meaning::Time)?;
+        let mut names = self.names.iter().map(String::as_str);
+        names.find(|name| usual.contains(&normal_name(name).as_str()))
+    }
+
+    /// Whether a field of the row has a line that looks like a row itself. A message that begins with a quote then has
+    /// swallowed the rows up to the next quote.
+    pub(super) fn hides_rows(&self, row: &Row<'_>) -> bool {
+        let time = self.place(Meaning::Offset).or(self.place(Meaning::Time));
+        let is_row = |line: &str| {
+            ['\t', ',', ';'].into_iter().any(|separator| {
+                let time = time.and_then(|at| line.split(separator).nth(at));
+                line.split(separator).count() == self.names.len()
+                    && time.is_some_and(|time| time.starts_with(|c: char| c.is_ascii_digit()))
+            })
+        };
+        (0..self.names.len()).any(|at| row.text(at).lines().skip(1).any(is_row))
+    }
+
+    /// Returns the position of the column with a meaning, if there is one.
+    pub(super) fn place(&self, meaning: Meaning) -> Option<usize> {
+        self.places[meaning as usize]
+    }
+
+    /// Returns a function that adds the column's name to an error in a value.
+    pub(super) fn error_in(&self, meaning: Meaning) -> impl Fn(FieldError) -> LineError {
+        move |error| {
+            let name = self.place(meaning).map(|at| shown(&self.names[at]));
+            LineError::Field(name.unwrap_or_else(|| meaning.to_string()), error)
+        }
+    }
+
+    /// Lists the columns that are read, in the form of `--columns`.
+    pub(super) fn used(&self) -> String {
+        let pairs = USUAL_NAMES.iter().filter_map(|(meaning, _)| {
+            let name = &self.names[self.place(*meaning)?];
+            Some(format!("{meaning}={}", printable(&shown(name))))
+        });
+        pairs.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Lists the columns that are not read.
+    pub(super) fn ignored(&self) -> String {
+        let unused = (0..self.names.len()).filter(|at| !self.places.contains(&Some(*at)));
+        listed(unused.map(|at| &self.names[at]))
+    }
+}
+
+/// The search for the column of each meaning.
+struct Search<'a> {
+    names: &'a [String],
+    /// The names as they are compared.
+    normal: &'a [String],
+    chosen: &'a Columns,
+    has_own_columns: bool,
+}
+
+impl Search<'_> {
+    fn is_chosen(&self, meaning: Meaning) -> bool {
+        self.chosen
+            .0
+            .get(&meaning)
+            .is_some_and(|name| !name.is_empty())
+    }
+
+    /// Whether another column makes the one with this meaning unnecessary. `layout` has the meanings that
+    /// come before it in [`USUAL_NAMES`].
+    fn is_superseded(&self, meaning: Meaning, layout: &Layout) -> bool {
+        let time = layout.place(Meaning::Time);
+        match meaning {
+            Meaning::Offset => self.is_chosen(Meaning::Time),
+            Meaning::Time => layout.place(Meaning::Offset).is_some(),
+            Meaning::Date => time.is_none_or(|at| self.normal[at] == "date"),
+            Meaning::Size => self.is_chosen(Meaning::Text),
+            Meaning::Text => layout.place(Meaning::Size).is_some(),
+            Meaning::User | Meaning::Operation | Meaning::Room => false,
+        }
+    }
+
+    /// Returns the position of the only column that can have a meaning.
+    fn place(&self, meaning: Meaning, usual: &[&str]) -> Result<Option<usize>, ColumnProblem> {
+        let mut found: Vec<usize> = (0..self.names.len()).collect();
+        match self.chosen.0.get(&meaning) {
+            Some(name) if name.is_empty() => return Ok(None),
+            Some(name) => {
+                let wanted = normal_name(name);
+                found.retain(|at| self.normal[*at] == wanted);
+                if found.is_empty() {
+                    return Err(ColumnProblem::Unknown(meaning, name.clone()));
+                }
+            }
+            None => found.retain(|at| self.is_candidate(&self.normal[*at], meaning, usual)),
+        }
+        let name = |at: usize| shown(&self.names[at]);
+        match found[..] {
+            [one, other, ..] if self.normal[one] == self.normal[other] => {
+                Err(ColumnProblem::SameName(name(one)))
+            }
+            [one, other, ..] => Err(ColumnProblem::TwoCandidates(
+                meaning,
+                name(one),
+                name(other),
+            )),
+            _ => Ok(found.first().copied()),
+        }
+    }
+
+    fn is_candidate(&self, name: &str, meaning: Meaning, usual: &[&str]) -> bool {
+        if !usual.contains(&name) || self.chosen.0.values().any(|it| normal_name(it) == name) {
+            return false;
+        }
+        match meaning {
+            // `date` beside `time` is the other half of that time.
+            Meaning::Time => name != "date" || !self.normal.iter().any(|other| other == "time"),
+            // Whatever else a recording has, its own names win.
+            Meaning::User | Meaning::Room => !self.has_own_columns || COLUMNS.contains(&name),
+            _ => true,
+        }
+    }
+}

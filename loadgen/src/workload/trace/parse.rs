@@ -1,0 +1,246 @@
+//! Reading of recordings: rows become steps, and names become numbers.
+
+use std::collections::HashMap;
+use std::io::{self, Read};
+
+use xxhash_rust::xxh3::Xxh3;
+
+use super::error::{FieldError, LineError, ParseError};
+use super::layout::{self, Layout};
+use super::row::Values;
+use super::time::Clock;
+use super::{
+    MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
+};
+use crate::csv_reader::{self, Row};
+use crate::workload::body::MIN_BYTES;
+use crate::workload::plan::{Kind, NO_ROOM, Step};
+
+/// The name of the room for messages that have none.
+const UNNAMED_ROOM: &str = "(no room)";
+
+/// Reads a file of at most `max_lines` operations. Sends without a size get `send_bytes`.
+pub(super) fn parse(
+    input: impl Read,
+    selection: &Selection,
+    send_bytes: u32,
+    max_lines: u64,
+) -> Result<(Trace, Understood), ParseError> {
+    let mut input = Hashing {
+        input,
+        hash: Xxh3::new(),
+    };
+    let known = layout::known_names(&selection.columns);
+    let known: Vec<&str> = known.iter().map(String::as_str).collect();
+    let mut sheet = csv_reader::open_any(&mut input, &known)?;
+    let (head_line, names) = sheet.head();
+    let layout = Layout::find(names, &selection.columns)
+        .map_err(|error| ParseError::Line(head_line, error.into()))?;
+    let mut rows = Rows {
+        understood: Understood::new(layout, send_bytes),
+        clock: None,
+        users: Names::default(),
+        rooms: Names::default(),
+        steps: Vec::new(),
+    };
+    while let Some((line, row)) = sheet.next().map_err(ParseError::Io)? {
+        let row = row.map_err(|wrong| wrong.cause.into());
+        let added = row.and_then(|row| rows.add(&row, line, max_lines));
+        added.map_err(|error| ParseError::Line(line, error))?;
+    }
+    drop(sheet);
+    rows.finish(selection, input.hash.digest())
+        .map_err(|error| ParseError::Line(head_line, error))
+}
+
+/// The rows so far.
+struct Rows {
+    understood: Understood,
+    /// The clock of the first row. All others must have the same.
+    clock: Option<Clock>,
+    users: Names,
+    rooms: Names,
+    /// The operations, with the times and sizes that the file has.
+    steps: Vec<Step>,
+}
+
+impl Rows {
+    fn add(&mut self, row: &Row<'_>, line: u64, max_lines: u64) -> Result<(), LineError> {
+        row.check_width()?;
+        let understood = &mut self.understood;
+        let layout = &understood.layout;
+        understood.may_be_cut_off = layout.is_recording && row.lacks_line_break();
+        if !layout.is_recording && layout.hides_rows(row) {
+            understood.hides_rows.get_or_insert(line);
+        }
+        let values = Values { row, layout };
+        let Some(user) = values.name(Meaning::User) else {
+            understood.without_user.add(line);
+            return Ok(());
+        };
+        if self.steps.len() as u64 == max_lines {
+            return Err(LineError::TooManyLines(max_lines));
+        }
+        let due_ns = values.time_ns(&mut self.clock)?;
+        let user = self
+            .users
+            .number(user)
+            .map_err(layout.error_in(Meaning::User))?;
+        let (kind, latest) = values.operation()?;
+        let room = match (kind, values.name(Meaning::Room)) {
+            (Kind::Inbox | Kind::CreateRoom, _) => Ok(NO_ROOM),
+            (_, Some(room)) => self.rooms.number(room),
+            (_, None) if layout.is_recording => Err(FieldError::NoRoom),
+            (_, None) => {
+                understood.without_room.add(line);
+                self.rooms.number(UNNAMED_ROOM)
+            }
+        };
+        self.steps.push(Step {
+            due_ns,
+            kind,
+            user,
+            room: room.map_err(layout.error_in(Meaning::Room))?,
+            size: values.size(kind, understood.send_bytes)?,
+            latest,
+        });
+        Ok(())
+    }
+
+    /// Sorts the steps, keeps the selected ones, and fits their times and sizes to a run.
+    fn finish(self, selection: &Selection, hash: u64) -> Result<(Trace, Understood), LineError> {
+        let mut understood = self.understood;
+        let Some(clock) = self.clock else {
+            return Err(match understood.without_user.count {
+                0 => LineError::NoLines,
+                _ => LineError::NoUsers,
+            });
+        };
+        let mut trace = Trace {
+            steps: self.steps,
+            users: self.users.names,
+            rooms: self.rooms.names,
+            raised: 0,
+            hash,
+        };
+        if !trace.steps.is_sorted_by_key(|step| step.due_ns) {
+            trace.steps.sort_by_key(|step| step.due_ns);
+        }
+        understood.note_whole_file(&trace, clock);
+        if let Some(length) = selection.busiest {
+            busiest::keep(&mut trace, length);
+            understood.note_stretch(&trace, length);
+        }
+        // Offsets count from the start of their run, which may be before its first operation.
+        let start_ns = match (clock, selection.busiest) {
+            (Clock::Offset, None) => 0,
+            _ => trace.steps[0].due_ns,
+        };
+        let min = u32::try_from(MIN_BYTES).expect("an id is short");
+        for step in &mut trace.steps {
+            step.due_ns -= start_ns;
+            if step.kind == Kind::Send {
+                trace.raised += u64::from(step.size < min);
+                understood.lowered += usize::from(step.size > MAX_SEND_BYTES);
+                step.size = step.size.clamp(min, MAX_SEND_BYTES);
+            }
+        }
+        trace.steps.shrink_to_fit();
+        Ok((trace, understood))
+    }
+}
+
+/// Names with their numbers, in the order of their first lines.
+#[derive(Default)]
+struct Names {
+    numbers: HashMap<Box<str>, u32>,
+    names: Vec<String>,
+}
+
+impl Names {
+    /// Returns the number of a name. A new name gets the next number.
+    fn number(&mut self, name: &str) -> Result<u32, FieldError> {
+        if let Some(number) = self.numbers.get(name) {
+            return Ok(*number);
+        }
+        if name.len() > MAX_NAME_BYTES {
+            return Err(FieldError::LongName(name.len()));
+        }
+        if self.names.len() == MAX_NAMES {
+            return Err(FieldError::TooManyNames);
+        }
+        let number = u32::try_from(self.names.len()).expect("the bound fits");
+        self.names.push(name.to_owned());
+        self.numbers.insert(name.into(), number);
+        Ok(number)
+    }
+}
+
+/// A reader that hashes the bytes that it passes on.
+struct Hashing<R> {
+    input: R,
+    hash: Xxh3,
+}
+
+impl<R: Read> Read for Hashing<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.input.read(buffer)?;
+        self.hash.update(&buffer[..read]);
+        Ok(read)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::workload::trace::TraceError;
+
+    fn parsed(text: &str, max_lines: u64) -> Result<Trace, TraceError> {
+        let parsed = parse(text.as_bytes(), &Selection::default(), 128, max_lines);
+        let (trace, _) = parsed.map_err(|error| error.in_file(Path::new("chat.csv")))?;
+        Ok(trace)
+    }
+
+    #[test]
+    fn lines_are_bounded() {
+        let text = "offset,user,operation,room,size\n0,a,inbox,,\n1,b,inbox,,\n";
+        assert_eq!(parsed(text, 2).expect("two lines").steps.len(), 2);
+        let error = parsed(text, 1).expect_err("two lines");
+        assert_eq!(
+            error.to_string(),
+            "chat.csv:3: a recording has at most 1 lines"
+        );
+    }
+
+    #[test]
+    fn names_are_bounded() {
+        let mut names = Names::default();
+        for number in 0..MAX_NAMES {
+            names.number(&format!("user-{number}")).expect("a name");
+        }
+        assert_eq!(names.number("user-7"), Ok(7));
+        let more = names.number("one more").expect_err("too many");
+        assert_eq!(more, FieldError::TooManyNames);
+    }
+
+    fn warnings(text: &str) -> Vec<String> {
+        let read = parse(text.as_bytes(), &Selection::default(), 128, 100);
+        read.expect("it can be read").1.warnings()
+    }
+
+    #[test]
+    fn rows_that_a_quote_swallows_are_named() {
+        let start = "time\tuser\troom\ttext\n1772366401\ta\tr\t\"hello\n";
+        assert_eq!(warnings(&format!("{start}second line\"\n")), [""; 0]);
+        let found = warnings(&format!("{start}1772366402\tb\tr\tbye\"\n"));
+        assert!(found[0].starts_with("a quote in line 2 "), "{found:?}");
+    }
+
+    #[test]
+    fn an_offset_that_wins_over_a_time_is_named() {
+        let found = warnings("offset,timestamp,user,room,text\n100,1772366400,a,r,x\n");
+        assert!(found[0].contains("not those in \"timestamp\""), "{found:?}");
+    }
+}

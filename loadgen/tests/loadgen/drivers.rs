@@ -1,0 +1,245 @@
+//! The framework with a driver that it has never seen: a system in memory, whose numbers have gaps.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::http::api::{self, Message};
+use telegraft_cluster::local::LocalOptions;
+use telegraft_loadgen::check::audit::{Expected, Verdict, audit};
+use telegraft_loadgen::driver::{
+    Applied, Driver, Endpoint, Failed, MessageSink, NewMessage, Page, Pool, Populated, Promise,
+    Promises, ReadBackError, Scene, Sent, Session, SetUpError, Tries,
+};
+use telegraft_loadgen::engine::client::{Client, Outcome};
+use telegraft_loadgen::engine::set_up;
+use telegraft_loadgen::engine::world::Checks;
+use telegraft_loadgen::suite::Targets;
+use telegraft_loadgen::workload::plan::{Kind, People, Share, Step};
+use tokio::time::Instant;
+
+use crate::support::{NONCE, workload};
+
+/// What the system does wrong with the fifth message.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Bug {
+    None,
+    Loses,
+    Doubles,
+    Alters,
+    /// It keeps all messages, but reads find none.
+    Lags,
+}
+
+/// The room, the `seq` and the content of each message.
+type Stored = Vec<(u64, u64, Bytes)>;
+
+#[derive(Clone, Debug)]
+struct Memory {
+    bug: Bug,
+    /// The number of sends, and what is left of them.
+    state: Arc<Mutex<(u64, Stored)>>,
+}
+
+impl Driver for Memory {
+    fn description(&self) -> &'static str {
+        "A list in memory"
+    }
+
+    fn promises(&self) -> Promises {
+        Promises::of(&[Promise::Stores, Promise::Order])
+    }
+
+    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
+        None
+    }
+
+    fn configure(&self, _: &mut LocalOptions, _: Option<&Path>) {}
+
+    fn serves<'a>(&self, _: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async { true })
+    }
+
+    fn leader<'a>(&self, _: &'a [String]) -> BoxFuture<'a, Option<usize>> {
+        Box::pin(async { Some(0) })
+    }
+
+    fn populate<'a>(
+        &self,
+        scene: &'a Scene,
+        _: &'a [Endpoint],
+    ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
+        let populated = Populated {
+            users: (1..=scene.people.users() as u64).collect(),
+            rooms: (1..=scene.people.rooms() as u64).collect(),
+            sessions: vec![Box::new(self.clone())],
+        };
+        Box::pin(async { Ok(populated) })
+    }
+
+    fn applied<'a>(&self, _: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
+        let index = self.state.lock().unwrap().0;
+        Box::pin(async move {
+            Ok(Some(Applied {
+                id: None,
+                index,
+                last_index: index,
+            }))
+        })
+    }
+
+    fn read_back<'a>(
+        &self,
+        _: &'a str,
+        rooms: &'a [u64],
+        _: u64,
+        sink: &'a mut dyn MessageSink,
+    ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
+        for (room_id, seq, content) in &self.state.lock().unwrap().1 {
+            let api::NewMessage { author, body } = serde_json::from_slice(content).unwrap();
+            let message = Message {
+                seq: *seq,
+                author,
+                body,
+                sent_at: 0,
+            };
+            sink.message(rooms.iter().position(|id| id == room_id).unwrap(), &message);
+        }
+        Box::pin(async { Ok(None) })
+    }
+}
+
+impl Session for Memory {
+    fn move_to(&mut self, _: &Pool) {}
+
+    fn set_delay(&mut self, _: Duration) {}
+
+    fn send<'a>(
+        &'a mut self,
+        message: NewMessage,
+        _: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<Sent, Failed>> {
+        let (sends, stored) = &mut *self.state.lock().unwrap();
+        *sends += 1;
+        let (room_id, seq, content) = (message.room_id, *sends * 10, message.content);
+        match (self.bug, *sends) {
+            (Bug::Loses, 5) => {}
+            (Bug::Doubles, 5) => {
+                stored.extend([(room_id, seq, content.clone()), (room_id, seq + 1, content)]);
+            }
+            (Bug::Alters, 5) => {
+                let altered = String::from_utf8_lossy(&content).replace("mno", "MNO");
+                stored.push((room_id, seq, altered.into()));
+            }
+            _ => stored.push((room_id, seq, content)),
+        }
+        let index = 0;
+        Box::pin(async move {
+            Ok(Sent {
+                room_id,
+                seq,
+                index,
+            })
+        })
+    }
+
+    fn read<'a>(
+        &'a mut self,
+        page: Page,
+        _: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<Vec<u64>, Failed>> {
+        let stored = self.state.lock().unwrap().1.clone().into_iter();
+        let found = stored.filter(|(room_id, seq, _)| {
+            self.bug != Bug::Lags && *room_id == page.room_id && Some(*seq) > page.after
+        });
+        let seqs = found.map(|(_, seq, _)| seq).take(page.limit).collect();
+        Box::pin(async { Ok(seqs) })
+    }
+
+    fn create_room<'a>(
+        &'a mut self,
+        _: String,
+        _: u64,
+        _: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<u64, Failed>> {
+        panic!("these tests create no room")
+    }
+}
+
+/// Returns a system, and its only client, which has sent four messages to each of three rooms.
+async fn filled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
+    let state = Arc::default();
+    let driver = Box::leak(Box::new(Memory { bug, state }));
+    let scene = Scene {
+        nonce: NONCE.to_owned(),
+        people: Arc::new(People::new(&workload(1).population, 1).unwrap()),
+        connections: 1,
+        consistency: Consistency::Linearizable,
+        targets: Targets::Leader,
+        prefill_bytes: 64,
+        share: Share::WHOLE,
+        all_users: true,
+        deadline: Instant::now(),
+    };
+    let clients = set_up(driver, scene, &[], Checks::Ascending { fresh }).await;
+    (driver, clients.unwrap().remove(0))
+}
+
+async fn audit_of(bug: Bug) -> Verdict {
+    let (driver, client) = filled(bug, true).await;
+    assert_eq!(client.ledger.acknowledged.len(), 12);
+    let expected = Expected {
+        nonce: NONCE.to_owned(),
+        rooms: client.world().rooms.clone(),
+        share: Share::WHOLE,
+        ledgers: vec![client.ledger],
+        gapless: driver.promises().has(Promise::Numbers),
+    };
+    audit(driver, expected, &["memory".to_owned()], 0).await
+}
+
+#[tokio::test]
+async fn a_driver_that_keeps_every_message_passes_the_audit() {
+    assert_eq!(audit_of(Bug::None).await, Verdict::Ok { replicas: 1 });
+}
+
+#[tokio::test]
+async fn a_driver_that_loses_doubles_or_alters_one_message_fails_the_audit() {
+    for (bug, finding) in [
+        (
+            Bug::Loses,
+            "message 4 of client 0 was acknowledged and is lost",
+        ),
+        (Bug::Doubles, "message 4 of client 0 is there twice"),
+        (Bug::Alters, "seq 50 of room 2 was altered"),
+    ] {
+        let verdict = audit_of(bug).await;
+        assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
+        assert!(verdict.text().contains(finding), "{verdict:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_old_answer_is_wrong_only_if_the_system_promises_fresh_ones() {
+    let read = Step {
+        due_ns: 0,
+        kind: Kind::Read,
+        user: 0,
+        room: 0,
+        size: 10,
+        latest: true,
+    };
+    for (bug, fresh, outcome) in [
+        (Bug::None, true, Outcome::Ok),
+        (Bug::Lags, false, Outcome::Ok),
+        (Bug::Lags, true, Outcome::Failed),
+    ] {
+        let (_, mut client) = filled(bug, fresh).await;
+        assert_eq!(client.perform(&read).await, outcome, "{bug:?}, {fresh}");
+        assert_eq!(client.findings.is_empty(), outcome == Outcome::Ok);
+    }
+}
