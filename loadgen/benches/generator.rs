@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use telegraft_loadgen::driver::Tries;
+use telegraft_loadgen::engine::Stop;
 use telegraft_loadgen::engine::client::Outcome;
 use telegraft_loadgen::engine::recorder::{Recorder, Times, Window};
 use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::stop::Stop;
 use telegraft_loadgen::suite::{Overrides, load_workload};
-use telegraft_loadgen::workload::plan::{Kind, Source, Timeline};
+use telegraft_loadgen::workload::plan::{Kind, StepSource, Timeline};
 use telegraft_loadgen::workload::trace::{Recording, Trace};
 use tokio::time::Instant;
 
@@ -65,7 +65,7 @@ fn generator(criterion: &mut Criterion) {
     group.bench_function("replay", |bencher| {
         bencher.iter(|| {
             let trace = Arc::clone(&trace);
-            let timeline = Timeline::new(Source::Recorded { trace, speed: 1.0 }, end_ns);
+            let timeline = Timeline::new(StepSource::Recorded { trace, speed: 1.0 }, end_ns);
             assert_eq!(timeline.count(), OPERATIONS);
         });
     });

@@ -8,10 +8,10 @@ use tokio::time::Instant;
 
 /// Ends a load early. All clones share one state.
 #[derive(Clone, Debug, Default)]
-pub struct Stop(Arc<State>);
+pub struct Stop(Arc<Signal>);
 
 #[derive(Debug, Default)]
-struct State {
+struct Signal {
     /// When the load was stopped: the same time for all threads.
     at: OnceLock<Instant>,
     waiters: Notify,

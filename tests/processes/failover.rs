@@ -291,6 +291,26 @@ async fn a_paused_leader_is_replaced_and_catches_up() {
 }
 
 #[tokio::test]
+async fn a_leader_that_is_cut_off_is_replaced_and_catches_up() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    // Without `for`, the partition ends with the load. The audit then reads all replicas.
+    let partition = "action = \"partition\"\nto = \"leader\"";
+    let (_, results) = bench(dir.path(), &suite(OPEN, partition)).await;
+    assert_eq!(results.only().audited_replicas, Some(3));
+    // Nobody is elected before the shortest election timeout, less the time since the last heartbeat.
+    assert!(outage(&results) >= 400);
+    let events = events(&results);
+    let replica_of = |kind: EventKind| {
+        let found = events.iter().find(|(_, event, ..)| *event == kind);
+        found.unwrap_or_else(|| panic!("no {kind:?}: {events:?}")).2
+    };
+    let cut_off = replica_of(EventKind::Partition);
+    assert_eq!(replica_of(EventKind::Mend), cut_off);
+    assert_ne!(replica_of(EventKind::Leader), cut_off);
+}
+
+#[tokio::test]
 async fn restarting_a_follower_fails_no_operation() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

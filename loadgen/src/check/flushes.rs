@@ -100,7 +100,8 @@ pub(crate) async fn per_write(directory: &Path, client: &mut Client, user: u32) 
 
 /// Returns the flushes that the writes have caused, unless those of the idle time make that uncertain.
 fn caused_by_writes(busy: f64, idle: f64) -> Option<f64> {
-    (idle <= LITTLE_NOISE.max(busy / 3.0)).then(|| (busy - idle).max(0.0))
+    let rounded = ((busy - idle).max(0.0) * 1e3).round() / 1e3;
+    (idle <= LITTLE_NOISE.max(busy / 3.0)).then_some(rounded)
 }
 
 #[cfg(test)]

@@ -228,7 +228,7 @@ fn score_inflation(n: usize, phi: f64) -> f64 {
 }
 
 /// A change from one level to another.
-struct Step {
+struct LevelChange {
     /// The number of values before the change.
     at: usize,
     /// The number of all values.
@@ -243,7 +243,7 @@ struct Step {
     unexplained: f64,
 }
 
-fn step(values: &[f64]) -> Step {
+fn step(values: &[f64]) -> LevelChange {
     let n = values.len();
     let before = running_unexplained(values.iter());
     let after = running_unexplained(values.iter().rev());
@@ -281,7 +281,7 @@ fn step(values: &[f64]) -> Step {
         // This is infinite if there is no noise.
         difference / deviation
     };
-    Step {
+    LevelChange {
         at,
         values: n,
         before,
@@ -291,7 +291,7 @@ fn step(values: &[f64]) -> Step {
     }
 }
 
-impl Step {
+impl LevelChange {
     /// Returns the verdict if the step is significant and large. Each value is the mean of `each`
     /// seconds.
     fn verdict(&self, level: f64, each: usize) -> Option<Steadiness> {

@@ -30,7 +30,7 @@ impl<'de> Deserializer<'de> for Fields<'de> {
     type Error = Wrong;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
-        visitor.visit_seq(Next {
+        visitor.visit_seq(FieldCursor {
             fields: self,
             column: 0,
         })
@@ -43,12 +43,12 @@ impl<'de> Deserializer<'de> for Fields<'de> {
 }
 
 /// Passes on one field after the other.
-struct Next<'de> {
+struct FieldCursor<'de> {
     fields: Fields<'de>,
     column: usize,
 }
 
-impl<'de> SeqAccess<'de> for Next<'de> {
+impl<'de> SeqAccess<'de> for FieldCursor<'de> {
     type Error = Wrong;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(

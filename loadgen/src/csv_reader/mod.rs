@@ -123,14 +123,14 @@ impl<R: Read> Sheet<R> {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<Row<'_>, Wrong>)>> {
+    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Wrong>)>> {
         while let Some((line, read)) = self.records.next()? {
             if let Err(cause) = read {
                 return Ok(Some((line, Err(cause.into()))));
             }
             if !self.records.record().is_blank_from(0) {
                 let (record, head) = (self.records.record(), &self.head);
-                return Ok(Some((line, Ok(Row(Fields { record, head })))));
+                return Ok(Some((line, Ok(RawRow(Fields { record, head })))));
             }
         }
         Ok(None)
@@ -138,9 +138,9 @@ impl<R: Read> Sheet<R> {
 }
 
 /// A row whose values are not parsed yet.
-pub(crate) struct Row<'r>(Fields<'r>);
+pub(crate) struct RawRow<'r>(Fields<'r>);
 
-impl<'r> Row<'r> {
+impl<'r> RawRow<'r> {
     /// Parses the row into the type whose fields are the columns.
     ///
     /// # Errors
@@ -175,7 +175,7 @@ impl<'r> Row<'r> {
         !self.0.record.closed
     }
 
-    /// Whether the file ends within or before a value that [`Row::read`] uses.
+    /// Whether the file ends within or before a value that [`RawRow::read`] uses.
     pub(crate) fn may_be_cut_off(&self) -> bool {
         let Fields { record, head } = self.0;
         let mut places = head.places.iter().filter_map(|(_, place)| *place);

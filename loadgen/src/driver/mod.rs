@@ -63,6 +63,11 @@ pub trait Driver: Debug + Sync {
         None
     }
 
+    /// Whether a follower passes requests to the leader's address for clients. No proxy is on that way.
+    fn forwards_as_client(&self) -> bool {
+        false
+    }
+
     /// Its program; none if that is the `telegraft` binary.
     fn package(&self) -> Option<&'static Package> {
         None

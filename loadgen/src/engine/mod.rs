@@ -24,7 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
-use self::thread::Part;
+use self::thread::ThreadLoad;
 use crate::driver::OPERATION_DEADLINE;
 use crate::engine::client::Client;
 use crate::engine::recorder::{Second, Timing, Window, Writes};
@@ -146,7 +146,7 @@ impl Load {
     }
 
     /// Distributes the load over its threads.
-    fn parts(self) -> Vec<Part> {
+    fn parts(self) -> Vec<ThreadLoad> {
         let threads = self.thread_count();
         let of = u32::try_from(threads).expect("threads are few");
         let mut recording = self.recording.into_iter();
@@ -155,8 +155,8 @@ impl Load {
             Work::Open(timeline) => (Vec::new(), Some(timeline.among(self.clients.len()))),
         };
         plans.resize_with(self.clients.len(), || None);
-        let mut parts: Vec<Part> = (0..of)
-            .map(|nth| Part {
+        let mut parts: Vec<ThreadLoad> = (0..of)
+            .map(|nth| ThreadLoad {
                 clients: Vec::new(),
                 timeline: timeline
                     .as_ref()

@@ -117,7 +117,7 @@ mod tests {
 
     use super::*;
     use crate::workload::draw::Draws;
-    use crate::workload::plan::{NO_ROOM, Source};
+    use crate::workload::plan::{NO_ROOM, StepSource};
     use crate::workload::trace::Trace;
 
     /// Creates a queue with operations that are due at these times: alternately sends and reads, each
@@ -140,7 +140,7 @@ mod tests {
         };
         let trace = Arc::new(trace);
         Queue::new(Timeline::new(
-            Source::Recorded { trace, speed: 1.0 },
+            StepSource::Recorded { trace, speed: 1.0 },
             u64::MAX,
         ))
     }

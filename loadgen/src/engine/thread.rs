@@ -29,7 +29,7 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 const EVENT_INTERVAL: u32 = 16;
 
 /// The part of a load that one thread runs.
-pub(super) struct Part {
+pub(super) struct ThreadLoad {
     /// The clients, in a closed loop each with its plan.
     pub(super) clients: Vec<(Client, Option<ClientPlan>)>,
     /// The operations of an open loop.
@@ -88,7 +88,7 @@ impl Shared {
     }
 }
 
-impl Part {
+impl ThreadLoad {
     /// Runs the part on the current thread.
     pub(super) fn main(self) -> Result<Loaded, LoadError> {
         let runtime = Builder::new_current_thread()

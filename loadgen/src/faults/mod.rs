@@ -16,3 +16,10 @@ mod schedule_tests;
 pub(crate) mod targets;
 
 pub(crate) use injector::{FaultError, Injector, event_row};
+
+/// The beginning or the end of a fault, by its index in the list of all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Turn {
+    Ends(usize),
+    Begins(usize),
+}

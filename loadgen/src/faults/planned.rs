@@ -8,7 +8,7 @@ use telegraft_cluster::raft::NodeId;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{FaultError, Injector};
+use super::{FaultError, Injector, Turn};
 use crate::driver::Driver;
 use crate::engine::Stop;
 use crate::engine::recorder::Window;
@@ -42,13 +42,6 @@ pub(crate) struct Steered {
 /// Waits until `moment`. Returns false if the load is stopped first.
 async fn reached(moment: Instant, stop: &Stop) -> bool {
     stop.unless_stopped(sleep_until(moment)).await.is_some()
-}
-
-/// The beginning or the end of a fault, by the fault's index.
-#[derive(Clone, Copy, Debug)]
-enum Turn {
-    Begins(usize),
-    Ends(usize),
 }
 
 /// Returns the beginnings and ends of all faults in order, each with its time in the window.

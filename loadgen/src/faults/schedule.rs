@@ -37,7 +37,7 @@ const STREAM: u64 = 0x5c4e_d01e;
 
 /// The parameters of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Request {
+pub struct ScheduleOptions {
     /// The seed of all random choices.
     pub seed: u64,
     /// The length of the load.
@@ -50,7 +50,7 @@ pub struct Request {
 
 /// One fault in a schedule.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Fault {
+pub struct ScheduledFault {
     /// When it begins, from the beginning of the load.
     pub at: Duration,
     /// How long it lasts.
@@ -61,7 +61,7 @@ pub struct Fault {
     pub draw: u64,
 }
 
-impl Fault {
+impl ScheduledFault {
     /// Returns when it ends, from the beginning of the load.
     pub fn ends(&self) -> Duration {
         self.at + self.lasts
@@ -74,7 +74,7 @@ pub struct Schedule {
     /// The length of the load.
     pub duration: Duration,
     /// The faults.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<ScheduledFault>,
 }
 
 /// Whether a cluster of so many replicas can have this kind of fault. One replica alone has no links, and stays a member.
@@ -115,7 +115,7 @@ impl Schedule {
     ///
     /// # Errors
     /// When the run is too short for each kind to happen.
-    pub fn draw(request: &Request) -> Result<Schedule, TooShort> {
+    pub fn draw(request: &ScheduleOptions) -> Result<Schedule, TooShort> {
         let least = shortest(&request.kinds);
         if request.duration < least {
             return Err(TooShort {
@@ -180,7 +180,7 @@ struct Maker {
     replicas: usize,
     /// The time by which all faults have ended.
     end: Duration,
-    faults: Vec<Fault>,
+    faults: Vec<ScheduledFault>,
     /// For each kind, the variants that have not been drawn in the current round. Each variant comes once
     /// in a round.
     bags: Vec<(FaultKind, Vec<Variant>)>,
@@ -232,7 +232,7 @@ impl Maker {
 
     /// Returns when all faults so far have ended.
     fn busy_until(&self) -> Duration {
-        let ends = self.faults.iter().map(Fault::ends);
+        let ends = self.faults.iter().map(ScheduledFault::ends);
         ends.max().unwrap_or(Duration::ZERO)
     }
 
@@ -261,7 +261,7 @@ impl Maker {
         self.left_of_storm -= 1;
         let lasts = self.between((shortest, longest.min(shortest + slack)));
         let draw = self.draws.u64();
-        self.faults.push(Fault {
+        self.faults.push(ScheduledFault {
             at: start,
             lasts,
             action,
@@ -274,7 +274,8 @@ impl Maker {
     /// on then.
     fn first_fit(&self, action: &Action, mut start: Duration) -> Duration {
         loop {
-            let current: Vec<&Fault> = self.faults.iter().filter(|f| f.ends() > start).collect();
+            let current: Vec<&ScheduledFault> =
+                self.faults.iter().filter(|f| f.ends() > start).collect();
             let actions = current.iter().map(|fault| &fault.action);
             if fits(actions, action, self.replicas) {
                 return start;

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::faults::kind::{Action, FaultKind, Shape, Style, Whom};
-use crate::faults::schedule::{Fault, MAX_AT_ONCE, Request, Schedule, fits, shortest};
+use crate::faults::schedule::{
+    MAX_AT_ONCE, Schedule, ScheduleOptions, ScheduledFault, fits, shortest,
+};
 use crate::results::{EventKind, Word as _};
 
-fn request(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> Request {
-    Request {
+fn request(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> ScheduleOptions {
+    ScheduleOptions {
         seed,
         duration: Duration::from_secs(seconds),
         replicas,
@@ -16,7 +18,7 @@ fn request(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> Req
     }
 }
 
-fn draw(request: &Request) -> Schedule {
+fn draw(request: &ScheduleOptions) -> Schedule {
     let drawn = Schedule::draw(request);
     drawn.unwrap_or_else(|why| panic!("seed {}: {why}", request.seed))
 }
@@ -27,7 +29,7 @@ fn kinds(schedule: &Schedule) -> BTreeSet<FaultKind> {
 }
 
 /// Asserts that the faults are in order and inside the run, and that never too many go on at once.
-fn check(schedule: &Schedule, request: &Request) {
+fn check(schedule: &Schedule, request: &ScheduleOptions) {
     let seed = request.seed;
     let faults = &schedule.faults;
     assert!(
@@ -46,7 +48,7 @@ fn check(schedule: &Schedule, request: &Request) {
         );
         let end = request.duration - Duration::from_secs(1);
         assert!(fault.ends() <= end, "seed {seed}: {schedule}");
-        let current: Vec<&Fault> = faults[..nth]
+        let current: Vec<&ScheduledFault> = faults[..nth]
             .iter()
             .filter(|before| before.ends() > fault.at)
             .collect();

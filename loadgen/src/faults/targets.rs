@@ -239,6 +239,7 @@ pub(crate) fn links_text<'a>(links: impl IntoIterator<Item = &'a Link>) -> Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::launch::together;
 
     fn choice(replicas: u64, leader: Option<u64>, draw: u64) -> Choice {
         Choice {

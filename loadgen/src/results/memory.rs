@@ -46,23 +46,23 @@ fn limits(root: &Path) -> Vec<u64> {
 }
 
 #[derive(Clone, Copy)]
-enum Version {
+enum CgroupVersion {
     One,
     Two,
 }
 
-impl Version {
+impl CgroupVersion {
     fn limit_file(self) -> &'static str {
         match self {
-            Version::One => "memory.limit_in_bytes",
-            Version::Two => "memory.max",
+            CgroupVersion::One => "memory.limit_in_bytes",
+            CgroupVersion::Two => "memory.max",
         }
     }
 }
 
 /// A mount of control groups that can limit memory.
 struct Mount<'a> {
-    version: Version,
+    version: CgroupVersion,
     /// The mounted group.
     top: &'a str,
     /// The directory where it is mounted.
@@ -77,8 +77,10 @@ impl<'a> Mount<'a> {
         let (top, point) = (place.next()?, place.next()?);
         let mut kind = kind.split(' ');
         let version = match kind.next()? {
-            "cgroup2" => Version::Two,
-            "cgroup" if kind.nth(1)?.split(',').any(|option| option == "memory") => Version::One,
+            "cgroup2" => CgroupVersion::Two,
+            "cgroup" if kind.nth(1)?.split(',').any(|option| option == "memory") => {
+                CgroupVersion::One
+            }
             _ => return None,
         };
         Some(Mount {
@@ -94,8 +96,8 @@ impl<'a> Mount<'a> {
         let (_, line) = line.split_once(':')?;
         let (controllers, group) = line.split_once(':')?;
         let is_memory = match self.version {
-            Version::One => controllers.split(',').any(|name| name == "memory"),
-            Version::Two => controllers.is_empty(),
+            CgroupVersion::One => controllers.split(',').any(|name| name == "memory"),
+            CgroupVersion::Two => controllers.is_empty(),
         };
         is_memory.then_some(group)
     }

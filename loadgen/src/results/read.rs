@@ -20,24 +20,24 @@ const MAX_PROBLEMS: usize = 20;
 const MAX_ALIKE: usize = 3;
 
 /// Why a row is left out.
-enum Fault {
+enum RowDefect {
     /// The row has this later format version.
     Newer(u64),
     /// The row cannot be parsed.
     Wrong(Wrong),
 }
 
-impl From<Wrong> for Fault {
+impl From<Wrong> for RowDefect {
     fn from(wrong: Wrong) -> Self {
-        Fault::Wrong(wrong)
+        RowDefect::Wrong(wrong)
     }
 }
 
-impl From<Fault> for Reason {
-    fn from(fault: Fault) -> Self {
+impl From<RowDefect> for Reason {
+    fn from(fault: RowDefect) -> Self {
         match fault {
-            Fault::Newer(version) => newer(&version.to_string()).into(),
-            Fault::Wrong(wrong) => wrong.into(),
+            RowDefect::Newer(version) => newer(&version.to_string()).into(),
+            RowDefect::Wrong(wrong) => wrong.into(),
         }
     }
 }
@@ -51,7 +51,7 @@ pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
     rows(directory, |line, row| {
         match row {
             Ok(row) => all.rows.push((line, row)),
-            Err(Fault::Newer(version)) => {
+            Err(RowDefect::Newer(version)) => {
                 return Err(ResultsError::Newer {
                     file: T::FILE.to_owned(),
                     line,
@@ -98,7 +98,7 @@ pub(super) fn for_each<T: Row>(
     Ok(problems)
 }
 
-fn problem<T: Row>(line: u64, fault: Fault) -> Problem {
+fn problem<T: Row>(line: u64, fault: RowDefect) -> Problem {
     Problem {
         file: T::FILE.to_owned(),
         line: Some(line),
@@ -110,7 +110,7 @@ fn problem<T: Row>(line: u64, fault: Fault) -> Problem {
 /// break is passed on, and then a warning about it.
 fn rows<T: Row>(
     directory: &Path,
-    mut each: impl FnMut(u64, Result<T, Fault>) -> Result<(), ResultsError>,
+    mut each: impl FnMut(u64, Result<T, RowDefect>) -> Result<(), ResultsError>,
 ) -> Result<(), ResultsError> {
     let path = directory.join(T::FILE);
     let failed = |error| ResultsError::io("read", &path)(error);
@@ -122,8 +122,8 @@ fn rows<T: Row>(
         },
     )?;
     while let Some((line, row)) = sheet.next().map_err(failed)? {
-        let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::Row::may_be_cut_off);
-        let row = row.map_err(Fault::Wrong).and_then(|row| parse(&row));
+        let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::RawRow::may_be_cut_off);
+        let row = row.map_err(RowDefect::Wrong).and_then(|row| parse(&row));
         let warn = may_be_cut_off && row.is_ok();
         each(line, row)?;
         if warn {
@@ -133,12 +133,12 @@ fn rows<T: Row>(
     Ok(())
 }
 
-fn parse<T: Row>(row: &csv_reader::Row<'_>) -> Result<T, Fault> {
+fn parse<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, RowDefect> {
     // The version is the first column of every file. The other columns of a later version may differ.
     if let Some(version) = row.first_number()
         && version > u64::from(SCHEMA_VERSION)
     {
-        return Err(Fault::Newer(version));
+        return Err(RowDefect::Newer(version));
     }
     if row.has_control_characters() {
         return Err(Wrong::from(Cause::ControlCharacter).into());

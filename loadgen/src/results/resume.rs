@@ -42,7 +42,7 @@ impl Recorded {
         directory: &ResultDir,
         planned: &BTreeSet<String>,
     ) -> Result<Recorded, Vec<Problem>> {
-        let mut reader = Reader {
+        let mut reader = RecordedReader {
             directory,
             planned,
             whole: whole_runs(directory).map_err(|error| vec![error.into()])?,
@@ -154,7 +154,7 @@ fn whole_runs(directory: &ResultDir) -> Result<BTreeSet<String>, ResultsError> {
 }
 
 /// Reads the files one after the other.
-struct Reader<'a> {
+struct RecordedReader<'a> {
     directory: &'a ResultDir,
     planned: &'a BTreeSet<String>,
     whole: BTreeSet<String>,
@@ -162,7 +162,7 @@ struct Reader<'a> {
     problems: Vec<Problem>,
 }
 
-impl Reader<'_> {
+impl RecordedReader<'_> {
     /// Reads the file of `T`, if it exists. `runs.csv` does: its finished runs were read before.
     fn read<T: Row>(&mut self, run_of: impl Fn(&T) -> &str) {
         let path = self.directory.path().join(T::FILE);

@@ -114,7 +114,7 @@ impl Scraper {
     pub async fn run(mut self, from: Instant, until: impl Future<Output = ()>) -> Scraped {
         let mut until = pin!(until);
         let mut ended = false;
-        let mut rows = Rows::new(self.run_id.clone(), self.replicas.len(), from);
+        let mut rows = ScrapedRows::new(self.run_id.clone(), self.replicas.len(), from);
         let mut number = 0;
         while number <= MAX_SECONDS {
             let due = from + self.interval * number;
@@ -204,7 +204,7 @@ async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
 }
 
 /// The rows of a run.
-struct Rows {
+struct ScrapedRows {
     run_id: String,
     /// Each row with the position of its replica.
     rows: Vec<(usize, ClusterRow)>,
@@ -217,9 +217,9 @@ struct Rows {
     changes: Changes,
 }
 
-impl Rows {
+impl ScrapedRows {
     fn new(run_id: String, replicas: usize, from: Instant) -> Self {
-        Rows {
+        ScrapedRows {
             changes: Changes::new(run_id.clone(), from),
             stages: (0..replicas).map(|_| Stages::default()).collect(),
             run_id,

@@ -15,7 +15,7 @@ use crate::workload::{
 /// Describes the population, the operations and their rates, the goals and the faults of a workload, for
 /// a run that is measured for `duration` after a warm-up of `warmup`.
 pub fn explain(workload: &Workload, warmup: Duration, duration: Duration) -> String {
-    let mut out = Out(String::new());
+    let mut out = Explanation(String::new());
     out.line(&workload.name);
     if !workload.description.is_empty() {
         let description = printable(workload.description.trim_end());
@@ -60,9 +60,9 @@ fn seconds(seconds: f64) -> String {
 }
 
 /// The text so far.
-struct Out(String);
+struct Explanation(String);
 
-impl Out {
+impl Explanation {
     fn line(&mut self, line: impl Display) {
         writeln!(self.0, "{line}").expect("writing to a string cannot fail");
     }

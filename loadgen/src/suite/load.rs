@@ -69,7 +69,7 @@ pub fn load_with_note(
     let source = Source::find("suite", name, None, &[&SUITES, &WORKLOADS])?;
     let document = source.parse()?;
     let table = Table::root(&document);
-    let Loaded {
+    let SuiteFile {
         mut suite,
         offsets,
         parts_left_out,
@@ -187,7 +187,7 @@ pub(super) fn workload(source: &Source, table: &Table<'_>) -> Result<Workload, S
 }
 
 /// A suite as its file describes it.
-struct Loaded {
+struct SuiteFile {
     suite: Suite,
     offsets: Offsets,
     /// The number of parts that the overrides leave out.
@@ -208,7 +208,7 @@ fn workload_as_suite(
     source: &Source,
     table: &Table<'_>,
     overrides: &Overrides,
-) -> Result<Loaded, SuiteError> {
+) -> Result<SuiteFile, SuiteError> {
     let workload = workload(source, table)?;
     if overrides.workloads.is_some() {
         return Err(SuiteError::Override(format!(
@@ -217,7 +217,7 @@ fn workload_as_suite(
         )));
     }
     let faults = table.get("faults").map_or(0, |item| item.offset);
-    Ok(Loaded {
+    Ok(SuiteFile {
         suite: suite_of(workload),
         offsets: Offsets {
             workloads: vec![faults],
@@ -249,7 +249,11 @@ fn suite_of(workload: Workload) -> Suite {
 }
 
 /// Reads the file of a suite.
-fn suite(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Loaded, SuiteError> {
+fn suite(
+    source: &Source,
+    table: &Table<'_>,
+    overrides: &Overrides,
+) -> Result<SuiteFile, SuiteError> {
     let mut suite = source.located(settings(source, table))?;
     let inline = source.located(inline(source, table))?;
     let list = source.located(table.required("workloads", "workloads = [\"write-heavy\"]"))?;
@@ -267,7 +271,7 @@ fn suite(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Lo
     } else {
         parts_left_out = parts::count(table);
     }
-    Ok(Loaded {
+    Ok(SuiteFile {
         suite,
         offsets,
         parts_left_out,

@@ -66,7 +66,7 @@ pub(super) fn parts(
         return Ok(Vec::new());
     };
     let configurations = suite.configurations()?.into_iter();
-    let mut reader = Reader {
+    let mut reader = PartReader {
         source,
         suite,
         inline,
@@ -80,7 +80,7 @@ pub(super) fn parts(
     Ok(reader.parts)
 }
 
-struct Reader<'a> {
+struct PartReader<'a> {
     source: &'a Source,
     suite: &'a Suite,
     inline: &'a [Workload],
@@ -91,7 +91,7 @@ struct Reader<'a> {
     parts: Vec<(Part, Vec<usize>)>,
 }
 
-impl Reader<'_> {
+impl PartReader<'_> {
     fn part(&mut self, item: &Item<'_>) -> Result<(), SuiteError> {
         let source = self.source;
         let table = source.located(item.table(&format!("tables, as {EXAMPLE}")))?;

@@ -15,7 +15,7 @@ use crate::workload::{
 /// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
 /// the record.
 pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
-    let mut out = Out(String::new());
+    let mut out = TomlText(String::new());
     out.key("name", quoted(&suite.name));
     if !suite.description.is_empty() {
         out.key("description", quoted(&suite.description));
@@ -87,9 +87,9 @@ fn list(values: impl IntoIterator<Item = impl Display>) -> String {
 }
 
 /// The text of the file so far.
-struct Out(String);
+struct TomlText(String);
 
-impl Out {
+impl TomlText {
     fn line(&mut self, line: impl Display) {
         writeln!(self.0, "{line}").expect("writing to a string cannot fail");
     }

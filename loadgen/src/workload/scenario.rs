@@ -8,7 +8,7 @@ use std::time::Duration;
 use telegraft_cluster::say;
 
 use crate::workload::draw::DrawError;
-use crate::workload::plan::{ClientPlan, Drawn, Kind, Mix, People, Rate, Source, Timeline};
+use crate::workload::plan::{ClientPlan, Drawn, Kind, Mix, People, Rate, StepSource, Timeline};
 use crate::workload::trace::{Trace, TraceError};
 use crate::workload::{Arrival, Popularity, Spacing, Stage, Targets, Think, Workload};
 
@@ -196,7 +196,7 @@ impl Scenario {
     ) -> Result<Timeline, ScenarioError> {
         let end_ns = u64::try_from((warmup + duration).as_nanos()).expect("runs are bounded");
         let source = match (&self.workload.arrival, &self.trace) {
-            (Arrival::Trace { speed, .. }, Some(trace)) => Source::Recorded {
+            (Arrival::Trace { speed, .. }, Some(trace)) => StepSource::Recorded {
                 trace: Arc::clone(trace),
                 speed: *speed,
             },
@@ -217,12 +217,12 @@ impl Scenario {
         spacing: Spacing,
         stages: &[Stage],
         warmup: Duration,
-    ) -> Result<Source, DrawError> {
+    ) -> Result<StepSource, DrawError> {
         let mix = Mix::new(&self.workload, &self.people)?;
         let rate = Rate::new(stages, warmup);
         let polling = self.workload.polling.as_ref();
         let drawn = Drawn::new(seed, spacing, rate, mix, polling);
-        Ok(Source::Drawn(Box::new(drawn)))
+        Ok(StepSource::Drawn(Box::new(drawn)))
     }
 
     /// Returns the plans of some clients of a closed workload; none for another workload.

@@ -57,13 +57,13 @@ const COUNT: Quantity = Quantity {
 #[error("{text:?} {problem}: {advice}")]
 pub struct ValueError {
     text: String,
-    problem: Problem,
+    problem: ValueDefect,
     /// How to write it instead.
     advice: &'static str,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-enum Problem {
+enum ValueDefect {
     #[error("has a comma, which marks a fraction for some and thousands for others")]
     Comma,
     #[error("is not a number with a unit")]
@@ -153,28 +153,28 @@ impl Quantity {
         self.value_of(text.trim()).map_err(|problem| ValueError {
             text: text.to_owned(),
             advice: match problem {
-                Problem::Comma => "write 1.5 or 1500",
+                ValueDefect::Comma => "write 1.5 or 1500",
                 _ => self.examples,
             },
             problem,
         })
     }
 
-    fn value_of(&self, text: &str) -> Result<u64, Problem> {
+    fn value_of(&self, text: &str) -> Result<u64, ValueDefect> {
         if text.contains(',') {
-            return Err(Problem::Comma);
+            return Err(ValueDefect::Comma);
         }
         let end = text
             .find(|c: char| !c.is_ascii_digit() && c != '.')
             .unwrap_or(text.len());
         let (number, unit) = text.split_at(end);
         let (whole, fraction) = match number.split_once('.') {
-            Some((_, "")) => return Err(Problem::NotANumber),
+            Some((_, "")) => return Err(ValueDefect::NotANumber),
             Some(parts) => parts,
             None => (number, ""),
         };
         if whole.is_empty() || fraction.contains('.') {
-            return Err(Problem::NotANumber);
+            return Err(ValueDefect::NotANumber);
         }
         let unit = unit.trim_start();
         let Some((_, size)) = self.units.iter().find(|(name, _)| *name == unit) else {
@@ -182,10 +182,10 @@ impl Quantity {
             let names: Vec<&str> = names.filter(|name| !name.is_empty()).collect();
             let known = names.join(", ");
             return Err(if unit.is_empty() {
-                Problem::NoUnit { known }
+                ValueDefect::NoUnit { known }
             } else {
                 let unit = unit.to_owned();
-                Problem::UnknownUnit { unit, known }
+                ValueDefect::UnknownUnit { unit, known }
             });
         };
         multiplied(whole, fraction, *size)
@@ -198,24 +198,24 @@ impl Quantity {
 }
 
 /// Returns `whole.fraction` times `size`, if that is a whole number and fits into 64 bits.
-fn multiplied(whole: &str, fraction: &str, size: u64) -> Result<u64, Problem> {
+fn multiplied(whole: &str, fraction: &str, size: u64) -> Result<u64, ValueDefect> {
     let fraction = fraction.trim_end_matches('0');
     // No unit has more than 15 decimal places: an hour has 14 in nanoseconds.
     let decimals = u32::try_from(fraction.len()).unwrap_or(u32::MAX);
     if decimals > 15 {
-        return Err(Problem::TooManyDecimals);
+        return Err(ValueDefect::TooManyDecimals);
     }
     let scale = 10_u128.pow(decimals);
     let number: u128 = format!("{whole}{fraction}")
         .parse()
-        .map_err(|_| Problem::TooLarge)?;
+        .map_err(|_| ValueDefect::TooLarge)?;
     let scaled = number
         .checked_mul(u128::from(size))
-        .ok_or(Problem::TooLarge)?;
+        .ok_or(ValueDefect::TooLarge)?;
     if !scaled.is_multiple_of(scale) {
-        return Err(Problem::TooFine);
+        return Err(ValueDefect::TooFine);
     }
-    u64::try_from(scaled / scale).map_err(|_| Problem::TooLarge)
+    u64::try_from(scaled / scale).map_err(|_| ValueDefect::TooLarge)
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hdrhistogram::Histogram;
 use telegraft_loadgen::results::{
-    ArrivalModel, AuditResult, BuildInfo, ClusterRow, Environment, EventRow, IntervalRow,
+    ArrivalModel, AuditResult, BuildInfo, ClusterRow, DelayBy, Environment, EventRow, IntervalRow,
     LatencyUs, LogStorage, MAX_LATENCY_US, ReadConsistency, ReplicaMailbox, ResultDir,
     ResultsError, Row, RunRow, RunVerdict, SCHEMA_VERSION, Shard, SloResult, StageRow,
     SteadyResult, Tenths, add, latency_histogram,
@@ -81,6 +81,11 @@ fn run_row(run_id: &str, op: &str) -> RunRow {
         client_rtt_us: Some(0),
         flushes_per_write: Some(2.06),
         system_version: Some("3.5.30".to_owned()),
+        promises: Some(System::Etcd.promises()),
+        delay_by: Some(DelayBy::Proxies.into()),
+        election_min_ms: Some(1000),
+        election_max_ms: Some(2000),
+        attempt_limit_ms: Some(6000),
     }
 }
 
@@ -261,7 +266,8 @@ fn the_columns_are_the_documented_ones() {
          schedule_lag_p99_us,audit,verdict,failover_ms,shard,queue_p99_us,\
          generator_delay_p99_us,steady,slo,audited_replicas,generator_busy,machine_busy,\
          machine_stolen,rtt_us,jitter_us,bandwidth_bytes_per_s,sync_time_us,client_rtt_us,\
-         flushes_per_write,system_version"
+         flushes_per_write,system_version,promises,delay_by,election_min_ms,election_max_ms,\
+         attempt_limit_ms"
     );
     assert_eq!(
         head("intervals.csv"),
@@ -385,7 +391,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         (
             "verdict",
             "valid,1,2",
-            "it has 63 fields, and the head of the file has 61",
+            "it has 68 fields, and the head of the file has 66",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
@@ -590,7 +596,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     );
 
     // An early version did not write the last columns.
-    fs::write(&path, without_last_columns(&text, 17)).unwrap();
+    fs::write(&path, without_last_columns(&text, 22)).unwrap();
     let without = RunRow {
         failover_ms: None,
         shard: Shard::default(),
@@ -609,6 +615,11 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         client_rtt_us: None,
         flushes_per_write: None,
         system_version: None,
+        promises: None,
+        delay_by: None,
+        election_min_ms: None,
+        election_max_ms: None,
+        attempt_limit_ms: None,
         ..plain
     };
     assert_eq!(read(&dir), (vec![(2, without)], vec![]));

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::replica::SHORT_SEGMENTS;
 use super::site::Site;
-use crate::chat::Load;
+use crate::chat::{Load, http, metric};
 use crate::harness::until;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -27,6 +27,8 @@ async fn a_replica_serves_reads_after_a_checkpoint_while_clients_write() {
     first.admin(&add).await.exits_with(0);
     new.logs("a checkpoint of replica").await;
     new.becomes_ready().await;
+    // The count outlives the restart inside the process.
+    assert!(metric(&http(), &new.url(), "telegraft_checkpoints_received_total").await >= 1.0);
     first.admin("transfer 2").await.exits_with(0);
     let newest = format!("{}?limit=1", room.client(&[]).messages_path());
     until("the new leader serves reads", async || {

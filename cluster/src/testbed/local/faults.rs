@@ -80,7 +80,7 @@ impl LocalCluster {
             0 => String::new(),
             refused => format!(
                 "\nthe proxies refused {refused} connections, because /proc shows no replica's own process as their dialer. \
-                 Network namespaces (--netns) cut links without proxies"
+                 A wrapper script must start its program with exec. Network namespaces (stress --netns) cut links without proxies"
             ),
         }
     }

@@ -53,6 +53,10 @@ impl Driver for Telegraft {
         Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)
     }
 
+    fn forwards_as_client(&self) -> bool {
+        true
+    }
+
     fn configure(&self, options: &mut LocalOptions, _: Option<&Path>) {
         options.system = local::System::Telegraft;
     }

@@ -7,7 +7,7 @@ use crate::driver::{Failed, Page, Sent, Trouble};
 use crate::engine::world::{Checks, World};
 
 /// A user's inbox, as far as it has been read.
-pub(super) struct Inbox<'a> {
+pub(super) struct InboxSoFar<'a> {
     pub(super) user_id: u64,
     pub(super) world: &'a World,
     /// The numbers of the rooms that the user was in from the start.
@@ -133,7 +133,7 @@ impl Client {
     /// Checks the next message in a user's inbox.
     pub(super) fn check_inbox_message(
         &mut self,
-        inbox: &mut Inbox<'_>,
+        inbox: &mut InboxSoFar<'_>,
         room_id: u64,
         seq: u64,
     ) -> Result<(), Failed> {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use judge::Inbox;
+use judge::InboxSoFar;
 
 use super::findings::Findings;
 use super::ledger::{Ledger, Receipt};
@@ -215,7 +215,7 @@ impl Client {
             .session
             .inbox(user_id, cursor.as_deref(), limit, &mut self.tries);
         let page = reading.await?;
-        let mut inbox = Inbox {
+        let mut inbox = InboxSoFar {
             user_id,
             world: &world,
             own,

@@ -73,7 +73,7 @@ pub(crate) struct Planned {
 
 impl Planned {
     /// Returns what delays the messages between the replicas.
-    fn delay_by(&self) -> Option<DelayBy> {
+    pub(super) fn delay_by(&self) -> Option<DelayBy> {
         let is_delayed = self.replicas > 1 && self.conditions.cluster.network != Network::default();
         is_delayed.then_some(if self.is_compared {
             DelayBy::Proxies

@@ -131,7 +131,7 @@ fn load_suite(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
         say!("{note}");
     }
     for system in &suite.systems {
-        if let Some(note) = left_out_by(*system, &suite) {
+        for note in left_out_by(*system, &suite) {
             say!("{note}");
         }
     }
@@ -139,18 +139,22 @@ fn load_suite(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
 }
 
 /// Names the workloads of the suite that a system cannot run, and why.
-fn left_out_by(system: System, suite: &Suite) -> Option<String> {
-    let left_out = suite.workloads.iter().filter_map(|workload| {
-        let why = match system.promises().missing_for(workload)? {
-            Promise::Accounts => "it only sends drawn messages and reads rooms",
-            Promise::Members => "it gets no new replicas here",
-            // Nobody expects faults of a system without replicas.
-            _ => return None,
-        };
-        Some(format!("{} ({why})", workload.name))
-    });
-    let left_out: Vec<String> = left_out.collect();
-    (!left_out.is_empty()).then(|| format!("{system} leaves out {}", left_out.join(" and ")))
+fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
+    // Nobody expects faults of a system that stores nothing.
+    let reasons = [
+        (
+            Promise::Accounts,
+            "it only sends generated messages and reads rooms",
+        ),
+        (Promise::Members, "Telegraft cannot add replicas to it"),
+    ];
+    reasons.into_iter().filter_map(move |(promise, why)| {
+        let workloads = suite.workloads.iter();
+        let left_out =
+            workloads.filter(|each| system.promises().missing_for(each) == Some(promise));
+        let names: Vec<&str> = left_out.map(|each| each.name.as_str()).collect();
+        (!names.is_empty()).then(|| format!("{system} leaves out {}: {why}", names.join(" and ")))
+    })
 }
 
 /// Describes the runs of the suite and how long they take, without making them.

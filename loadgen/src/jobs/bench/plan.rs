@@ -4,7 +4,8 @@ use super::fresh::{Planned, SharedTrace};
 use crate::driver::Promise;
 use crate::jobs::run::Scenario;
 use crate::jobs::{JobError, Lengths};
-use crate::suite::{Suite, Workload, in_turn};
+use crate::results::DelayBy;
+use crate::suite::{Suite, SuiteError, Targets, Workload, in_turn};
 
 /// Returns the runs of a suite. Each trial runs all configurations before the next trial begins, so
 /// that slow changes of the machine affect all systems alike.
@@ -44,7 +45,24 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
             seed: suite.seed.wrapping_add(u64::from(trial) - 1),
         });
     }
+    check_forwarding(&runs)?;
     Ok((runs, traces.understood))
+}
+
+/// Refuses runs in which a system would avoid a part of the delay that the others get.
+fn check_forwarding(runs: &[Planned]) -> Result<(), SuiteError> {
+    let avoids = |run: &&Planned| {
+        run.delay_by() == Some(DelayBy::Proxies)
+            && run.workload.targets != Targets::Leader
+            && run.system.driver().forwards_as_client()
+    };
+    match runs.iter().find(avoids) {
+        None => Ok(()),
+        Some(Planned { system, .. }) => Err(SuiteError::Override(format!(
+            "the followers of {system} pass requests on past the proxies that delay the other systems: \
+             use --targets leader, or measure {system} in a suite of its own"
+        ))),
+    }
 }
 
 /// The recordings that were read, so that each is read once.
@@ -76,13 +94,14 @@ mod tests {
     use std::collections::BTreeMap;
     use std::fs;
     use std::path::PathBuf;
+    use std::time::Duration;
 
     use super::*;
     use crate::engine::{DRAIN, Stop};
     use crate::jobs::bench::fresh::Bench;
     use crate::jobs::run::config_hash;
     use crate::results::ResultDir;
-    use crate::suite::{self, Overrides};
+    use crate::suite::{self, Overrides, System};
 
     const SUITE: &str = r#"
 systems = ["telegraft", "null"]
@@ -188,6 +207,21 @@ replicas = [5]
         for (id, hash) in &alone {
             assert_eq!(beside[id] != *hash, id.contains("10ms"), "{id}");
         }
+    }
+
+    #[test]
+    fn a_comparison_with_delays_needs_clients_that_send_to_the_leader() {
+        let mut overrides = Overrides {
+            systems: Some(vec![System::Telegraft, System::Etcd]),
+            targets: Some(Targets::Any),
+            ..Overrides::default()
+        };
+        let planned =
+            |overrides: &Overrides| plan(&suite::load("send-only", overrides).expect("right"));
+        assert!(planned(&overrides).is_ok());
+        overrides.conditions.rtt = Some(Duration::from_millis(10));
+        let error = planned(&overrides).expect_err("it would be unfair");
+        assert!(error.to_string().contains("--targets leader"), "{error}");
     }
 
     #[test]

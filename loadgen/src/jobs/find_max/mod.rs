@@ -241,7 +241,7 @@ pub async fn search<E>(
 const MAX_DOUBLINGS: i32 = 10;
 
 /// The result of all probes at one rate.
-enum Answer {
+enum RateResult {
     /// The rate meets the SLO.
     Meets,
     /// The rate does not meet the SLO, or it is not known whether it does.
@@ -259,25 +259,25 @@ struct Search<P, G> {
 
 impl<P, G: FnMut(&Probe)> Search<P, G> {
     /// Probes a rate, again if the generator could not keep up. Returns `Limit::Probes` if no probe is left.
-    async fn ask<E>(&mut self, rate: f64) -> Result<Answer, E>
+    async fn ask<E>(&mut self, rate: f64) -> Result<RateResult, E>
     where
         P: AsyncFnMut(f64, usize) -> Result<Probe, E>,
     {
         for _ in 0..GENERATOR_TRIES {
             if self.probes.len() == MAX_PROBES {
-                return Ok(Answer::Not(Limit::Probes));
+                return Ok(RateResult::Not(Limit::Probes));
             }
             let probe = (self.probe)(rate, self.probes.len() + 1).await?;
             (self.progress)(&probe);
             let (valid, meets) = (probe.valid, probe.meets);
             self.probes.push(probe);
             match (valid, meets) {
-                (true, true) => return Ok(Answer::Meets),
-                (true, false) => return Ok(Answer::Not(Limit::Slo)),
+                (true, true) => return Ok(RateResult::Meets),
+                (true, false) => return Ok(RateResult::Not(Limit::Slo)),
                 (false, _) => {}
             }
         }
-        Ok(Answer::Not(Limit::Generator))
+        Ok(RateResult::Not(Limit::Generator))
     }
 
     /// Makes one estimate. Begins at the rate `first`. While the SLO is met, goes on to `up(1)`, `up(2)` and
@@ -301,13 +301,13 @@ impl<P, G: FnMut(&Probe)> Search<P, G> {
         let mut nth = 1;
         let (mut met, mut above) = loop {
             match self.ask(rate).await? {
-                Answer::Meets => met = Some(rate),
-                Answer::Not(Limit::Probes) => {
+                RateResult::Meets => met = Some(rate),
+                RateResult::Not(Limit::Probes) => {
                     let limit = Limit::Probes;
                     let rate = met.unwrap_or(0.0);
                     return Ok(Estimate { rate, limit });
                 }
-                Answer::Not(limit) => above = Some((rate, limit)),
+                RateResult::Not(limit) => above = Some((rate, limit)),
             }
             rate = match (met, above) {
                 (Some(met), Some(above)) => break (met, above),
@@ -330,12 +330,12 @@ impl<P, G: FnMut(&Probe)> Search<P, G> {
         while above.0 / met > 1.0 + self.precision {
             let middle = rounded((met * above.0).sqrt());
             match self.ask(middle).await? {
-                Answer::Meets => met = middle,
-                Answer::Not(Limit::Probes) => {
+                RateResult::Meets => met = middle,
+                RateResult::Not(Limit::Probes) => {
                     let limit = Limit::Probes;
                     return Ok(Estimate { rate: met, limit });
                 }
-                Answer::Not(limit) => above = (middle, limit),
+                RateResult::Not(limit) => above = (middle, limit),
             }
         }
         Ok(Estimate {

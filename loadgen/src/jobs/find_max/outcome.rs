@@ -54,7 +54,7 @@ impl Outcome {
     pub fn json(&self) -> String {
         let found = self.found.as_ref();
         let rows = (1..).zip(&self.probes);
-        let answer = Answer {
+        let answer = JsonOutcome {
             workload: &self.workload,
             system: self.system,
             replicas: self.replicas,
@@ -74,7 +74,7 @@ impl Outcome {
 
 /// The JSON object that `--format json` prints.
 #[derive(Serialize)]
-struct Answer<'a> {
+struct JsonOutcome<'a> {
     workload: &'a str,
     system: System,
     replicas: usize,

@@ -22,7 +22,7 @@ use crate::suite::Workload;
 
 /// Everything that must be equal in trials of one configuration.
 #[derive(Serialize)]
-struct Configuration<'a> {
+struct HashedSettings<'a> {
     system: &'a str,
     replicas: usize,
     workload_name: &'a str,
@@ -69,7 +69,7 @@ pub(super) fn write(
     let mut events = [facts.events.as_slice(), &scraped.events].concat();
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     results.append_events(&events)?;
-    let rows = Rows {
+    let rows = RunFacts {
         run,
         scenario,
         measured,
@@ -80,7 +80,7 @@ pub(super) fn write(
     results.append_run(&rows.all())
 }
 
-struct Rows<'a> {
+struct RunFacts<'a> {
     run: &'a Run,
     scenario: &'a Scenario,
     measured: &'a Measured,
@@ -88,7 +88,7 @@ struct Rows<'a> {
     judgement: &'a Judgement,
 }
 
-impl Rows<'_> {
+impl RunFacts<'_> {
     fn all(&self) -> Vec<RunRow> {
         let total = &self.measured.collected.total;
         let kinds = self.scenario.kinds().iter();
@@ -99,7 +99,7 @@ impl Rows<'_> {
     }
 
     fn row(&self, op: Operation, counts: &Counts) -> RunRow {
-        let Rows {
+        let RunFacts {
             run,
             measured,
             facts,
@@ -192,7 +192,7 @@ pub(crate) fn config_hash(run: &Run, scenario: &Scenario) -> String {
         cluster.sync_time.as_nanos(),
         run.client_rtt.as_nanos(),
     ];
-    let configuration = Configuration {
+    let configuration = HashedSettings {
         system: run.system.name(),
         replicas: run.replicas,
         workload_name: &scenario.workload().name,

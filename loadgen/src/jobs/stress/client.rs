@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use self::again::Acknowledged;
 use super::pages;
-use super::world::{Room, World};
+use super::world::{Room, StressWorld};
 use crate::driver::telegraft::call::{Caller, Request, key};
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
@@ -96,8 +96,8 @@ enum How {
 
 /// A client of a stress run.
 #[derive(Debug)]
-pub(super) struct Client {
-    world: Arc<World>,
+pub(super) struct StressClient {
+    world: Arc<StressWorld>,
     /// The client's number, unique in the run.
     number: u32,
     /// The client's number among those with the same routes.
@@ -122,10 +122,10 @@ pub(super) struct Client {
     written: Option<(usize, u64)>,
 }
 
-impl Client {
+impl StressClient {
     /// Creates a client. `nth` is its number among the clients with the same `routes`.
     pub(super) fn new(
-        world: Arc<World>,
+        world: Arc<StressWorld>,
         number: u32,
         nth: usize,
         connections: Connections,
@@ -133,7 +133,7 @@ impl Client {
         session: u64,
     ) -> Self {
         let process = world.journal.process();
-        Client {
+        StressClient {
             draws: Draws::new(world.seed, STREAM, u64::from(number)),
             process,
             caller: Caller::new(connections, routes, nth),

@@ -11,7 +11,7 @@ struct Config<'a> {
     name: &'a str,
     nonce: &'a str,
     stress: Stress<'a>,
-    fault: Vec<Fault>,
+    fault: Vec<FaultTable>,
 }
 
 #[derive(Serialize)]
@@ -34,7 +34,7 @@ struct Stress<'a> {
 }
 
 #[derive(Serialize)]
-struct Fault {
+struct FaultTable {
     at: String,
     lasts: String,
     kind: &'static str,
@@ -72,7 +72,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
             command: plan.command(),
         },
         fault: faults
-            .map(|fault| Fault {
+            .map(|fault| FaultTable {
                 at: duration_text(fault.at),
                 lasts: duration_text(fault.lasts),
                 kind: fault.action.kind().name(),

@@ -24,27 +24,27 @@ const LONGEST_WAIT: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct Journal {
     began: Instant,
-    file: Mutex<Lines>,
+    file: Mutex<HistoryLines>,
     processes: AtomicU64,
     /// Ends the run when the file cannot be written.
     stop: Stop,
 }
 
 #[derive(Debug)]
-struct Lines {
+struct HistoryLines {
     /// None after the end, and after an error.
-    writer: Option<Writer<Buffer>>,
+    writer: Option<Writer<FlushedFile>>,
     failed: Option<io::Error>,
 }
 
 /// A file with a buffer that is flushed at least every [`LONGEST_WAIT`] while lines are written.
 #[derive(Debug)]
-struct Buffer {
+struct FlushedFile {
     file: BufWriter<File>,
     flushed: Instant,
 }
 
-impl Write for Buffer {
+impl Write for FlushedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.file.write(bytes)?;
         if self.flushed.elapsed() >= LONGEST_WAIT {
@@ -67,13 +67,13 @@ impl Journal {
         stop: Stop,
     ) -> io::Result<Self> {
         let began = Instant::now();
-        let buffer = Buffer {
+        let buffer = FlushedFile {
             file: BufWriter::with_capacity(BUFFER_BYTES, File::create_new(path)?),
             flushed: began,
         };
         Ok(Journal {
             began,
-            file: Mutex::new(Lines {
+            file: Mutex::new(HistoryLines {
                 writer: Some(Writer::with_retention(buffer, retain_messages)),
                 failed: None,
             }),
@@ -132,11 +132,11 @@ impl Journal {
         }
     }
 
-    fn lines(&self) -> MutexGuard<'_, Lines> {
+    fn lines(&self) -> MutexGuard<'_, HistoryLines> {
         self.file.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self, line: impl FnOnce(&mut Writer<Buffer>, u64) -> io::Result<()>) {
+    fn write(&self, line: impl FnOnce(&mut Writer<FlushedFile>, u64) -> io::Result<()>) {
         let mut lines = self.lines();
         let now = u64::try_from(self.began.elapsed().as_nanos()).expect("runs are bounded");
         let Some(writer) = &mut lines.writer else {

@@ -10,7 +10,7 @@ use super::files::{RunFiles, options};
 use super::journal::Journal;
 use super::load::{Checked, Running};
 use super::plan::Plan;
-use super::progress::Progress;
+use super::progress::StressProgress;
 use super::rows::{self, Known};
 use super::verdict::{self, Facts};
 use super::{Outcome, StressError, summary};
@@ -28,7 +28,7 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
         None if environment.file_system == "tmpfs" => LogStorage::Tmpfs,
         None => LogStorage::Fsync,
     };
-    let progress = Progress::new(plan.job.quiet, plan.job.duration);
+    let progress = StressProgress::new(plan.job.quiet, plan.job.duration);
     for line in &plan.notes() {
         progress.note(line);
     }

@@ -39,7 +39,7 @@ pub(super) struct LiveState {
 
 /// A room or a user's inbox that clients read, by its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Source {
+pub(super) enum Readable {
     Room(u64),
     Inbox(u64),
 }
@@ -51,7 +51,7 @@ struct Lives {
     /// The number of restarts of each replica, which is the number of its current life.
     starts: HashMap<u64, u64>,
     /// The last life in which a replica has answered for a source.
-    knows: HashMap<(u64, Source), u64>,
+    knows: HashMap<(u64, Readable), u64>,
     /// The checkpoints that were received, by replica and life. A restart resets a replica's own count.
     checkpoints: HashMap<(u64, u64), u64>,
 }
@@ -104,7 +104,7 @@ impl LiveState {
 
     /// Notes that a replica that was asked in `life` has answered for `source`. If that life still goes
     /// on, the replica knows the source from now on.
-    pub(super) fn answered(&self, replica: u64, source: Source, life: u64) {
+    pub(super) fn answered(&self, replica: u64, source: Readable, life: u64) {
         if self.life(replica) == life {
             lock(&self.lives).knows.insert((replica, source), life);
         }
@@ -112,7 +112,7 @@ impl LiveState {
 
     /// Whether the replica has answered for `source` in `life`, and that life still goes on. Then it may
     /// not answer that the source does not exist.
-    pub(super) fn knew(&self, replica: u64, source: Source, life: u64) -> bool {
+    pub(super) fn knew(&self, replica: u64, source: Readable, life: u64) -> bool {
         let knows = lock(&self.lives).knows.get(&(replica, source)).copied();
         knows == Some(life) && self.life(replica) == life
     }
@@ -168,13 +168,13 @@ mod tests {
     #[test]
     fn a_replica_knows_its_sources_until_it_is_restarted() {
         let live = LiveState::default();
-        let room = Source::Room(4);
+        let room = Readable::Room(4);
         let first = live.life(2);
         assert!(!live.knew(2, room, first), "it has not answered yet");
         live.answered(2, room, first);
         assert!(live.knew(2, room, first));
         assert!(!live.knew(1, room, first), "another replica");
-        assert!(!live.knew(2, Source::Inbox(4), first), "another source");
+        assert!(!live.knew(2, Readable::Inbox(4), first), "another source");
         live.replica_starts(2);
         assert!(!live.knew(2, room, first), "that life is over");
         live.answered(2, room, first);

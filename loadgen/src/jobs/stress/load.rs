@@ -8,17 +8,17 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::client::Client;
+use super::client::StressClient;
 use super::files::RunFiles;
 use super::journal::Journal;
 use super::live::LiveState;
 use super::monitor::{count_checkpoints, watch};
-use super::nemesis::{Nemesis, State};
+use super::nemesis::{Nemesis, NemesisState};
 use super::plan::Plan;
-use super::progress::Progress;
+use super::progress::StressProgress;
 use super::rows::{self, pass_seconds};
 use super::settle::{Readers, settled};
-use super::world::{Room, World, set_up};
+use super::world::{Room, StressWorld, set_up};
 use super::{RunFailure, StressError, verdict};
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::inspector::Inspector;
@@ -35,8 +35,8 @@ use crate::suite::Targets;
 const LAST_OPERATIONS: Duration = Duration::from_secs(15);
 
 /// The outcome of the load.
-pub(super) struct Loaded {
-    pub(super) state: State,
+pub(super) struct StressOutput {
+    pub(super) state: NemesisState,
     /// The faults and their ends, in order.
     pub(super) events: Vec<EventRow>,
     pub(super) cluster_cpu_s: f64,
@@ -57,7 +57,7 @@ pub(super) struct Loaded {
 
 /// The outcome of the load, and the check of its history.
 pub(super) struct Checked {
-    pub(super) loaded: Loaded,
+    pub(super) loaded: StressOutput,
     /// Whether the run was interrupted before the check.
     pub(super) interrupted: bool,
     pub(super) history: telegraft_history::Verdict,
@@ -69,7 +69,7 @@ pub(super) struct Running<'a> {
     pub(super) files: &'a RunFiles,
     pub(super) journal: Arc<Journal>,
     pub(super) stop: &'a Stop,
-    pub(super) progress: &'a Progress,
+    pub(super) progress: &'a StressProgress,
 }
 
 impl Running<'_> {
@@ -104,7 +104,7 @@ impl Running<'_> {
 
     /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas have
     /// recovered, and reads everything. Returns `None` if the run was interrupted before the load.
-    async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<Loaded>, RunFailure> {
+    async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<StressOutput>, RunFailure> {
         let Running {
             plan,
             files,
@@ -144,7 +144,7 @@ impl Running<'_> {
             users: people.users.iter().map(|user| user.id).collect(),
         };
         let (ballast, filler) = people.ballast;
-        let world = Arc::new(World {
+        let world = Arc::new(StressWorld {
             nonce: files.nonce.clone(),
             seed: plan.seed,
             rooms: people.rooms.into_iter().map(Room::new).collect(),
@@ -179,7 +179,7 @@ impl Running<'_> {
             stop: Stop::clone(stop),
             from: window.from,
             over: window.to,
-            state: State::default(),
+            state: NemesisState::default(),
         };
         let faults = async {
             let mut failures = Vec::new();
@@ -235,7 +235,7 @@ impl Running<'_> {
             failures.push(error.to_string());
             LinkCounts::default()
         });
-        Ok(Some(Loaded {
+        Ok(Some(StressOutput {
             links,
             cuts_counted: cluster.counts_cuts(),
             state,
@@ -291,7 +291,7 @@ fn start_recovery(inspector: Inspector, replicas: usize) -> JoinSet<Result<Durat
 /// goes from replica to replica. Each third has its own numbers, so that with any number of replicas each
 /// has clients that stay with it.
 fn start_clients(
-    world: &Arc<World>,
+    world: &Arc<StressWorld>,
     connections: &Connections,
     urls: &[String],
     sessions: &[u64],
@@ -305,7 +305,7 @@ fn start_clients(
     for (number, session) in (0_u32..).zip(sessions) {
         let third = number as usize % routes.len();
         let nth = number as usize / routes.len();
-        let client = Client::new(
+        let client = StressClient::new(
             Arc::clone(world),
             number,
             nth,

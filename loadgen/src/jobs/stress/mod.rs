@@ -47,7 +47,7 @@ pub use verdict::{Judgement, LinkTotals, StressVerdict};
 
 use crate::engine::Stop;
 pub use crate::faults::kind::{Action, FaultKind, Shape, Style, Which, Whom};
-pub use crate::faults::schedule::{Fault, Request, Schedule, TooShort, shortest};
+pub use crate::faults::schedule::{Schedule, ScheduleOptions, ScheduledFault, TooShort, shortest};
 use crate::results::BuildInfo;
 
 /// A stress run, as the user wants it.

@@ -18,10 +18,10 @@ use super::live::LiveState;
 use super::tally::Tallies;
 use crate::driver::telegraft::inspector::{Inspector, leader};
 use crate::engine::Stop;
-use crate::faults::Injector;
 use crate::faults::kind::{Action, FaultKind, Whom};
-use crate::faults::schedule::{Fault, Schedule, fits};
+use crate::faults::schedule::{Schedule, ScheduledFault, fits};
 use crate::faults::targets::{Choice, Link};
+use crate::faults::{Injector, Turn};
 use crate::results::EventKind;
 
 /// How often the nemesis checks whether a replica has ended by itself.
@@ -52,12 +52,12 @@ pub(super) struct Nemesis<'a> {
     pub(super) from: Instant,
     /// When the load ends. No fault begins after it.
     pub(super) over: Instant,
-    pub(super) state: State,
+    pub(super) state: NemesisState,
 }
 
 /// The current state of the cluster's faults, and what has happened so far.
 #[derive(Debug, Default)]
-pub(super) struct State {
+pub(super) struct NemesisState {
     /// The current faults, by their index in the schedule.
     current: BTreeMap<usize, Current>,
     /// The replica that a fault has removed from the members.
@@ -86,13 +86,6 @@ struct Current {
     disk_fulls: BTreeMap<NodeId, (u64, u64)>,
     /// Whether it is known to have had an effect.
     had_effect: bool,
-}
-
-/// The beginning or the end of a fault, by its index in the schedule.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Turn {
-    Ends(usize),
-    Begins(usize),
 }
 
 impl Nemesis<'_> {
@@ -208,7 +201,7 @@ impl Nemesis<'_> {
 
     /// Returns the replicas that a fault can hit. If the leader is not known, waits for one at most
     /// [`FIND_LEADER`], unless the fault hits all replicas.
-    async fn choice(&self, fault: &Fault) -> Choice {
+    async fn choice(&self, fault: &ScheduledFault) -> Choice {
         let all: Vec<NodeId> = self
             .injector
             .cluster

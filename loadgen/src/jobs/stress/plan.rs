@@ -11,7 +11,7 @@ use telegraft_history::MAX_HISTORY_BYTES;
 use super::client::BALLAST_BYTES;
 use super::{Impossible, Job, MoreOptions, StressError, UsageError};
 use crate::faults::kind::FaultKind;
-use crate::faults::schedule::{Request, Schedule, possible};
+use crate::faults::schedule::{Schedule, ScheduleOptions, possible};
 use crate::workload::units::duration_text;
 
 /// The longest run: half a day.
@@ -78,7 +78,7 @@ impl Plan {
                 }
             }
         }
-        let mut schedule = Schedule::draw(&Request {
+        let mut schedule = Schedule::draw(&ScheduleOptions {
             seed,
             duration: job.duration,
             replicas: job.replicas,

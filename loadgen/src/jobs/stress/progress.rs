@@ -15,44 +15,44 @@ use crate::engine::Stop;
 const REDRAW: Duration = Duration::from_millis(250);
 
 /// How the progress is shown.
-pub(super) enum Progress {
+pub(super) enum StressProgress {
     Nowhere,
     Lines,
     Bar(ProgressBar),
 }
 
-impl Progress {
+impl StressProgress {
     pub(super) fn new(quiet: bool, duration: Duration) -> Self {
         let bar = ProgressBar::new(duration.as_secs().max(1));
         if quiet {
-            Progress::Nowhere
+            StressProgress::Nowhere
         } else if bar.is_hidden() {
-            Progress::Lines
+            StressProgress::Lines
         } else {
             let style = ProgressStyle::with_template("[{bar:24}] {wide_msg}")
                 .expect("the template is well-formed")
                 .progress_chars("=> ");
             bar.set_style(style);
             bar.enable_steady_tick(REDRAW);
-            Progress::Bar(bar)
+            StressProgress::Bar(bar)
         }
     }
 
     /// Reports what the run does now.
     pub(super) fn stage(&self, what: &str) {
         match self {
-            Progress::Nowhere => {}
-            Progress::Lines => say!("{what}"),
-            Progress::Bar(bar) => bar.set_message(what.to_owned()),
+            StressProgress::Nowhere => {}
+            StressProgress::Lines => say!("{what}"),
+            StressProgress::Bar(bar) => bar.set_message(what.to_owned()),
         }
     }
 
     /// Prints a line that stays on the screen.
     pub(super) fn note(&self, line: &str) {
         match self {
-            Progress::Nowhere => {}
-            Progress::Lines => say!("{line}"),
-            Progress::Bar(bar) => bar.println(line),
+            StressProgress::Nowhere => {}
+            StressProgress::Lines => say!("{line}"),
+            StressProgress::Bar(bar) => bar.println(line),
         }
     }
 
@@ -64,7 +64,7 @@ impl Progress {
         over: Instant,
         stop: Stop,
     ) {
-        let Progress::Bar(bar) = self else {
+        let StressProgress::Bar(bar) = self else {
             return;
         };
         while !stop.is_stopped() {
@@ -95,7 +95,7 @@ impl Progress {
 
     /// Removes the bar at the end of the run.
     pub(super) fn finish(&self) {
-        if let Progress::Bar(bar) = self {
+        if let StressProgress::Bar(bar) = self {
             bar.finish_and_clear();
         }
     }

@@ -78,7 +78,7 @@ pub(super) struct Known<'a> {
 
 /// The configuration of a run. Runs that differ only in their seed are comparable and have the same hash.
 #[derive(Serialize)]
-struct Configuration<'a> {
+struct HashedStressSettings<'a> {
     replicas: usize,
     clients: usize,
     rooms: usize,
@@ -114,7 +114,7 @@ impl Known<'_> {
     fn row(&self, op: Operation, counts: &Counts) -> RunRow {
         let job = &self.plan.job;
         let seconds = self.window.length().as_secs_f64().max(1e-3);
-        let configuration = Configuration {
+        let configuration = HashedStressSettings {
             replicas: job.replicas,
             clients: job.clients,
             rooms: job.rooms,

@@ -132,7 +132,7 @@ impl Readers {
     ) -> Result<(), RunFailure> {
         let mut caller = Caller::new(self.connections.clone(), Arc::clone(&self.routes), place);
         caller.limits = ANSWER;
-        let reader = Reader {
+        let reader = ReplicaReader {
             readers: self,
             process: self.journal.process(),
             caller,
@@ -155,7 +155,7 @@ impl Readers {
 }
 
 /// Reads from one replica with one consistency, as one process of the history.
-struct Reader<'a> {
+struct ReplicaReader<'a> {
     readers: &'a Readers,
     process: u64,
     caller: Caller,
@@ -163,7 +163,7 @@ struct Reader<'a> {
     consistency: Consistency,
 }
 
-impl Reader<'_> {
+impl ReplicaReader<'_> {
     /// Reads a room page by page.
     async fn room(&self, room: u64, limit: u32, min_index: u64) -> Result<(), RunFailure> {
         let mut after = 0;

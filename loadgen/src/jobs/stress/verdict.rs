@@ -12,7 +12,7 @@ use tokio::task::{JoinError, spawn_blocking};
 
 use super::checked::unchecked;
 use super::live::LiveState;
-use super::nemesis::State;
+use super::nemesis::NemesisState;
 use super::plan::Plan;
 use super::tally::{Tallies, missing};
 use super::{FaultKind, StressError, config};
@@ -168,7 +168,7 @@ pub(super) struct Facts<'a> {
     pub(super) run_id: &'a str,
     pub(super) durability: LogStorage,
     pub(super) interrupted: bool,
-    pub(super) state: &'a State,
+    pub(super) state: &'a NemesisState,
     pub(super) links: LinkCounts,
     pub(super) cuts_counted: bool,
     pub(super) live: &'a LiveState,

@@ -39,7 +39,7 @@ pub(super) struct User {
 
 /// The state that all clients share.
 #[derive(Debug)]
-pub(super) struct World {
+pub(super) struct StressWorld {
     pub(super) nonce: String,
     pub(super) seed: u64,
     pub(super) rooms: Vec<Room>,
@@ -56,7 +56,7 @@ pub(super) struct World {
 
 /// The users, rooms and sessions of a run.
 #[derive(Debug)]
-pub(super) struct People {
+pub(super) struct StressPeople {
     /// The ids of the rooms.
     pub(super) rooms: Vec<u64>,
     pub(super) users: Vec<User>,
@@ -90,7 +90,7 @@ pub(super) async fn set_up(
     rooms: usize,
     clients: usize,
     journal: &Journal,
-) -> Result<People, SetUpError> {
+) -> Result<StressPeople, SetUpError> {
     let routes = Arc::new(Routes::new(urls, Targets::Leader)?);
     let mut caller = Caller::new(Connections::default(), routes, 0);
     caller.limits = Limits {
@@ -140,7 +140,7 @@ pub(super) async fn set_up(
             journal.member(room_ids[*room], user.id);
         }
     }
-    Ok(People {
+    Ok(StressPeople {
         rooms: room_ids,
         users,
         ballast: (ballast, filler),

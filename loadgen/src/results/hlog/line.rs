@@ -33,7 +33,7 @@ pub(super) struct Interval<'a> {
 
 /// Why a line cannot be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum LineError {
+pub(super) enum HlogLineError {
     /// A comment has a bad time.
     #[error("its {name} {text:?} is no number of seconds")]
     Time {
@@ -74,7 +74,7 @@ pub(super) enum IntervalError {
 
 impl<'a> Line<'a> {
     /// Parses a line, which may still have its line break.
-    pub(super) fn parse(line: &'a str) -> Result<Line<'a>, LineError> {
+    pub(super) fn parse(line: &'a str) -> Result<Line<'a>, HlogLineError> {
         let line = line.trim_ascii();
         if let Some(comment) = line.strip_prefix('#') {
             return parse_comment(comment);
@@ -94,7 +94,7 @@ fn starts_with(text: &str, word: &str) -> bool {
     start.is_some_and(|start| start.eq_ignore_ascii_case(word))
 }
 
-fn parse_comment(comment: &str) -> Result<Line<'_>, LineError> {
+fn parse_comment(comment: &str) -> Result<Line<'_>, HlogLineError> {
     let after = |word: &str| {
         let comment = starts_with(comment, word).then(|| &comment[word.len()..])?;
         // `1441812279.474 (seconds since epoch), …]`
@@ -104,7 +104,7 @@ fn parse_comment(comment: &str) -> Result<Line<'_>, LineError> {
     let time = |text: &str, name: &'static str| {
         parse_seconds(text).ok_or_else(|| {
             let text = text.to_owned();
-            LineError::Time { name, text }
+            HlogLineError::Time { name, text }
         })
     };
     if let Some(version) = after("[Histogram log format version") {

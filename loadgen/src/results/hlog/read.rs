@@ -10,7 +10,7 @@ use base64::{DecodeError, Engine as _};
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{DeserializeError, Deserializer};
 
-use super::line::{Interval, Line, LineError};
+use super::line::{HlogLineError, Interval, Line};
 use super::{Hlog, HlogInterval, HlogRest, VERSION};
 use crate::csv_reader::{Cause, decoded};
 use crate::results::error::{Problem, Reason, ResultsError};
@@ -31,7 +31,7 @@ const WORD_SIZE: u32 = 0xf0;
 enum Skipped {
     /// The line cannot be parsed.
     #[error(transparent)]
-    Line(#[from] LineError),
+    Line(#[from] HlogLineError),
     /// The file ends within the line.
     #[error("{}", Cause::HalfWritten)]
     HalfWritten,
@@ -121,7 +121,7 @@ impl Hlog {
             ErrorKind::NotFound => ResultsError::unreadable(name, None, "there is no such file"),
             _ => ResultsError::io("read", path)(error),
         })?;
-        let mut times = Times::default();
+        let mut times = CommentTimes::default();
         let mut problems = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive(|byte| *byte == b'\n')) {
             let ended = line.ends_with(b"\n");
@@ -173,7 +173,7 @@ fn is_known(version: &str) -> bool {
 
 /// The times in a file's comments, in nanoseconds since the epoch.
 #[derive(Debug, Default)]
-struct Times {
+struct CommentTimes {
     start: Option<i128>,
     base: Option<i128>,
     /// What the timestamps of all intervals mean, once the first one was read.
@@ -189,7 +189,7 @@ struct Origin {
     start: i128,
 }
 
-impl Times {
+impl CommentTimes {
     fn set_start(&mut self, at: i128) -> Result<(), Skipped> {
         Self::set(&mut self.start, self.origin, at, "StartTime")
     }

@@ -21,7 +21,7 @@ pub use people::People;
 pub use rate::Rate;
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
-pub use timeline::{Drawn, Share, Source, Timeline};
+pub use timeline::{Drawn, Share, StepSource, Timeline};
 
 /// A kind of operation.
 #[derive(

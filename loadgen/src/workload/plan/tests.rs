@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::*;
+use crate::suite;
 use crate::workload::draw::BURSTINESS;
 use crate::workload::trace::Selection;
 use crate::workload::{
-    self, Arrival, Inbox, Operations, Polling, Popularity, Population, Read, ReadPage, Spacing,
-    Stage, Weight, Workload,
+    Arrival, Inbox, Operations, Polling, Popularity, Population, Read, ReadPage, Spacing, Stage,
+    Weight, Workload,
 };
 
 const SEED: u64 = 11;
@@ -78,7 +79,7 @@ fn timeline(workload: &Workload, spacing: Spacing, stages: &[Stage], seconds: u6
     let rate = Rate::new(stages, Duration::ZERO);
     let polling = workload.polling.as_ref();
     let drawn = Drawn::new(SEED, spacing, rate, mix(workload), polling);
-    Timeline::new(Source::Drawn(Box::new(drawn)), seconds * 1_000_000_000)
+    Timeline::new(StepSource::Drawn(Box::new(drawn)), seconds * 1_000_000_000)
 }
 
 /// Returns a timeline with about 900 arrivals and with 200 polls in two seconds.

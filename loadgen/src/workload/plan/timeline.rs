@@ -29,7 +29,7 @@ impl Share {
 
 /// The source of a timeline's operations.
 #[derive(Clone, Debug)]
-pub enum Source {
+pub enum StepSource {
     /// Random draws.
     Drawn(Box<Drawn>),
     /// A recording.
@@ -180,7 +180,7 @@ impl Polls {
 /// therefore need no shared queue.
 #[derive(Clone, Debug)]
 pub struct Timeline {
-    source: Source,
+    source: StepSource,
     /// The index of the next step in a recording.
     at: usize,
     /// The machine's share of the users.
@@ -198,7 +198,7 @@ pub struct Timeline {
 
 impl Timeline {
     /// Returns the operations that are due before `end_ns`.
-    pub fn new(source: Source, end_ns: u64) -> Self {
+    pub fn new(source: StepSource, end_ns: u64) -> Self {
         let mut timeline = Timeline {
             source,
             at: 0,
@@ -267,8 +267,8 @@ impl Timeline {
     fn find(&mut self) -> Option<Step> {
         loop {
             let step = match &mut self.source {
-                Source::Drawn(drawn) => drawn.next(),
-                Source::Recorded { trace, speed } => {
+                StepSource::Drawn(drawn) => drawn.next(),
+                StepSource::Recorded { trace, speed } => {
                     let step = trace.steps.get(self.at).copied();
                     self.at += 1;
                     step.map(|step| Step {
@@ -334,7 +334,7 @@ mod tests {
             raised: 0,
             hash: 0,
         });
-        let whole = Timeline::new(Source::Recorded { trace, speed: 1.0 }, 1_000).among(5);
+        let whole = Timeline::new(StepSource::Recorded { trace, speed: 1.0 }, 1_000).among(5);
         // Of the five connections, the first two threads have two each, and the third has one.
         let mut all = Vec::new();
         for (nth, many) in [(0, 12), (1, 12), (2, 6)] {

@@ -7,7 +7,7 @@ use strum::EnumCount as _;
 use super::columns::COLUMNS;
 use super::error::{FieldError, LineError};
 use super::{Columns, Meaning};
-use crate::csv_reader::{Row, normal_name, shown};
+use crate::csv_reader::{RawRow, normal_name, shown};
 use crate::workload::printable;
 
 /// The names that each meaning usually has.
@@ -96,7 +96,7 @@ impl Layout {
     /// There is no column for the time or the user, a chosen one is missing, or a meaning has two candidates.
     pub(super) fn find(names: &[String], chosen: &Columns) -> Result<Layout, LayoutError> {
         let normal: Vec<String> = names.iter().map(|name| normal_name(name)).collect();
-        let search = Search {
+        let search = ColumnSearch {
             names,
             normal: &normal,
             chosen,
@@ -141,7 +141,7 @@ impl Layout {
 
     /// Whether a field of the row has a line that looks like a row itself. A message that begins with a quote then has
     /// swallowed the rows up to the next quote.
-    pub(super) fn hides_rows(&self, row: &Row<'_>) -> bool {
+    pub(super) fn hides_rows(&self, row: &RawRow<'_>) -> bool {
         let time = self.place(Meaning::Offset).or(self.place(Meaning::Time));
         let is_row = |line: &str| {
             ['\t', ',', ';'].into_iter().any(|separator| {
@@ -183,7 +183,7 @@ impl Layout {
 }
 
 /// The search for the column of each meaning.
-struct Search<'a> {
+struct ColumnSearch<'a> {
     names: &'a [String],
     /// The names as they are compared.
     normal: &'a [String],
@@ -191,7 +191,7 @@ struct Search<'a> {
     has_own_columns: bool,
 }
 
-impl Search<'_> {
+impl ColumnSearch<'_> {
     fn is_chosen(&self, meaning: Meaning) -> bool {
         self.chosen
             .0

@@ -104,7 +104,7 @@ impl<'n> Lines<'_, 'n> {
 }
 
 /// A sorted range of a part.
-struct Run {
+struct SortedRange {
     part: usize,
     /// The indexes in the part of the steps that are not in memory yet.
     rest: Range<u64>,
@@ -115,7 +115,7 @@ struct Run {
 /// The runs of all parts, which are merged in order of time.
 struct Runs {
     spools: Vec<Spool>,
-    runs: Vec<Run>,
+    runs: Vec<SortedRange>,
     read_steps: usize,
     /// The time of each run's next step, with the index of the run. Steps with the same time come in the
     /// order of the parts and of their runs.
@@ -141,7 +141,7 @@ impl Runs {
                     written.map_err(RecordError::io("write", spool.path()))?;
                 }
                 let steps = Vec::new().into_iter();
-                runs.push(Run { part, rest, steps });
+                runs.push(SortedRange { part, rest, steps });
             }
         }
         let mut runs = Runs {

@@ -12,7 +12,7 @@ use super::time::Clock;
 use super::{
     MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
 };
-use crate::csv_reader::{self, Row};
+use crate::csv_reader::{self, RawRow};
 use crate::workload::body::MIN_BYTES;
 use crate::workload::plan::{Kind, NO_ROOM, Step};
 
@@ -36,11 +36,11 @@ pub(super) fn parse(
     let (head_line, names) = sheet.head();
     let layout = Layout::find(names, &selection.columns)
         .map_err(|error| ParseError::Line(head_line, error.into()))?;
-    let mut rows = Rows {
+    let mut rows = ParsedRows {
         understood: Understood::new(layout, send_bytes),
         clock: None,
-        users: Names::default(),
-        rooms: Names::default(),
+        users: NameNumbers::default(),
+        rooms: NameNumbers::default(),
         steps: Vec::new(),
     };
     while let Some((line, row)) = sheet.next().map_err(ParseError::Io)? {
@@ -54,18 +54,18 @@ pub(super) fn parse(
 }
 
 /// The rows so far.
-struct Rows {
+struct ParsedRows {
     understood: Understood,
     /// The clock of the first row. All others must have the same.
     clock: Option<Clock>,
-    users: Names,
-    rooms: Names,
+    users: NameNumbers,
+    rooms: NameNumbers,
     /// The operations, with the times and sizes that the file has.
     steps: Vec<Step>,
 }
 
-impl Rows {
-    fn add(&mut self, row: &Row<'_>, line: u64, max_lines: u64) -> Result<(), LineError> {
+impl ParsedRows {
+    fn add(&mut self, row: &RawRow<'_>, line: u64, max_lines: u64) -> Result<(), LineError> {
         row.check_width()?;
         let understood = &mut self.understood;
         let layout = &understood.layout;
@@ -152,12 +152,12 @@ impl Rows {
 
 /// Names with their numbers, in the order of their first lines.
 #[derive(Default)]
-struct Names {
+struct NameNumbers {
     numbers: HashMap<Box<str>, u32>,
     names: Vec<String>,
 }
 
-impl Names {
+impl NameNumbers {
     /// Returns the number of a name. A new name gets the next number.
     fn number(&mut self, name: &str) -> Result<u32, FieldError> {
         if let Some(number) = self.numbers.get(name) {
@@ -216,7 +216,7 @@ mod tests {
 
     #[test]
     fn names_are_bounded() {
-        let mut names = Names::default();
+        let mut names = NameNumbers::default();
         for number in 0..MAX_NAMES {
             names.number(&format!("user-{number}")).expect("a name");
         }

@@ -18,7 +18,7 @@ use crate::workload::plan::Step;
 
 /// The bounds of a recording. Tests use smaller ones.
 #[derive(Clone, Copy, Debug)]
-struct Limits {
+struct RecordingBounds {
     /// The steps in a full buffer.
     buffer_steps: usize,
     /// The full buffers that may wait for the writer, of all parts together.
@@ -29,7 +29,7 @@ struct Limits {
     steps: u64,
 }
 
-const LIMITS: Limits = Limits {
+const LIMITS: RecordingBounds = RecordingBounds {
     // A buffer has about 100 KB, a good size for a write.
     buffer_steps: 4_096,
     waiting_buffers: 64,
@@ -57,7 +57,7 @@ struct Remaining {
 #[derive(Debug)]
 pub struct Recording {
     path: PathBuf,
-    limits: Limits,
+    limits: RecordingBounds,
     writer: JoinHandle<Result<Vec<Spool>, RecordError>>,
     remaining: Arc<Mutex<Remaining>>,
 }
@@ -91,7 +91,7 @@ impl Recording {
     fn begin_with(
         path: &Path,
         threads: usize,
-        limits: Limits,
+        limits: RecordingBounds,
     ) -> Result<(Recording, Vec<RecordingPart>), RecordError> {
         let spools: Result<Vec<Spool>, RecordError> = (0..threads)
             .map(|nth| Spool::create(path, nth).map_err(RecordError::io("write parts of", path)))
@@ -208,7 +208,7 @@ fn write_parts(
 #[derive(Debug)]
 pub struct RecordingPart {
     part: usize,
-    limits: Limits,
+    limits: RecordingBounds,
     /// The buffer that is being filled.
     steps: Vec<Step>,
     /// Full buffers that the channel had no room for, the oldest first.
@@ -351,7 +351,7 @@ mod tests {
 
     #[test]
     fn a_part_neither_waits_nor_loses_a_step_before_its_bound() {
-        let limits = Limits {
+        let limits = RecordingBounds {
             buffer_steps: 4,
             waiting_buffers: 1,
             kept_buffers: 2,
@@ -410,7 +410,7 @@ mod tests {
     #[test]
     fn more_steps_than_can_be_read_are_not_recorded() {
         for buffer_steps in [2, 100] {
-            let limits = Limits {
+            let limits = RecordingBounds {
                 buffer_steps,
                 steps: 10,
                 ..LIMITS

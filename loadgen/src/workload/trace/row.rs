@@ -6,12 +6,12 @@ use super::error::{FieldError, LineError};
 use super::layout::Layout;
 use super::time::{self, Clock, Moment, TimeError};
 use super::{DEFAULT_PAGE, MAX_SEND_BYTES, Meaning, columns};
-use crate::csv_reader::{Cause, Row, shown};
+use crate::csv_reader::{Cause, RawRow, shown};
 use crate::workload::plan::Kind;
 
 /// A row whose columns have meanings.
 pub(super) struct Values<'a> {
-    pub(super) row: &'a Row<'a>,
+    pub(super) row: &'a RawRow<'a>,
     pub(super) layout: &'a Layout,
 }
 

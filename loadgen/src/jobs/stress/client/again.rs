@@ -9,7 +9,7 @@ use reqwest::Method;
 use telegraft_cluster::chat::SESSION_WINDOW;
 use telegraft_cluster::http::api::MessageSent;
 
-use super::{Client, ONCE};
+use super::{ONCE, StressClient};
 use crate::driver::telegraft::call::{Request, key};
 use crate::driver::{Failed, Tries, Trouble};
 
@@ -22,7 +22,7 @@ pub(super) struct Acknowledged {
     pub(super) answer: Bytes,
 }
 
-impl Client {
+impl StressClient {
     /// Sends the write again, to a random replica, and checks the answer. The history has the write
     /// already; its check notices a message that appears twice.
     pub(super) async fn repeat(&mut self, first: &Acknowledged) {

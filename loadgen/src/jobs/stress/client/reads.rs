@@ -7,16 +7,16 @@ use bytes::Bytes;
 use telegraft_history::{Completion, Consistency, Op};
 use tokio::time::Instant;
 
-use super::{Client, PAGE, READ};
+use super::{PAGE, READ, StressClient};
 use crate::driver::telegraft::call::Request;
 use crate::driver::telegraft::routes::ReplicaIndex;
 use crate::driver::{Tries, Trouble};
 use crate::jobs::stress::ReadError;
-use crate::jobs::stress::live::Source;
+use crate::jobs::stress::live::Readable;
 use crate::jobs::stress::pages::{self, Answer};
 use crate::workload::plan::Kind;
 
-impl Client {
+impl StressClient {
     /// Reads a page of a random room.
     pub(super) async fn read(&mut self) {
         let world = Arc::clone(&self.world);
@@ -105,8 +105,8 @@ impl Client {
         self.caller.limits = READ;
         let (mut tries, began) = (Tries::default(), Instant::now());
         let (replica, source) = match &op {
-            Op::Inbox { user, replica, .. } => (*replica, Source::Inbox(*user)),
-            Op::Read { room, replica, .. } => (*replica, Source::Room(*room)),
+            Op::Inbox { user, replica, .. } => (*replica, Readable::Inbox(*user)),
+            Op::Read { room, replica, .. } => (*replica, Readable::Room(*room)),
             Op::Send { .. } => unreachable!("only reads are asked"),
         };
         let life = world.live.life(replica);

@@ -11,7 +11,7 @@ use super::members::Away;
 use super::{Current, EXTENSION, LAST_ANSWERS, Nemesis, POLL, RUSH};
 use crate::faults::FaultError;
 use crate::faults::kind::{Action, FaultKind};
-use crate::faults::schedule::Fault;
+use crate::faults::schedule::ScheduledFault;
 use crate::faults::targets::{Choice, links_text};
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::plan::FLOOD;
@@ -23,7 +23,11 @@ const DISK_FULLS: &str = "telegraft_disk_fulls_total";
 impl Nemesis<'_> {
     /// Begins a fault while all clients write. A fault can only harm operations that are open when it
     /// begins.
-    pub(super) async fn begin(&mut self, nth: usize, fault: &Fault) -> Result<(), RunFailure> {
+    pub(super) async fn begin(
+        &mut self,
+        nth: usize,
+        fault: &ScheduledFault,
+    ) -> Result<(), RunFailure> {
         let choice = self.choice(fault).await;
         self.live.rush.send_replace(true);
         sleep(RUSH).await;
@@ -36,7 +40,7 @@ impl Nemesis<'_> {
     async fn strike(
         &mut self,
         nth: usize,
-        fault: &Fault,
+        fault: &ScheduledFault,
         choice: &Choice,
     ) -> Result<(), RunFailure> {
         let action = fault.action;
