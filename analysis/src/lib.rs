@@ -8,16 +8,8 @@
 //! | module | subject |
 //! |---|---|
 //! | `number`, [`stats`] | numbers as text, and statistics over trials |
-//! | `op`, `latencies`, `cluster`, `timeline` | what is kept of the large files |
-//! | `run`, `stress` | one run, and the verdict of a stress run |
-//! | `circumstances` | which directories have an equal machine and build |
-//! | `read` | reading one directory |
-//! | `data` | the content of all directories |
-//! | `completeness`, `drawn_runs`, `shards` | missing rows, runs drawn over time, and merging shares |
-//! | `gather` | reading all directories |
-//! | `summary`, `alike` | the trials of one configuration, and similar configurations |
-//! | `metric`, `pairing` | what is compared, and whether two configurations surely differ in it |
-//! | `limit` | what limited a run |
+//! | `input` | reading result directories |
+//! | `groups` | the trials of each configuration, and differences between configurations |
 //! | `plots`, [`report`] | figures, tables and sentences |
 //! | [`compare`], [`export`], [`write_up`] | comparisons, other formats, and a user's own text |
 //!
@@ -37,29 +29,14 @@
 //! | [`stats::paired`] | the ratio of trials that were measured in pairs | `paired` |
 //! | [`stats::judge`] | the verdict on a difference | `verdict` |
 
-mod alike;
-mod circumstances;
-mod cluster;
 pub mod compare;
-mod completeness;
-mod data;
-mod drawn_runs;
 pub mod export;
-mod gather;
-mod limit;
-mod metric;
+mod groups;
+mod input;
 mod number;
-mod op;
-mod pairing;
 mod plots;
-mod read;
 pub mod report;
-mod run;
-mod shards;
 pub mod stats;
-mod stress;
-mod summary;
-mod timeline;
 pub mod write_up;
 
 use std::path::PathBuf;

@@ -9,9 +9,10 @@ use super::pairs::{
 };
 use super::setting::Setting;
 use super::trial;
-use crate::data::{Data, Run};
+use crate::groups::pairing::Pairs;
+use crate::input::data::Data;
+use crate::input::run::Run;
 use crate::number::plain;
-use crate::pairing::Pairs;
 
 /// The settings that have a column in `runs.csv`.
 const COLUMNS: [Setting; 11] = [
@@ -50,9 +51,9 @@ pub(super) fn pairs(
     let mut bases: Vec<usize> = Vec::new();
     let mut found: Vec<[usize; 2]> = Vec::new();
     for at in order {
-        let alike =
+        let similar =
             |base: &&usize| differ_in(&configurations[**base], &configurations[at], setting);
-        let partners: Vec<usize> = bases.iter().filter(alike).copied().collect();
+        let partners: Vec<usize> = bases.iter().filter(similar).copied().collect();
         if partners.is_empty() {
             bases.push(at);
         }
@@ -136,13 +137,13 @@ fn names(from: &RunRow, to: &RunRow, setting: Setting, distinction: &str) -> Nam
 }
 
 /// Whether two configurations differ in `setting`, in no other setting of `runs.csv`, and were
-/// measured under the same circumstances. When systems are compared, settings that apply to only one
+/// measured with the same machine and build. When systems are compared, settings that apply to only one
 /// of them may differ.
 fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
     let (Some(a), Some(b)) = (&one.row, &other.row) else {
         return false;
     };
-    if one.circumstances != other.circumstances || setting.value(a) == setting.value(b) {
+    if one.machine_and_build != other.machine_and_build || setting.value(a) == setting.value(b) {
         return false;
     }
     if setting == Setting::Part {

@@ -4,16 +4,17 @@ use telegraft_loadgen::results::Problem;
 
 use super::disturbed::Disturbed;
 use super::foreign::Output;
+use super::judgement::Regressions;
 use super::pairs::Pair;
-use super::regressions::Regressions;
-use super::rows::Row;
+use super::rows::MetricRow;
 use super::setting::Setting;
-use super::trend::Trend;
-use crate::data::{Data, Run, distinct};
+use super::trend_rows::Trend;
+use crate::input::data::Data;
+use crate::input::run::{Run, unusual_values};
 
 /// What the two sides of a comparison are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum What {
+pub(super) enum Compared {
     /// Equal configurations from two sources.
     Sides,
     /// Equal configurations from the first and the last of several sources.
@@ -30,7 +31,7 @@ pub(super) const A_AND_B: [&str; 2] = ["A", "B"];
 /// A comparison. Its lists keep the order of the files.
 #[derive(Debug)]
 pub struct Comparison {
-    pub(super) what: What,
+    pub(super) what: Compared,
     /// The names of both sides, with all directories.
     pub(super) sides: [String; 2],
     /// The names of both sides in sentences, as short as they can be.
@@ -41,7 +42,7 @@ pub struct Comparison {
     pub(super) foreign: bool,
     /// The largest change that does not matter, as a fraction.
     pub(super) noise: f64,
-    pub(super) rows: Vec<Row>,
+    pub(super) rows: Vec<MetricRow>,
     /// Configurations without a counterpart.
     pub(super) unpaired: Vec<Unpaired>,
     /// Runs that do not count.
@@ -83,7 +84,7 @@ impl Comparison {
         self.rows.is_empty()
     }
 
-    pub(super) fn new(what: What, sides: [String; 2], noise: f64) -> Self {
+    pub(super) fn new(what: Compared, sides: [String; 2], noise: f64) -> Self {
         Comparison {
             what,
             short: sides.clone(),
@@ -139,7 +140,7 @@ impl Comparison {
 
 /// Returns why a run does not count.
 fn invalid_reason(run: &Run) -> String {
-    let audit = distinct(run.rows.iter().map(|row| row.audit.as_str()), "ok");
+    let audit = unusual_values(run.rows.iter().map(|row| row.audit.as_str()), "ok");
     if run.audit_fine() {
         run.verdict()
     } else {

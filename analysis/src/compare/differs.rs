@@ -5,9 +5,10 @@ use std::time::SystemTime;
 
 use telegraft_loadgen::results::utc;
 
-use crate::circumstances::{BUILD, HOST, MACHINE, OfEnvironment};
-use crate::data::{Data, Run};
-use crate::shards::nonce;
+use crate::input::data::Data;
+use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
+use crate::input::run::Run;
+use crate::input::shards::nonce;
 
 /// The warning if values of a setting were measured in different directories.
 pub(super) const DIRECTORIES: &str = "some values of the setting come from different directories, \
@@ -31,12 +32,12 @@ const SYNC_FACTOR: f64 = 1.2;
 
 /// Two sides with their letters.
 #[derive(Clone, Copy)]
-pub(super) struct Both<'a> {
+pub(super) struct BothSides<'a> {
     pub(super) data: [&'a Data; 2],
     pub(super) letters: [&'a str; 2],
 }
 
-impl Both<'_> {
+impl BothSides<'_> {
     /// Returns the facts that may invalidate the comparison of two sides.
     pub(super) fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
@@ -117,7 +118,7 @@ impl Both<'_> {
             suites.map(|suite| nonce(suite?)).collect()
         });
         let [a, b] = self.data;
-        let in_a: HashSet<Key<'_>> = keys(a, &nonces[0]).collect();
+        let in_a: HashSet<RunKey<'_>> = keys(a, &nonces[0]).collect();
         let count = keys(b, &nonces[1]).filter(|key| in_a.contains(key)).count();
         let [one, other] = self.letters;
         (count > 0).then(|| {
@@ -158,8 +159,12 @@ pub(super) fn of_side(data: &Data, letter: &str) -> Vec<String> {
     let mut warnings: Vec<String> = without
         .map(|source| format!("the machine of {} ({letter}) is not known", source.name))
         .collect();
-    let first = data.runs.first().map(|run| run.circumstances);
-    if data.runs.iter().any(|run| Some(run.circumstances) != first) {
+    let first = data.runs.first().map(|run| run.machine_and_build);
+    if data
+        .runs
+        .iter()
+        .any(|run| Some(run.machine_and_build) != first)
+    {
         let known = data.sources.iter().all(|s| s.environment.is_some());
         let are = if known { "are" } else { "may be" };
         warnings.push(format!(
@@ -184,9 +189,9 @@ pub(super) fn minute(moment: SystemTime) -> String {
 }
 
 /// Identifies a run independently of its directory.
-type Key<'a> = (Option<&'a str>, &'a str, &'a str, u64, &'a str);
+type RunKey<'a> = (Option<&'a str>, &'a str, &'a str, u64, &'a str);
 
-fn keys<'a>(data: &'a Data, nonces: &'a [Option<String>]) -> impl Iterator<Item = Key<'a>> {
+fn keys<'a>(data: &'a Data, nonces: &'a [Option<String>]) -> impl Iterator<Item = RunKey<'a>> {
     data.runs.iter().map(|run| {
         let row = run.any();
         let nonce = nonces[run.source].as_deref();

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::data::Run;
+use crate::input::run::{MUCH_STOLEN, Run};
 use crate::number::plain;
-use crate::run::MUCH_STOLEN;
 
 /// The names of valid runs that the host disturbed.
 #[derive(Clone, Debug, Default)]

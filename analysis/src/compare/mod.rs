@@ -8,14 +8,14 @@
 //! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
 //! | `rows.rs` | the tests, and their correction for the whole table |
 //! | `comparison.rs`, `setting.rs` | the result of a comparison, and the settings to compare |
-//! | `trend.rs` | three or more sides in order of time |
-//! | `regressions.rs` | changes for the worse beyond a limit |
+//! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
+//! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
 //! | `differs.rs`, `disturbed.rs` | other differences between the sides, and disturbed trials |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
 //! A row compares one metric (throughput, p50 or p99) of one operation between a pair of
 //! configurations. The values of a setting are compared as in reports, by paired trials
-//! (`crate::pairing`). Other sides have no pairs: there, Welch's test, adjusted by Holm over all
+//! (`crate::groups::pairing`). Other sides have no pairs: there, Welch's test, adjusted by Holm over all
 //! rows, decides whether a change is significant. Trials are never pooled, because a comparison
 //! depends on how much they vary.
 
@@ -24,6 +24,7 @@ mod comparison;
 mod differs;
 mod disturbed;
 mod foreign;
+mod judgement;
 mod names;
 mod pairs;
 mod regressions;
@@ -31,20 +32,21 @@ mod rows;
 mod setting;
 mod side;
 mod trend;
+mod trend_rows;
 mod trial;
 mod write;
 
 use std::path::PathBuf;
 
 use crate::AnalysisError;
-use crate::data::Data;
-use comparison::What;
-use differs::Both;
+use crate::input::data::Data;
+use comparison::Compared;
+use differs::BothSides;
 use disturbed::Disturbed;
 use side::Side;
 
 pub use comparison::Comparison;
-pub use regressions::{Judgement, Regressions};
+pub use judgement::{Judgement, Regressions};
 pub use setting::Setting;
 pub use trend::{MOST_SIDES, trend};
 
@@ -69,7 +71,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
     } else {
         [a.name(), b.name()]
     };
-    let mut comparison = Comparison::new(What::Sides, names, noise);
+    let mut comparison = Comparison::new(Compared::Sides, names, noise);
     let letters = comparison.letters;
     comparison.short = match short.as_deref() {
         Some([a, b]) => [a.clone(), b.clone()],
@@ -79,7 +81,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
     let (of_a, of_b) = (a.configurations(), b.configurations());
     let (pairs, unpaired) = match (&a, &b) {
         (Side::Results(one), Side::Results(other)) => {
-            let both = Both {
+            let both = BothSides {
                 data: [one, other],
                 letters,
             };
@@ -135,8 +137,9 @@ pub fn by(
 ) -> Result<Comparison, AnalysisError> {
     let data = Data::read(directories)?;
     let sides = ["left of the arrow", "right of the arrow"].map(str::to_owned);
-    let mut comparison = Comparison::new(What::Setting(setting), sides, noise);
-    let configurations = pairs::configurations_by_circumstances(&data, setting == Setting::Part);
+    let mut comparison = Comparison::new(Compared::Setting(setting), sides, noise);
+    let configurations =
+        pairs::configurations_by_machine_and_build(&data, setting == Setting::Part);
     let (pairs, unpaired) = by_setting::pairs(&configurations, setting, &data);
     comparison.rows = rows::rows(&pairs, noise);
     if pairs.iter().any(|pair| pair.directories_differ) {
@@ -154,8 +157,9 @@ pub fn by(
 pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, AnalysisError> {
     let data = Data::read(directories)?;
     let sides = ["odd trials", "even trials"].map(str::to_owned);
-    let mut comparison = Comparison::new(What::Halves, sides, noise);
-    let (pairs, unpaired) = pairs::halves(&pairs::configurations_by_circumstances(&data, false));
+    let mut comparison = Comparison::new(Compared::Halves, sides, noise);
+    let (pairs, unpaired) =
+        pairs::halves(&pairs::configurations_by_machine_and_build(&data, false));
     comparison.rows = rows::corrected_together(&pairs, noise);
     comparison.take_notes(&pairs, unpaired, data);
     Ok(comparison)

@@ -3,9 +3,11 @@
 use super::disturbed::Disturbed;
 use super::setting::{Setting, configuration_name};
 use super::trial::{self, Trial};
-use crate::data::{Data, Run};
+use crate::groups::group::counted;
+use crate::groups::settings::{Settings, WARM_UP, settings};
+use crate::input::data::Data;
+use crate::input::run::Run;
 use crate::number::plain;
-use crate::summary::{Settings, WARM_UP, counted, settings};
 use telegraft_loadgen::results::RunRow;
 use telegraft_loadgen::suite::System;
 
@@ -25,9 +27,9 @@ pub(super) struct Configuration {
     /// All its runs, as indexes into [`Data::runs`].
     pub(super) runs: Vec<usize>,
     pub(super) disturbed: Disturbed,
-    /// The index of the first directory that was measured under the same circumstances
-    /// ([`Run::circumstances`]); 0 if circumstances are ignored.
-    pub(super) circumstances: usize,
+    /// The index of the first directory that was measured with the same machine and build
+    /// ([`Run::machine_and_build`]); 0 if they are ignored.
+    pub(super) machine_and_build: usize,
 }
 
 /// Two configurations, or two halves of one.
@@ -41,7 +43,7 @@ pub(super) struct Pair {
     pub(super) is_null: bool,
     /// The trials of each side.
     pub(super) sides: [Vec<Trial>; 2],
-    /// Whether trials with the same index are partners ([`crate::pairing`]).
+    /// Whether trials with the same index are partners ([`crate::groups::pairing`]).
     pub(super) is_paired: bool,
     /// The disturbed runs, if both sides come from the same data.
     pub(super) disturbed: Disturbed,
@@ -71,7 +73,7 @@ impl Configuration {
             trials: (1..).zip(trials).collect(),
             runs: Vec::new(),
             disturbed: Disturbed::default(),
-            circumstances: 0,
+            machine_and_build: 0,
         }
     }
 
@@ -140,16 +142,16 @@ impl Configuration {
         own_side: &[Configuration],
         others: &[&Configuration],
     ) -> Option<usize> {
-        let alike =
+        let similar =
             |a: &Configuration, b: &Configuration| a.is_same(b) || a.differs_only_in_length(b);
-        let only_alike = || {
-            let mut found = (0..others.len()).filter(|at| alike(self, others[*at]));
+        let only_similar = || {
+            let mut found = (0..others.len()).filter(|at| similar(self, others[*at]));
             let at = found.next()?;
-            let rivals = own_side.iter().filter(|own| alike(own, others[at]));
+            let rivals = own_side.iter().filter(|own| similar(own, others[at]));
             (found.next().is_none() && rivals.count() == 1).then_some(at)
         };
         let same = others.iter().position(|other| self.is_same(other));
-        same.or_else(only_alike)
+        same.or_else(only_similar)
     }
 }
 
@@ -187,26 +189,29 @@ pub(super) fn configurations(data: &Data) -> Vec<Configuration> {
     grouped(data, |_| 0, false)
 }
 
-/// Like [`configurations`], but keeps trials apart that were measured under different
-/// circumstances. If `by_part`, also those of different parts of a suite.
-pub(super) fn configurations_by_circumstances(data: &Data, by_part: bool) -> Vec<Configuration> {
-    grouped(data, |run| run.circumstances, by_part)
+/// Like [`configurations`], but keeps trials apart that were measured with different
+/// machines or builds. If `by_part`, also those of different parts of a suite.
+pub(super) fn configurations_by_machine_and_build(
+    data: &Data,
+    by_part: bool,
+) -> Vec<Configuration> {
+    grouped(data, |run| run.machine_and_build, by_part)
 }
 
-/// Groups runs with the same hash, workload, system, replicas and circumstances into configurations.
+/// Groups runs with the same hash, workload, system, replicas, machine and build into configurations.
 ///
 /// The configurations are sorted by workload in order of appearance, then by system and replicas,
 /// with `null` last.
 fn grouped(
     data: &Data,
-    circumstances: impl Fn(&Run) -> usize,
+    machine_and_build: impl Fn(&Run) -> usize,
     by_part: bool,
 ) -> Vec<Configuration> {
     let mut found: Vec<Configuration> = Vec::new();
     for (at, run) in data.runs.iter().enumerate() {
         let row = run.any();
         let same = |one: &&mut Configuration| {
-            one.circumstances == circumstances(run)
+            one.machine_and_build == machine_and_build(run)
                 && one.row.as_ref().is_some_and(|other| {
                     other.config_hash == row.config_hash
                         && other.workload == row.workload
@@ -225,7 +230,7 @@ fn grouped(
                     trials: Vec::new(),
                     runs: Vec::new(),
                     disturbed: Disturbed::default(),
-                    circumstances: circumstances(run),
+                    machine_and_build: machine_and_build(run),
                 });
                 found.last_mut().expect("it was just added")
             }
@@ -243,16 +248,21 @@ fn grouped(
     let all = with_settings(&rows);
     let places: Vec<(String, usize)> = found
         .iter()
-        .map(|one| (one.hash().unwrap_or_default().to_owned(), one.circumstances))
+        .map(|one| {
+            (
+                one.hash().unwrap_or_default().to_owned(),
+                one.machine_and_build,
+            )
+        })
         .collect();
     for one in &mut found {
         if let Some(row) = &one.row {
             one.system = format!("{}{}", system(row), distinction(row, &all, None));
-            let elsewhere = |(hash, circumstances): &(String, usize)| {
-                *hash == row.config_hash && *circumstances != one.circumstances
+            let elsewhere = |(hash, machine_and_build): &(String, usize)| {
+                *hash == row.config_hash && *machine_and_build != one.machine_and_build
             };
             if places.iter().any(elsewhere) {
-                one.system += &format!(", in {}", data.sources[one.circumstances].name);
+                one.system += &format!(", in {}", data.sources[one.machine_and_build].name);
             }
         }
     }
@@ -341,9 +351,9 @@ fn difference_from_similar(one: &Configuration, of: &[Configuration]) -> String 
     let Some(row) = &one.row else {
         return String::new();
     };
-    let mut alike = of.iter().filter_map(|other| other.row.as_ref());
+    let mut similar = of.iter().filter_map(|other| other.row.as_ref());
     let Some(other) =
-        alike.find(|other| other.workload == row.workload && system(other) == system(row))
+        similar.find(|other| other.workload == row.workload && system(other) == system(row))
     else {
         return String::new();
     };

@@ -6,56 +6,15 @@
 
 use std::collections::HashSet;
 
-use super::comparison::{Comparison, What};
+use super::comparison::{Compared, Comparison};
+use super::judgement::Regressions;
 use super::pairs::name;
-use super::rows::{Outcome, Row, Sample, Untestable};
+use super::rows::{MetricRow, RowResult, Sample, Untestable};
 use super::write::change_and_interval;
 use crate::stats::{Better, MIN_TRIALS};
 
 /// Follows a regression that the test does not confirm once it is corrected for the number of rows.
 const CHANCE: &str = "; this may be chance, as one of many rows";
-
-/// The result of [`Comparison::find_regressions`].
-#[derive(Clone, Debug)]
-pub struct Regressions {
-    /// The largest change for the worse that is accepted, as a fraction.
-    pub limit: f64,
-    /// A line for each regression: what became how much slower.
-    pub found: Vec<String>,
-    /// A line for everything that the first side has, but that could not be judged, with the reason,
-    /// and for each figure that another tool's output lacks.
-    pub not_judged: Vec<String>,
-    /// The number of rows that were judged.
-    pub judged: usize,
-    /// The number of rows for which the first side has no value from which the second could differ.
-    pub without_baseline: usize,
-    /// The indexes of the regressions in [`Comparison::rows`].
-    pub(super) rows: Vec<usize>,
-}
-
-/// Whether a comparison has regressions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Judgement {
-    /// Everything was judged, and there is no regression.
-    Passed,
-    /// There is a regression.
-    Regressed,
-    /// No regression was found, but something could not be judged.
-    Incomplete,
-}
-
-impl Regressions {
-    /// Returns the judgement on all rows together.
-    pub fn judgement(&self) -> Judgement {
-        if !self.found.is_empty() {
-            Judgement::Regressed
-        } else if self.judged == 0 || !self.not_judged.is_empty() {
-            Judgement::Incomplete
-        } else {
-            Judgement::Passed
-        }
-    }
-}
 
 impl Comparison {
     /// Looks for rows whose whole 95 % interval is worse than the first side by more than `limit`, a
@@ -108,24 +67,25 @@ impl Comparison {
     /// A workload that kills its leader may have no known p99 in any run. Other tools inject no
     /// faults, and round short latencies to 0, so a value of theirs that is unknown or 0 may hide a
     /// regression.
-    fn must_be_judged(&self, row: &Row) -> bool {
+    fn must_be_judged(&self, row: &MetricRow) -> bool {
         let first = &row.sides[0];
         first.typical.is_some() || self.foreign && first.count() > 0
     }
 
     /// Returns why a row has no interval.
-    fn why_not_judged(&self, row: &Row) -> String {
+    fn why_not_judged(&self, row: &MetricRow) -> String {
         let [a, b] = self.letters;
         let place = row.configuration();
         match row.outcome {
-            Outcome::Judged(_) => {
+            RowResult::Judged(_) => {
                 let [of_a, of_b] = row.sides.each_ref().map(Sample::count);
                 format!(
                     "{place}: {of_a} valid trials in {a} and {of_b} in {b}; each needs {MIN_TRIALS}"
                 )
             }
-            Outcome::Untestable(Untestable::Missing(_)) => {
-                let in_b = |other: &&Row| other.pair == row.pair && other.sides[1].count() > 0;
+            RowResult::Untestable(Untestable::Missing(_)) => {
+                let in_b =
+                    |other: &&MetricRow| other.pair == row.pair && other.sides[1].count() > 0;
                 let mut in_b = self.rows.iter().filter(in_b).peekable();
                 if in_b.peek().is_none() {
                     format!("{place}: no valid trials in {b}")
@@ -135,7 +95,7 @@ impl Comparison {
                     format!("{place}: no `{}` operations in {b}", row.op)
                 }
             }
-            Outcome::Untestable(_) => {
+            RowResult::Untestable(_) => {
                 let why = row.why(self.letters).unwrap_or_default();
                 format!("{place}, {} {}: {why}", row.op, row.metric.shown())
             }
@@ -145,14 +105,14 @@ impl Comparison {
     /// Returns the configurations of the first side that the second lacks. A suite whose configurations
     /// are compared with each other may have some that have no counterpart.
     fn vanished(&self) -> Vec<String> {
-        if matches!(self.what, What::Setting(_)) {
+        if matches!(self.what, Compared::Setting(_)) {
             return Vec::new();
         }
         let [a, b] = self.letters;
         let alone = self.unpaired.iter().filter(|one| one.side == a);
         let mut lines: Vec<String> = alone
             .map(|one| match self.what {
-                What::Halves => format!("{}: too few valid trials", one.configuration),
+                Compared::Halves => format!("{}: too few valid trials", one.configuration),
                 _ => format!("{}: not in {b}", one.configuration),
             })
             .collect();

@@ -1,14 +1,14 @@
 //! The rows of a comparison, with their tests.
 
 use super::pairs::{self, Names, Pair};
-use super::trial::{Metric, Trial, Value};
-use crate::data::ALL;
-use crate::pairing::{Difference, resolution};
+use super::trial::{Metric, Trial, TrialValue};
+use crate::groups::pairing::{Difference, resolution};
+use crate::input::op::ALL;
 use crate::stats::{Estimate, Verdict, holm, judge, ratio, typical};
 
 /// One metric of one operation on both sides.
 #[derive(Debug)]
-pub(super) struct Row {
+pub(super) struct MetricRow {
     /// The index of the row's pair.
     pub(super) pair: usize,
     /// [`Pair::names`].
@@ -34,14 +34,14 @@ pub(super) struct Row {
     /// The noise threshold: the requested one, or the resolution of the recorded values if that is
     /// coarser.
     pub(super) noise: f64,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: RowResult,
 }
 
 /// The trials of one side.
 #[derive(Debug)]
 pub(super) struct Sample {
     /// The value in each trial; `None` if the trial has no such operation.
-    values: Vec<Option<Value>>,
+    values: Vec<Option<TrialValue>>,
     /// The number of trials whose percentile is unknown because too many operations have no answer.
     pub(super) beyond_timeout: usize,
     /// The typical trial; `None` if a trial is not above 0 or lies beyond the timeout.
@@ -52,7 +52,7 @@ pub(super) struct Sample {
 
 /// The result of a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum RowResult {
     Judged(Verdict),
     Untestable(Untestable),
 }
@@ -69,13 +69,13 @@ pub(super) enum Untestable {
 }
 
 /// Returns all rows of all pairs, with the verdicts that a report has for them.
-pub(super) fn rows(pairs: &[Pair], noise: f64) -> Vec<Row> {
+pub(super) fn rows(pairs: &[Pair], noise: f64) -> Vec<MetricRow> {
     let of_pair = |(at, pair)| of_pair(at, pair, noise);
     pairs.iter().enumerate().flat_map(of_pair).collect()
 }
 
 /// Returns all rows of all pairs, with their tests corrected for the whole table.
-pub(super) fn corrected_together(pairs: &[Pair], noise: f64) -> Vec<Row> {
+pub(super) fn corrected_together(pairs: &[Pair], noise: f64) -> Vec<MetricRow> {
     let mut rows = rows(pairs, noise);
     let tested: Vec<f64> = rows.iter().filter_map(|row| row.p).collect();
     let adjusted = holm(&tested);
@@ -84,7 +84,7 @@ pub(super) fn corrected_together(pairs: &[Pair], noise: f64) -> Vec<Row> {
         row.adjusted_p = Some(p);
     }
     for row in &mut rows {
-        if let (Some(ratio), Outcome::Judged(verdict)) = (&row.ratio, &mut row.outcome) {
+        if let (Some(ratio), RowResult::Judged(verdict)) = (&row.ratio, &mut row.outcome) {
             *verdict = judge(ratio, row.adjusted_p, row.metric.better(), row.noise);
         }
     }
@@ -109,11 +109,11 @@ pub(super) fn is_total(op: &str, keys: &[(&str, Metric)]) -> bool {
     op == ALL.as_str() || keys.iter().all(|(other, _)| *other == op)
 }
 
-fn of_pair(at: usize, pair: &Pair, noise: f64) -> Vec<Row> {
+fn of_pair(at: usize, pair: &Pair, noise: f64) -> Vec<MetricRow> {
     let keys = keys(pair.sides.iter().flatten());
     let row = |(op, metric): &(&str, Metric)| {
         let sides = [0, 1].map(|side| Sample::of(&pair.sides[side], op, *metric));
-        Row {
+        MetricRow {
             pair: at,
             is_total: is_total(op, &keys),
             ..row(pair, op, *metric, sides, noise)
@@ -122,13 +122,13 @@ fn of_pair(at: usize, pair: &Pair, noise: f64) -> Vec<Row> {
     keys.iter().map(row).collect()
 }
 
-fn row(pair: &Pair, op: &str, metric: Metric, sides: [Sample; 2], noise: f64) -> Row {
+fn row(pair: &Pair, op: &str, metric: Metric, sides: [Sample; 2], noise: f64) -> MetricRow {
     let found = difference(sides.each_ref(), pair.is_paired, metric, noise);
     let outcome = match untestable(&sides) {
-        Some(why) => Outcome::Untestable(why),
-        None => Outcome::Judged(found.map_or(Verdict::TooFewTrials, |found| found.verdict())),
+        Some(why) => RowResult::Untestable(why),
+        None => RowResult::Judged(found.map_or(Verdict::TooFewTrials, |found| found.verdict())),
     };
-    Row {
+    MetricRow {
         pair: 0,
         names: pair.names.clone(),
         is_null: pair.is_null,
@@ -193,12 +193,12 @@ fn untestable(sides: &[Sample; 2]) -> Option<Untestable> {
     }
 }
 
-impl Row {
+impl MetricRow {
     /// Returns the verdict; `None` if the row cannot be tested.
     pub(super) fn verdict(&self) -> Option<Verdict> {
         match self.outcome {
-            Outcome::Judged(verdict) => Some(verdict),
-            Outcome::Untestable(_) => None,
+            RowResult::Judged(verdict) => Some(verdict),
+            RowResult::Untestable(_) => None,
         }
     }
 
@@ -214,7 +214,7 @@ impl Row {
 
     /// Returns why the row cannot be tested, if it cannot. `letters` are those of its sides.
     pub(super) fn why(&self, letters: [&str; 2]) -> Option<String> {
-        let Outcome::Untestable(why) = self.outcome else {
+        let RowResult::Untestable(why) = self.outcome else {
             return None;
         };
         Some(match why {
@@ -248,7 +248,7 @@ impl Sample {
         Sample::new(values, step)
     }
 
-    fn new(values: Vec<Option<Value>>, step: f64) -> Sample {
+    fn new(values: Vec<Option<TrialValue>>, step: f64) -> Sample {
         let known = known(&values);
         let beyond_timeout = values.iter().flatten().count() - known.len();
         Sample {
@@ -278,7 +278,7 @@ impl Sample {
     }
 }
 
-fn known(values: &[Option<Value>]) -> Vec<f64> {
+fn known(values: &[Option<TrialValue>]) -> Vec<f64> {
     values
         .iter()
         .filter_map(|value| (*value)?.known())
@@ -294,12 +294,12 @@ mod tests {
 
     /// Compares five identical trials of `a_us` with five of `b_us`, without a noise threshold.
     #[allow(clippy::cast_precision_loss, reason = "they are far below 2^52")]
-    fn outcome(a_us: u64, b_us: u64) -> Outcome {
+    fn outcome(a_us: u64, b_us: u64) -> RowResult {
         let side = |us: u64| {
             let reading = Reading {
                 op: "send".to_owned(),
                 metric: Metric::P99,
-                value: Value::Known(us as f64),
+                value: TrialValue::Known(us as f64),
                 step: 0.0,
             };
             vec![vec![reading]; 5]
@@ -331,7 +331,7 @@ mod tests {
                 (one, farther, Verdict::Slower),
                 (farther, one, Verdict::Faster),
             ] {
-                assert_eq!(outcome(from, to), Outcome::Judged(verdict), "{from} {to}");
+                assert_eq!(outcome(from, to), RowResult::Judged(verdict), "{from} {to}");
             }
         }
     }

@@ -2,8 +2,8 @@
 
 use telegraft_loadgen::results::RunRow;
 
+use crate::groups::settings::{ADDED_RTT, SYNC_TIME, delay};
 use crate::number::{count, plain};
-use crate::summary::{ADDED_RTT, SYNC_TIME, delay};
 
 /// A setting whose values are compared within one suite.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +56,7 @@ impl Setting {
         }
     }
 
-    /// The setting's name in labels, as in [`crate::summary::settings`].
+    /// The setting's name in labels, as in [`crate::groups::settings::settings`].
     pub(super) fn shown_as(self) -> &'static str {
         match self {
             Setting::Rate => "arrival",

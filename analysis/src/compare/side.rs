@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::foreign::{self, unreadable};
 use super::pairs::{self, Configuration};
 use crate::AnalysisError;
-use crate::data::Data;
+use crate::input::data::Data;
 
 /// The measurements of one side.
 pub(super) enum Side {

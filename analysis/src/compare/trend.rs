@@ -13,16 +13,17 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
-use super::comparison::{Comparison, What};
-use super::differs::{self, Both};
+use super::comparison::{Compared, Comparison};
+use super::differs::{self, BothSides};
 use super::disturbed::Disturbed;
 use super::names;
 use super::pairs::{self, Configuration};
-use super::rows::{self, Row, Sample, Tested};
+use super::rows::{self, MetricRow, Sample, Tested};
 use super::side::Side;
+use super::trend_rows::{Step, Trend, TrendRow, TrendSide};
 use super::trial::{Metric, Trial};
 use crate::AnalysisError;
-use crate::data::Data;
+use crate::input::data::Data;
 use crate::stats::Verdict;
 
 /// The most sides of a trend: a year of weekly measurements.
@@ -35,63 +36,8 @@ const LETTERS: [&str; MOST_SIDES] = [
     "AK", "AL", "AM", "AN", "AO", "AP", "AQ", "AR", "AS", "AT", "AU", "AV", "AW", "AX", "AY", "AZ",
 ];
 
-/// The values of all sides.
-#[derive(Debug)]
-pub(super) struct Trend {
-    /// The sides in order of time.
-    pub(super) sides: Vec<TrendSide>,
-    pub(super) rows: Vec<TrendRow>,
-}
-
-#[derive(Debug)]
-pub(super) struct TrendSide {
-    pub(super) letter: &'static str,
-    /// The names of all directories or files.
-    pub(super) name: String,
-    /// The name in sentences.
-    pub(super) short: String,
-    /// When the first run started; unknown for other tools.
-    pub(super) started: Option<SystemTime>,
-    /// The revisions of the build, if they are known.
-    pub(super) revision: Option<String>,
-}
-
-/// One metric of one operation over time.
-#[derive(Debug)]
-pub(super) struct TrendRow {
-    pub(super) workload: String,
-    pub(super) system: String,
-    pub(super) op: String,
-    pub(super) metric: Metric,
-    /// [`Row::is_total`].
-    pub(super) is_total: bool,
-    /// The trials of each side.
-    pub(super) values: Vec<Sample>,
-    /// The index in [`Comparison::rows`] of the change from the first to the last side; `None` if one
-    /// of them lacks the configuration.
-    pub(super) change: Option<usize>,
-    /// The significant steps, in order of time.
-    pub(super) steps: Vec<Step>,
-}
-
-impl TrendRow {
-    /// Returns the first step in the direction of `change`.
-    pub(super) fn step_towards(&self, change: &Row) -> Option<&Step> {
-        let mut steps = self.steps.iter();
-        steps.find(|step| Some(step.change.verdict) == change.verdict())
-    }
-}
-
-/// A change between the sides up to one step and those from there to the next step.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Step {
-    /// The index of the first side after the step.
-    pub(super) at: usize,
-    pub(super) change: Tested,
-}
-
 /// One side with what the trend needs of it.
-struct Measured {
+struct MeasuredSide {
     side: Side,
     name: String,
     short: Option<String>,
@@ -117,7 +63,7 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     let mut measured = Vec::new();
     for (at, paths) in paths.into_iter().enumerate() {
         let short = short.as_ref().map(|names| names[at].clone());
-        measured.push(Measured::read(paths, short)?);
+        measured.push(MeasuredSide::read(paths, short)?);
     }
     let times_known = measured.iter().all(|one| one.started.is_some());
     if times_known {
@@ -126,7 +72,7 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
 
     let last = measured.len() - 1;
     let ends = [&measured[0], &measured[last]].map(|one| one.name.clone());
-    let mut comparison = Comparison::new(What::Trend, ends, noise);
+    let mut comparison = Comparison::new(Compared::Trend, ends, noise);
     comparison.letters = [LETTERS[0], LETTERS[last]];
     comparison.foreign = measured.iter().any(|one| one.side.is_foreign());
     let time = if times_known {
@@ -146,8 +92,8 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     Ok(comparison)
 }
 
-impl Measured {
-    fn read(paths: &[PathBuf], short: Option<String>) -> Result<Measured, AnalysisError> {
+impl MeasuredSide {
+    fn read(paths: &[PathBuf], short: Option<String>) -> Result<MeasuredSide, AnalysisError> {
         let mut side = Side::read(paths)?;
         let configurations = side.configurations();
         let mut started = None;
@@ -155,7 +101,7 @@ impl Measured {
             started = differs::period(data).map(|[first, _]| first);
             drop_measurements(data);
         }
-        Ok(Measured {
+        Ok(MeasuredSide {
             name: side.name(),
             short,
             configurations,
@@ -189,9 +135,12 @@ fn drop_measurements(data: &mut Data) {
 }
 
 /// Fills in the rows of the comparison and its trend.
-fn compare(comparison: &mut Comparison, measured: &[Measured]) {
+fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let last = measured.len() - 1;
-    let (several, alone): (Vec<Series<'_>>, Vec<Series<'_>>) = series(measured)
+    let (several, alone): (
+        Vec<ConfigurationOverTime<'_>>,
+        Vec<ConfigurationOverTime<'_>>,
+    ) = series(measured)
         .into_iter()
         .partition(|one| one.count() > 1);
     for one in alone {
@@ -225,7 +174,7 @@ fn compare(comparison: &mut Comparison, measured: &[Measured]) {
         name.unwrap_or_else(|| LETTERS[at].to_owned())
     };
     comparison.short = [short(0), short(last)];
-    let side = |(at, one): (usize, &Measured)| TrendSide {
+    let side = |(at, one): (usize, &MeasuredSide)| TrendSide {
         letter: LETTERS[at],
         name: one.name.clone(),
         short: short(at),
@@ -308,7 +257,7 @@ fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Tested>) -> Vec<u
 }
 
 /// Adds what may invalidate the steps.
-fn warn(comparison: &mut Comparison, measured: &[Measured]) {
+fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let data = |at: usize| match &measured[at].side {
         Side::Results(data) => Some(data),
         Side::Foreign(_) => None,
@@ -324,7 +273,7 @@ fn warn(comparison: &mut Comparison, measured: &[Measured]) {
             .extend(Disturbed::warning(disturbed, Some(LETTERS[at])));
         let before = at.checked_sub(1).and_then(data);
         if let (Some(before), Some(after)) = (before, data(at)) {
-            let both = Both {
+            let both = BothSides {
                 data: [before, after],
                 letters: [LETTERS[at - 1], LETTERS[at]],
             };
@@ -332,7 +281,7 @@ fn warn(comparison: &mut Comparison, measured: &[Measured]) {
         }
     }
     if let (Some(first), Some(last)) = (data(0), data(measured.len() - 1)) {
-        let both = Both {
+        let both = BothSides {
             data: [first, last],
             letters: comparison.letters,
         };
@@ -341,18 +290,18 @@ fn warn(comparison: &mut Comparison, measured: &[Measured]) {
 }
 
 /// The same configuration on all sides, or `None` where a side lacks it.
-struct Series<'a>(Vec<Option<&'a Configuration>>);
+struct ConfigurationOverTime<'a>(Vec<Option<&'a Configuration>>);
 
 /// Returns all configurations, in order of their first appearance.
-fn series(measured: &[Measured]) -> Vec<Series<'_>> {
-    let mut found: Vec<Series<'_>> = Vec::new();
+fn series(measured: &[MeasuredSide]) -> Vec<ConfigurationOverTime<'_>> {
+    let mut found: Vec<ConfigurationOverTime<'_>> = Vec::new();
     for (side, one) in measured.iter().enumerate() {
         let latest = found.iter().filter_map(|series| series.members().last());
         let latest: Vec<&Configuration> = latest.map(|(_, member)| member).collect();
         for configuration in &one.configurations {
             let twin = configuration.twin(&one.configurations, &latest);
             let at = twin.unwrap_or_else(|| {
-                found.push(Series(vec![None; measured.len()]));
+                found.push(ConfigurationOverTime(vec![None; measured.len()]));
                 found.len() - 1
             });
             found[at].0[side] = Some(configuration);
@@ -361,7 +310,7 @@ fn series(measured: &[Measured]) -> Vec<Series<'_>> {
     found
 }
 
-impl<'a> Series<'a> {
+impl<'a> ConfigurationOverTime<'a> {
     /// The sides that have the configuration.
     fn members(&self) -> impl Iterator<Item = (usize, &'a Configuration)> {
         let members = self.0.iter().enumerate();
@@ -384,7 +333,7 @@ impl<'a> Series<'a> {
         let keys = rows::keys(trials.iter().flatten());
         let row = |(op, metric): &(&str, Metric)| {
             let is_it =
-                |row: &Row| pair == Some(row.pair) && row.op == *op && row.metric == *metric;
+                |row: &MetricRow| pair == Some(row.pair) && row.op == *op && row.metric == *metric;
             let values = trials.iter().map(|trials| Sample::of(trials, op, *metric));
             TrendRow {
                 workload: any.workload.clone(),

@@ -1,14 +1,15 @@
 //! The measurements of one trial.
 
-use crate::data::{ALL, Op, Run};
-pub(super) use crate::metric::{Metric, Value};
+pub(super) use crate::groups::metric::{Metric, TrialValue};
+use crate::input::op::{ALL, Op};
+use crate::input::run::Run;
 
 /// One metric of one operation.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Reading {
     pub(super) op: String,
     pub(super) metric: Metric,
-    pub(super) value: Value,
+    pub(super) value: TrialValue,
     /// The resolution of the value if it is coarser than [`Metric::step`].
     pub(super) step: f64,
 }

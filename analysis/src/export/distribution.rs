@@ -20,7 +20,7 @@ pub(super) struct Distribution {
     buckets: BTreeMap<u64, Bucket>,
     count: u64,
     /// The precision of the merged histograms.
-    shape: Shape,
+    shape: Precision,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +31,7 @@ struct Bucket {
 
 /// The precision of a histogram.
 #[derive(Clone, Copy, Debug, Default)]
-struct Shape {
+struct Precision {
     digits: u8,
     buckets: u8,
 }
@@ -48,7 +48,7 @@ impl Distribution {
                 step.count_at_value(),
             )
         });
-        Distribution::collect(steps, Shape::of(histogram))
+        Distribution::collect(steps, Precision::of(histogram))
     }
 
     /// Creates the distribution of latencies that the load generator recorded, from the highest
@@ -57,10 +57,10 @@ impl Distribution {
         let like = latency_histogram();
         let steps =
             buckets.map(|(highest, count)| (highest, like.median_equivalent(highest), count));
-        Distribution::collect(steps, Shape::of(&like))
+        Distribution::collect(steps, Precision::of(&like))
     }
 
-    fn collect(steps: impl Iterator<Item = (u64, u64, u64)>, shape: Shape) -> Distribution {
+    fn collect(steps: impl Iterator<Item = (u64, u64, u64)>, shape: Precision) -> Distribution {
         let mut all = Distribution {
             shape,
             ..Distribution::default()
@@ -197,9 +197,9 @@ impl Distribution {
     }
 }
 
-impl Shape {
-    fn of(histogram: &Histogram<u64>) -> Shape {
-        Shape {
+impl Precision {
+    fn of(histogram: &Histogram<u64>) -> Precision {
+        Precision {
             digits: histogram.sigfig(),
             buckets: histogram.buckets(),
         }

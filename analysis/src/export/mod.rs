@@ -4,14 +4,24 @@
 //! |---|---|
 //! | `distribution.rs` | latencies by percentile, in the text format of HdrHistogram |
 //! | `percentiles.rs` | these files for result directories, and for any HdrHistogram log |
-//! | `json.rs` | the whole report as one JSON document |
 
 mod distribution;
-mod json;
 mod percentiles;
 
-pub(crate) use json::everything;
-pub use json::json;
-pub use percentiles::{
-    Exported, FileNames, LogDistributions, LogTag, hdr_percentiles, hdr_percentiles_of_log,
-};
+use std::path::PathBuf;
+
+use crate::{AnalysisError, report};
+
+pub use percentiles::{Exported, hdr_percentiles};
+#[doc(hidden)]
+pub use percentiles::{FileNames, LogDistributions, LogTag, hdr_percentiles_of_log};
+
+/// Returns the whole report of the result directories `paths` as JSON.
+///
+/// `docs/json.md` describes every key.
+///
+/// # Errors
+/// If a directory cannot be read, or a `runs.csv` is not empty but has no readable run.
+pub fn json(paths: &[PathBuf]) -> Result<String, AnalysisError> {
+    report::draft(paths)?.json()
+}

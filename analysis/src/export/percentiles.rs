@@ -8,8 +8,10 @@ use telegraft_loadgen::results::{Hlog, Latencies, ResultsError, SERVICE_SUFFIX};
 
 use super::distribution::Distribution;
 use crate::AnalysisError;
-use crate::data::{ALL, Data, Op, Run, missed};
-use crate::summary::{Group, groups};
+use crate::groups::group::{Group, groups};
+use crate::input::data::Data;
+use crate::input::op::{ALL, Op};
+use crate::input::run::{Run, missed};
 
 /// Latencies are written in milliseconds: the number of microseconds in one.
 const UNIT: f64 = 1000.0;

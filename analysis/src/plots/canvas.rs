@@ -1,43 +1,22 @@
 //! A drawing area for text and shapes, measured in pixels of the plot.
 
-use std::rc::Rc;
+use std::cell::RefCell;
 
-use plotters::coord::Shift;
-use plotters::drawing::{DrawingArea, IntoDrawingArea};
-use plotters::element::{Circle, PathElement, Polygon, Rectangle};
-use plotters::style::{IntoFont, ShapeStyle, TextStyle};
-use plotters_backend::text_anchor::{HPos, Pos, VPos};
-use plotters_backend::{FontFamily, FontStyle};
-
-use super::backend::{Drawing, Element, Recorder, TENTHS};
-use super::style::{Paint, Role, Shape};
-use super::text::{LINE_HEIGHT, SIZE, float};
+use super::drawing::{self, Anchor, Element, Ink, Label, Position, TENTHS};
+use super::style::{Marker, Paint, Role};
+use super::text::{FontStyle, LINE_HEIGHT, SIZE, float};
 
 /// The width of a plot, in pixels. Text of [`SIZE`] stays readable if the plot is scaled down to
 /// 390.
 pub(super) const WIDTH: f64 = 600.0;
 
-/// Drawing only appends to a list, which cannot fail.
-const RECORDS: &str = "recording an element does not fail";
-
-/// The position of a text relative to its point.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Side {
-    /// The text begins at the point.
-    Right,
-    /// The text ends at the point.
-    Left,
-    Middle,
-}
-
 /// A plot in progress. Coordinates are pixels from the upper left corner.
 pub(super) struct Canvas {
-    drawing: Drawing,
-    root: DrawingArea<Recorder, Shift>,
+    elements: RefCell<Vec<Element>>,
     pub(super) height: f64,
 }
 
-/// Converts pixels of the plot to those of the backend.
+/// Converts pixels of the plot to tenths.
 pub(super) fn tenths(pixels: f64) -> i32 {
     #[allow(
         clippy::cast_possible_truncation,
@@ -47,42 +26,46 @@ pub(super) fn tenths(pixels: f64) -> i32 {
     tenths
 }
 
-fn point((x, y): (f64, f64)) -> (i32, i32) {
-    (tenths(x), tenths(y))
-}
-
 fn lengths(pixels: f64) -> u32 {
     u32::try_from(tenths(pixels)).unwrap_or(0)
 }
 
 /// Returns the style of a line with a width of `width` pixels.
-pub(super) fn line(paint: Paint, width: f64) -> ShapeStyle {
-    ShapeStyle::from(paint).stroke_width(lengths(width))
+pub(super) fn line(paint: Paint, width: f64) -> Ink {
+    Ink::Stroke(paint, lengths(width))
 }
 
 impl Canvas {
     pub(super) fn new(height: f64) -> Canvas {
-        let drawing = Drawing::default();
-        let backend = Recorder {
-            drawing: Rc::clone(&drawing),
-            size: (lengths(WIDTH), lengths(height)),
-        };
         let canvas = Canvas {
-            drawing,
-            root: backend.into_drawing_area(),
+            elements: RefCell::default(),
             height,
         };
         canvas.rect((0.0, 0.0), (WIDTH, height), Role::Paper.into());
         canvas
     }
 
-    /// The area for plotters' own coordinates.
-    pub(super) fn root(&self) -> &DrawingArea<Recorder, Shift> {
-        &self.root
+    /// Returns the nearest position on the canvas.
+    fn position(&self, (x, y): (f64, f64)) -> Position {
+        (
+            tenths(x.clamp(0.0, WIDTH)),
+            tenths(y.min(self.height).max(0.0)),
+        )
+    }
+
+    /// Returns the positions of a path without repetitions.
+    fn positions(&self, points: &[(f64, f64)]) -> Vec<Position> {
+        let mut path: Vec<Position> = points.iter().map(|at| self.position(*at)).collect();
+        path.dedup();
+        path
+    }
+
+    fn draw(&self, shape: drawing::Shape, ink: Ink) {
+        self.elements.borrow_mut().push(Element::Shape(shape, ink));
     }
 
     /// Draws text that is vertically centred at `at`.
-    pub(super) fn text(&self, at: (f64, f64), text: &str, side: Side) {
+    pub(super) fn text(&self, at: (f64, f64), text: &str, side: Anchor) {
         self.styled(at, text, side, Role::Ink, FontStyle::Normal);
     }
 
@@ -90,7 +73,7 @@ impl Canvas {
     pub(super) fn lines(&self, (x, y): (f64, f64), lines: &[String], font: FontStyle) {
         for (nth, text) in lines.iter().enumerate() {
             let at = (x, y + float(nth) * LINE_HEIGHT);
-            self.styled(at, text, Side::Right, Role::Ink, font);
+            self.styled(at, text, Anchor::Right, Role::Ink, font);
         }
     }
 
@@ -99,46 +82,38 @@ impl Canvas {
         &self,
         at: (f64, f64),
         text: &str,
-        side: Side,
+        side: Anchor,
         role: Role,
         font: FontStyle,
     ) {
-        let side = match side {
-            Side::Right => HPos::Left,
-            Side::Left => HPos::Right,
-            Side::Middle => HPos::Center,
-        };
-        let font = (FontFamily::SansSerif, SIZE * TENTHS, font).into_font();
-        let paint = Paint::from(role);
-        let style = TextStyle::from(font)
-            .color(&paint)
-            .pos(Pos::new(side, VPos::Center));
-        self.root.draw_text(text, &style, point(at)).expect(RECORDS);
+        self.elements.borrow_mut().push(Element::Text(Label {
+            text: text.to_owned(),
+            x: tenths(at.0),
+            // Half the height of a capital letter below the middle.
+            baseline: f64::from(tenths(at.1)) / TENTHS + 0.36 * SIZE,
+            side,
+            size: SIZE,
+            bold: font == FontStyle::Bold,
+            paint: role.into(),
+        }));
     }
 
-    pub(super) fn path(&self, points: &[(f64, f64)], style: ShapeStyle) {
-        if points.len() < 2 {
-            return;
+    pub(super) fn path(&self, points: &[(f64, f64)], ink: Ink) {
+        if points.len() > 1 {
+            self.draw(drawing::Shape::Path(self.positions(points)), ink);
         }
-        let points: Vec<(i32, i32)> = points.iter().copied().map(point).collect();
-        self.root
-            .draw(&PathElement::new(points, style))
-            .expect(RECORDS);
     }
 
     /// Fills the rectangle between two corners.
     pub(super) fn rect(&self, one: (f64, f64), other: (f64, f64), paint: Paint) {
-        let style = ShapeStyle::from(paint).filled();
-        self.root
-            .draw(&Rectangle::new([point(one), point(other)], style))
-            .expect(RECORDS);
+        self.rim(one, other, Ink::Fill(paint));
     }
 
-    /// Draws the outline of the rectangle between two corners.
-    pub(super) fn rim(&self, one: (f64, f64), other: (f64, f64), style: ShapeStyle) {
-        self.root
-            .draw(&Rectangle::new([point(one), point(other)], style))
-            .expect(RECORDS);
+    /// Draws the rectangle between two corners, usually as an outline.
+    pub(super) fn rim(&self, one: (f64, f64), other: (f64, f64), ink: Ink) {
+        let first = self.position((one.0.min(other.0), one.1.min(other.1)));
+        let last = self.position((one.0.max(other.0), one.1.max(other.1)));
+        self.draw(drawing::Shape::Rect(first, last), ink);
     }
 
     /// Draws a marker with a radius of about `size` pixels. Hollow markers are filled with the
@@ -146,24 +121,23 @@ impl Canvas {
     pub(super) fn marker(
         &self,
         at: (f64, f64),
-        shape: Shape,
+        shape: Marker,
         paint: Paint,
         hollow: bool,
         size: f64,
     ) {
         let paint = paint.dashed(0);
+        let inside = Ink::Fill(if hollow { Role::Paper.into() } else { paint });
         let corners: Vec<(f64, f64)> = match shape {
-            Shape::Circle => {
-                let circle = |style: ShapeStyle| Circle::new(point(at), lengths(size), style);
-                let inside = if hollow { Role::Paper.into() } else { paint };
-                let inside = circle(ShapeStyle::from(inside).filled());
-                self.root.draw(&inside).expect(RECORDS);
+            Marker::Circle => {
+                let circle = drawing::Shape::Circle(self.position(at), lengths(size));
+                self.draw(circle.clone(), inside);
                 if hollow {
-                    self.root.draw(&circle(line(paint, 1.6))).expect(RECORDS);
+                    self.draw(circle, line(paint, 1.6));
                 }
                 return;
             }
-            Shape::Cross => {
+            Marker::Cross => {
                 let size = size * 0.95;
                 for side in [-1.0, 1.0] {
                     let ends = [
@@ -174,20 +148,16 @@ impl Canvas {
                 }
                 return;
             }
-            Shape::Square => [(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)].to_vec(),
-            Shape::Diamond => [(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)].to_vec(),
-            Shape::Up => [(0.0, -1.2), (1.15, 0.85), (-1.15, 0.85)].to_vec(),
-            Shape::Down => [(0.0, 1.2), (1.15, -0.85), (-1.15, -0.85)].to_vec(),
+            Marker::Square => [(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)].to_vec(),
+            Marker::Diamond => [(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)].to_vec(),
+            Marker::Up => [(0.0, -1.2), (1.15, 0.85), (-1.15, 0.85)].to_vec(),
+            Marker::Down => [(0.0, 1.2), (1.15, -0.85), (-1.15, -0.85)].to_vec(),
         };
         let corners: Vec<(f64, f64)> = corners
             .into_iter()
             .map(|(x, y)| (at.0 + x * size, at.1 + y * size))
             .collect();
-        let inside = if hollow { Role::Paper.into() } else { paint };
-        let whole: Vec<(i32, i32)> = corners.iter().copied().map(point).collect();
-        self.root
-            .draw(&Polygon::new(whole, ShapeStyle::from(inside).filled()))
-            .expect(RECORDS);
+        self.draw(drawing::Shape::Polygon(self.positions(&corners)), inside);
         if hollow {
             let closed: Vec<(f64, f64)> = corners.iter().chain(&corners[..2]).copied().collect();
             self.path(&closed, line(paint, 1.6));
@@ -196,6 +166,6 @@ impl Canvas {
 
     /// Returns everything that was drawn, in order.
     pub(super) fn finish(self) -> Vec<Element> {
-        self.drawing.take()
+        self.elements.into_inner()
     }
 }

@@ -1,14 +1,16 @@
 //! Plots the throughput of a run over time, with bands for its faults below.
 
+use super::stack::{SECONDS, Stack};
 use crate::number::plain;
 
-use super::canvas::{Canvas, Side, line};
+use super::canvas::line;
+use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
-use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, Runs, runs};
+use super::panel::{Frame, Panel, Runs, values};
 use super::scale::Scale;
-use super::style::{Paint, Role, Shape, looks};
-use super::text::{SIZE, fit, list, sane, three_digits, width};
-use super::time::{COARSE, FINE, bucket, fine, greatest, in_buckets, mean};
+use super::style::{Marker, Paint, Role, looks};
+use super::text::{SIZE, fit, float, list, sane, three_digits, width};
+use super::time::{COARSE, FINE, extent, greatest, mean, rate};
 use super::{Colour, Heading, Plot};
 
 /// The height of the lane for one kind of fault, in pixels.
@@ -69,28 +71,20 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let leaders = input.leaders_s.iter().copied().filter_map(sane);
     let leaders: Vec<f64> = leaders.take(MOST_BANDS).collect();
     let seconds = shown.iter().flat_map(|series| &series.seconds);
-    let last = seconds
-        .filter_map(|second| sane(second.0))
-        .fold(0.0, f64::max);
-    let length = bucket(last);
+    let (length, end_s) = extent(seconds.map(|second| second.0));
     let ends = lanes.iter().flat_map(|(_, bands)| bands).map(|band| band.1);
     let end = ends
         .chain(sane(input.end_s))
         .chain(leaders.iter().copied())
-        .fold(last + length, f64::max);
+        .fold(end_s, f64::max);
     let lines: Vec<Runs> = shown
         .iter()
         .map(|series| {
-            if !series.tenths.is_empty() {
-                return fine(&series.tenths);
-            }
-            let values = series.seconds.iter().map(|(at_s, ok)| (*at_s, Some(*ok)));
-            runs(in_buckets(values, length, mean).into_iter(), length * 1.5)
+            let seconds = series.seconds.iter().map(|(at_s, ok)| (*at_s, Some(*ok)));
+            rate(seconds, &series.tenths, length)
         })
         .collect();
-    let values = lines.iter().flatten().flatten().map(|point| point.1);
-    let ops = Scale::linear(values, 4);
-    let x = Scale::seconds(end, 6);
+    let ops = Scale::linear(values(&lines), 4);
 
     let mut labels: Vec<String> = lanes.iter().map(|(lane, _)| lane.label.clone()).collect();
     if !leaders.is_empty() {
@@ -116,41 +110,21 @@ pub(crate) fn draw(input: &Faults) -> Plot {
             "a fault goes on".to_owned(),
         ));
     }
-    let legend = Legend::new(entries);
-    let mut frame = Frame::beside(&[&ops], 0.0, 0.0);
-    frame.left = frame.left.max(widest + 12.0);
-    let top = legend.height + HEAD + 4.0;
-    let upper = Frame {
-        top,
-        bottom: top + 200.0,
-        ..frame
-    };
-    #[allow(clippy::cast_precision_loss, reason = "there are few lanes")]
-    let below = labels.len() as f64 * LANE;
-    let top = upper.bottom + FOOT + 8.0;
-    let lower = Frame {
-        top,
-        bottom: top + below.max(LANE),
-        ..frame
-    };
-    let canvas = Canvas::new(lower.bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
-    let upper = Panel::new(&canvas, upper, x.clone(), ops);
+    let mut sides = Frame::beside(&[&ops], 0.0, 0.0);
+    sides.left = sides.left.max(widest + 12.0);
+    let heights = [200.0, 0.0, float(labels.len().max(1)) * LANE];
+    let stack = Stack::new(&Legend::new(entries), sides, heights, end, &[]);
+    let [upper, lower] = stack.panels([ops, Scale::linear(std::iter::empty(), 1)]);
     upper.axes(None, "throughput (successful operations/s)");
-    for (at, (runs, look)) in lines.iter().zip(&looks).enumerate() {
-        upper.curve(runs, look.line, 1.8);
-        upper.marks_along(runs, *look, (at, shown.len()));
-    }
-    if lines.iter().all(Vec::is_empty) {
+    if !upper.lines(&lines, &looks) {
         upper.empty();
     }
-    let lower = Panel::new(&canvas, lower, x, Scale::linear(std::iter::empty(), 1));
-    lower.x_axis(Some("seconds since counting began"));
+    lower.x_axis(Some(SECONDS));
     draw_lanes(&lower, &lanes, &leaders, &labels);
 
     let caption = caption(input, length);
     let alt = alt(shown, &lanes, leaders.len());
-    input.heading.plot(canvas, alt, &caption)
+    input.heading.plot(stack.canvas, alt, &caption)
 }
 
 fn caption(input: &Faults, length: f64) -> Vec<String> {
@@ -203,7 +177,7 @@ fn draw_lanes(
         for at_s in leaders_s {
             let at = (panel.at(*at_s, 0.0).0, y);
             let paint = Role::Ink.into();
-            panel.canvas.marker(at, Shape::Diamond, paint, false, 4.6);
+            panel.canvas.marker(at, Marker::Diamond, paint, false, 4.6);
         }
     }
 }
@@ -212,7 +186,7 @@ fn draw_lanes(
 fn name(panel: &Panel<'_>, y: f64, label: Option<&String>) {
     let label = label.map_or("", String::as_str);
     let at = (panel.frame.left - 7.0, y);
-    panel.canvas.text(at, label, Side::Left);
+    panel.canvas.text(at, label, Anchor::Left);
 }
 
 /// Returns the bands with finite ends, in the right order.

@@ -7,10 +7,10 @@ use super::floor::{self, Floor};
 use super::lag::{self, Lag};
 use super::offered::{self, Offered};
 use super::percentiles::{self, Percentiles};
-use super::stages::{self, Configuration, Stages};
-use super::sweep::{self, Ceiling, Estimate, Quantity, Sweep, Value};
+use super::stages::{self, StageMeans, Stages};
+use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
 use super::text::escape;
-use super::timeline::{self, Timeline};
+use super::timeline::{self, TimelinePlot};
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
 
 fn heading(name: &str, title: &str) -> Heading {
@@ -87,7 +87,7 @@ fn replica_point(replicas: usize, trials: [f64; 3], spread: f64) -> sweep::Point
     let value = trials.iter().sum::<f64>() / 3.0;
     sweep::Point {
         place: replicas / 2,
-        value: Value::Known(Estimate {
+        value: PointValue::Known(DrawnEstimate {
             value,
             interval: Some((value - spread, value + spread)),
         }),
@@ -105,7 +105,7 @@ fn workloads(names: &[&str]) -> Vec<(String, Colour)> {
 pub(super) fn replicas_input() -> Sweep {
     let ceiling = |label: &str, value| Ceiling {
         label: label.to_owned(),
-        value: Estimate {
+        value: DrawnEstimate {
             value,
             interval: None,
         },
@@ -163,7 +163,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
         }
     };
     let mut p99 = quantity("p99", 2.4);
-    p99.points[2][2].value = Value::BeyondTimeout;
+    p99.points[2][2].value = PointValue::BeyondTimeout;
     Sweep {
         heading: heading("latency-replicas", "Response time by number of replicas"),
         what: "Response time".to_owned(),
@@ -247,7 +247,7 @@ fn health(second: u32) -> f64 {
     }
 }
 
-pub(super) fn timeline_input(seconds: u32) -> Timeline {
+pub(super) fn timeline_input(seconds: u32) -> TimelinePlot {
     let series = |label: &str, hue, ops: f64, p99: f64, seed: u32| timeline::Series {
         label: label.to_owned(),
         colour: Colour::Hue(hue),
@@ -270,7 +270,7 @@ pub(super) fn timeline_input(seconds: u32) -> Timeline {
             })
             .collect(),
     };
-    Timeline {
+    TimelinePlot {
         heading: heading(
             &format!("timeline-{seconds}"),
             "A run with faults, second by second",
@@ -285,7 +285,7 @@ pub(super) fn timeline_input(seconds: u32) -> Timeline {
 }
 
 /// An outage that values per second hide, because the delayed operations finish in the same second.
-fn outage_input() -> Timeline {
+fn outage_input() -> TimelinePlot {
     let mut input = timeline_input(10);
     input.heading = heading("outage", "An outage of 800 ms, in tenths of a second");
     input.series.truncate(1);
@@ -305,7 +305,7 @@ fn outage_input() -> Timeline {
 }
 
 pub(super) fn stages_input() -> Stages {
-    let configuration = |label: &str, [queue, commit, apply, write]: [f64; 4]| Configuration {
+    let configuration = |label: &str, [queue, commit, apply, write]: [f64; 4]| StageMeans {
         label: label.to_owned(),
         queue_ms: Some(queue),
         commit_ms: Some(commit),
@@ -453,7 +453,7 @@ pub(super) fn extremes() -> Vec<Plot> {
     }
     let quantity = &mut labels.quantities[0];
     for point in quantity.points.iter_mut().flatten() {
-        if let Value::Known(estimate) = &mut point.value {
+        if let PointValue::Known(estimate) = &mut point.value {
             estimate.value *= 1e6;
             estimate.interval = None;
         }
@@ -492,7 +492,7 @@ pub(super) fn extremes() -> Vec<Plot> {
         offered::draw(&single),
         offered::draw(&Offered::default()),
         timeline::draw(&marked),
-        timeline::draw(&Timeline::default()),
+        timeline::draw(&TimelinePlot::default()),
         stages::draw(&Stages::default()),
         lag::draw(&Lag::default()),
         faults::draw(&Faults::default()),

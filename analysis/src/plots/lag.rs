@@ -3,13 +3,13 @@
 
 use crate::number::plain;
 
-use super::canvas::Canvas;
 use super::legend::{Legend, MOST_SERIES, of_series};
-use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, Runs, runs};
+use super::panel::{Frame, HEAD, Runs, runs, values};
 use super::scale::Scale;
+use super::stack::Stack;
 use super::style::looks;
 use super::text::{SIZE, list, sane, three_digits, width};
-use super::time::{Marks, bucket, greatest, in_buckets, mean};
+use super::time::{Marks, extent, greatest, in_buckets, mean};
 use super::{Colour, Heading, Mark, Plot};
 
 /// The input.
@@ -46,11 +46,8 @@ pub(crate) struct Second {
 pub(crate) fn draw(input: &Lag) -> Plot {
     let shown = &input.replicas[..input.replicas.len().min(MOST_SERIES)];
     let looks = looks(shown.iter().map(|replica| replica.colour));
-    let seconds = || shown.iter().flat_map(|replica| &replica.seconds);
-    let last = seconds()
-        .filter_map(|second| sane(second.at_s))
-        .fold(0.0, f64::max);
-    let length = bucket(last);
+    let seconds = shown.iter().flat_map(|replica| &replica.seconds);
+    let (length, end_s) = extent(seconds.map(|second| second.at_s));
     let lines = |of: fn(&Second) -> Option<f64>| -> Vec<Runs> {
         let line = |replica: &Replica| {
             let points = replica
@@ -64,15 +61,13 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         };
         shown.iter().map(line).collect()
     };
-    let panels = [
-        ("lag", lines(|second| second.lag_entries)),
-        ("staleness", lines(|second| second.stale_entries)),
+    let lines = [
+        lines(|second| second.lag_entries),
+        lines(|second| second.stale_entries),
     ];
-    let x = Scale::seconds(last + length, 6);
-    let scales = panels.each_ref().map(|(_, lines)| {
-        let points = lines.iter().flatten().flatten().map(|point| point.1);
-        Scale::counts(points, 7)
-    });
+    let scales = lines
+        .each_ref()
+        .map(|lines| Scale::counts(values(lines), 7));
     let rate = input
         .commits_per_s
         .and_then(sane)
@@ -91,49 +86,24 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         .filter_map(|tick| tick.label.as_deref());
     let widest = labels.map(|label| width(label, SIZE)).fold(0.0, f64::max);
     frame.right = frame.right.min(super::canvas::WIDTH - widest - 12.0);
-    let across = |at_s: f64| frame.left + x.place(at_s) * (frame.right - frame.left);
-    let marks = Marks::new(&input.marks, across, x.high());
-
-    let head = legend.height + HEAD + 4.0;
-    let upper = Frame {
-        top: head + marks.height,
-        bottom: head + marks.height + 150.0,
-        ..frame
-    };
-    let lower = Frame {
-        top: upper.bottom + FOOT + HEAD + 8.0,
-        bottom: upper.bottom + FOOT + HEAD + 158.0,
-        ..frame
-    };
-    let canvas = Canvas::new(lower.bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
-    let [above, below] = scales;
-    let name = |what: &str, scale: &Scale| format!("{what} (entries{})", scale.manner());
-    let upper = Panel::new(&canvas, upper, x.clone(), above);
-    let lower = Panel::new(&canvas, lower, x, below);
-    upper.axes_below(head, None, &name(panels[0].0, upper.y()));
-    lower.axes(
-        Some("seconds since counting began"),
-        &name(panels[1].0, lower.y()),
-    );
+    let stack = Stack::new(&legend, frame, [150.0, HEAD, 150.0], end_s, &input.marks);
+    let name = |what: &str, at: usize| format!("{what} (entries{})", scales[at].manner());
+    let names = [name("lag", 0), name("staleness", 1)];
+    let panels = stack.panels(scales);
+    stack.axes(&panels, [&names[0], &names[1]]);
     if rate.is_some() {
-        upper.right_axis_below(head, &right[0], "ms at the run's commit rate");
-        lower.right_axis(&right[1], "ms at the run's commit rate");
+        panels[0].right_axis_below(stack.head, &right[0], "ms at the run's commit rate");
+        panels[1].right_axis(&right[1], "ms at the run's commit rate");
     }
-    marks.draw(&canvas, &[&upper, &lower]);
-    for (panel, (_, lines)) in [&upper, &lower].into_iter().zip(&panels) {
-        for (at, (runs, look)) in lines.iter().zip(&looks).enumerate() {
-            panel.curve(runs, look.line, 1.8);
-            panel.marks_along(runs, *look, (at, shown.len()));
-        }
-        if lines.iter().all(Vec::is_empty) {
+    for (panel, lines) in panels.iter().zip(&lines) {
+        if !panel.lines(lines, &looks) {
             panel.empty();
         }
     }
 
-    let caption = caption(rate, length, &marks);
-    let alt = alt(shown, input.replicas.len(), rate, &marks);
-    input.heading.plot(canvas, alt, &caption)
+    let caption = caption(rate, length, &stack.marks);
+    let alt = alt(shown, input.replicas.len(), rate, &stack.marks);
+    input.heading.plot(stack.canvas, alt, &caption)
 }
 
 fn caption(rate: Option<f64>, length: f64, marks: &Marks) -> Vec<String> {

@@ -1,10 +1,8 @@
 //! The legend, which is above the panels so that it covers no data.
 
-use plotters_backend::FontStyle;
-
 use super::canvas::{Canvas, WIDTH, line};
-use super::style::{Look, Paint, Role, Shape};
-use super::text::{SIZE, float, width, wrap};
+use super::style::{Look, Marker, Paint, Role};
+use super::text::{FontStyle, SIZE, float, width, wrap};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
 pub(super) const MOST_SERIES: usize = 10;
@@ -23,10 +21,10 @@ const ENTRY_GAP: f64 = 16.0;
 /// The symbol to the left of a label.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Symbol {
-    Line(Paint, Option<Shape>),
+    Line(Paint, Option<Marker>),
     Marker {
         paint: Paint,
-        shape: Shape,
+        shape: Marker,
         hollow: bool,
     },
     Area {
@@ -46,7 +44,7 @@ impl Symbol {
     pub(super) fn beyond_timeout() -> Symbol {
         Symbol::Marker {
             paint: Role::Axis.into(),
-            shape: Shape::Up,
+            shape: Marker::Up,
             hollow: true,
         }
     }

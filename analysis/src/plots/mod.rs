@@ -6,7 +6,7 @@
 //! Unknown values are `None`; numbers that are not finite count as unknown. Every input can be
 //! drawn: an empty plot says that there is no data.
 //!
-//! A plot is drawn once, on a [`canvas::Canvas`]. `backend.rs` records the elements, from which
+//! A plot is drawn once, on a [`canvas::Canvas`]. It records the elements of `drawing.rs`, from which
 //! `svg.rs` and `pdf.rs` write the two formats.
 //!
 //! A [`Plot::svg`] works alone or within an HTML page. Its colours adapt
@@ -14,12 +14,13 @@
 //! `style::sheet` names. A [`Colour`] has one meaning in all plots of a report. Series also differ in
 //! markers and dashes, so that readers need not see colours. Equal inputs produce equal bytes.
 
-mod backend;
 mod canvas;
+mod drawing;
 mod legend;
 mod panel;
 mod pdf;
 mod scale;
+mod stack;
 mod style;
 mod svg;
 mod text;

@@ -1,10 +1,11 @@
 //! Plots response time by offered load, and marks the knee.
 
-use super::canvas::{Canvas, Side, line};
+use super::canvas::{Canvas, line};
+use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, Symbol, and_more};
 use super::panel::{End, Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
-use super::style::{DOTTED, Look, Paint, REFERENCE_DASH, Role, Shape, looks};
+use super::style::{DOTTED, Look, Marker, Paint, REFERENCE_DASH, Role, looks};
 use super::text::{SIZE, fit, list, sane, three_digits, width};
 use super::{Colour, Heading, Latency, Plot};
 
@@ -149,7 +150,7 @@ fn entries(input: &Offered, looks: &[Look], beyond: bool, invalid: bool) -> Vec<
     if invalid {
         let symbol = Symbol::Marker {
             paint: Role::Axis.into(),
-            shape: Shape::Circle,
+            shape: Marker::Circle,
             hollow: true,
         };
         entries.push((symbol, "hollow: invalid run".to_owned()));
@@ -181,7 +182,7 @@ fn draw_percentile(panel: &Panel, series: &Series, look: Look, of: fn(&Point) ->
         };
         if of(point) == Latency::BeyondTimeout {
             let at = (panel.at(offered, 1.0).0, panel.frame.top + 6.0);
-            panel.canvas.marker(at, Shape::Up, paint, true, 6.0);
+            panel.canvas.marker(at, Marker::Up, paint, true, 6.0);
         }
         if let Some(ms) = of(point).ms() {
             let at = panel.at(offered, ms);
@@ -219,9 +220,9 @@ fn draw_knees(panel: &Panel, knees: &[Option<Knee>], looks: &[Look], head: f64) 
             );
             let room = panel.frame.right - x - 8.0 > width(&label, SIZE);
             let (at, side) = if room {
-                ((x + 6.0, y), Side::Right)
+                ((x + 6.0, y), Anchor::Right)
             } else {
-                ((x - 6.0, y), Side::Left)
+                ((x - 6.0, y), Anchor::Left)
             };
             panel.canvas.text(at, &label, side);
         }

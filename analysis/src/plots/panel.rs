@@ -1,16 +1,10 @@
 //! A panel with two axes, grid lines and curves.
 
-use plotters::coord::cartesian::Cartesian2d;
-use plotters::drawing::DrawingArea;
-use plotters::element::PathElement;
-use plotters::style::ShapeStyle;
-use plotters_backend::FontStyle;
-
-use super::backend::{Recorder, TENTHS};
-use super::canvas::{Canvas, Side, WIDTH, line, tenths};
+use super::canvas::{Canvas, WIDTH, line, tenths};
+use super::drawing::{Anchor, Ink, TENTHS};
 use super::scale::{Scale, Tick};
-use super::style::{Look, Paint, Role, Shape};
-use super::text::{SIZE, fit, width};
+use super::style::{Look, Marker, Paint, Role};
+use super::text::{FontStyle, SIZE, fit, width};
 
 /// The height of the name above a panel's vertical axis.
 pub(super) const HEAD: f64 = 30.0;
@@ -67,7 +61,7 @@ pub(super) enum End {
 }
 
 /// Returns the style of a tick's grid line.
-fn grid(tick: &Tick) -> ShapeStyle {
+fn grid(tick: &Tick) -> Ink {
     match tick.label {
         Some(_) => line(Role::Grid.into(), 1.0),
         None => line(Paint::from(Role::Grid).faint(0.55), 0.8),
@@ -78,34 +72,39 @@ fn grid(tick: &Tick) -> ShapeStyle {
 pub(super) struct Panel<'a> {
     pub(super) canvas: &'a Canvas,
     pub(super) frame: Frame,
-    area: DrawingArea<Recorder, Cartesian2d<Scale, Scale>>,
+    x: Scale,
+    y: Scale,
 }
 
 impl<'a> Panel<'a> {
     pub(super) fn new(canvas: &'a Canvas, frame: Frame, x: Scale, y: Scale) -> Panel<'a> {
-        let across = tenths(frame.left)..tenths(frame.right);
-        // Pixels count down the page, so the axis is reversed.
-        let up = tenths(frame.bottom)..tenths(frame.top);
-        let spec = Cartesian2d::new(x, y, (across, up));
         Panel {
             canvas,
             frame,
-            area: canvas.root().apply_coord_spec(spec),
+            x,
+            y,
         }
     }
 
     /// Returns the position of a data point, in pixels.
     pub(super) fn at(&self, x: f64, y: f64) -> (f64, f64) {
-        let (x, y) = self.area.map_coordinate(&(x, y));
-        (f64::from(x) / TENTHS, f64::from(y) / TENTHS)
+        let between = |from: f64, to: f64, share: f64| {
+            let (from, to) = (f64::from(tenths(from)), f64::from(tenths(to)));
+            (from + (share * (to - from)).round()) / TENTHS
+        };
+        let frame = self.frame;
+        (
+            between(frame.left, frame.right, self.x.place(x)),
+            between(frame.bottom, frame.top, self.y.place(y)),
+        )
     }
 
     pub(super) fn x(&self) -> &Scale {
-        self.area.as_coord_spec().x_spec()
+        &self.x
     }
 
     pub(super) fn y(&self) -> &Scale {
-        self.area.as_coord_spec().y_spec()
+        &self.y
     }
 
     /// Draws the grid, ticks and labels. The name of the vertical axis is above it, so that it need
@@ -128,7 +127,7 @@ impl<'a> Panel<'a> {
         for tick in self.y().ticks.iter().filter(|tick| tick.label.is_some()) {
             let y = self.at(0.0, tick.at).1;
             if free - y >= SIZE * 0.95 {
-                self.tick_label((left - 7.0, y), tick, Side::Left);
+                self.tick_label((left - 7.0, y), tick, Anchor::Left);
                 free = y;
             }
         }
@@ -136,7 +135,7 @@ impl<'a> Panel<'a> {
         self.canvas.styled(
             (edge + 2.0, head - 19.0),
             &fit(y_name, SIZE, right + 22.0 - edge),
-            Side::Right,
+            Anchor::Right,
             Role::Ink,
             FontStyle::Normal,
         );
@@ -163,7 +162,7 @@ impl<'a> Panel<'a> {
             let least = half + 0.1;
             let x = x.clamp(least, (WIDTH - half - 2.0).max(least));
             if x - half >= free + 6.0 {
-                self.tick_label((x, bottom + 15.0), tick, Side::Middle);
+                self.tick_label((x, bottom + 15.0), tick, Anchor::Middle);
                 free = x + half;
             }
         }
@@ -171,11 +170,11 @@ impl<'a> Panel<'a> {
         if let Some(name) = name {
             let at = (f64::midpoint(left, right), bottom + 36.0);
             self.canvas
-                .text(at, &fit(name, SIZE, right - left), Side::Middle);
+                .text(at, &fit(name, SIZE, right - left), Anchor::Middle);
         }
     }
 
-    fn tick_label(&self, at: (f64, f64), tick: &Tick, side: Side) {
+    fn tick_label(&self, at: (f64, f64), tick: &Tick, side: Anchor) {
         let label = tick.label.as_deref().unwrap_or_default();
         self.canvas
             .styled(at, label, side, Role::Axis, FontStyle::Normal);
@@ -195,12 +194,12 @@ impl<'a> Panel<'a> {
             if free - y >= SIZE * 1.05 && y >= self.frame.top - 1.0 {
                 let axis = line(Role::Axis.into(), 1.2);
                 self.canvas.path(&[(right, y), (right + 5.0, y)], axis);
-                self.tick_label((right + 8.0, y), tick, Side::Right);
+                self.tick_label((right + 8.0, y), tick, Anchor::Right);
                 free = y;
             }
         }
         self.canvas
-            .text((WIDTH - 2.0, head - 19.0), name, Side::Left);
+            .text((WIDTH - 2.0, head - 19.0), name, Anchor::Left);
     }
 
     /// Draws a line for each run of points. Single points become dots.
@@ -210,12 +209,12 @@ impl<'a> Panel<'a> {
                 [] => {}
                 [(x, y)] => {
                     let at = self.at(x, y);
-                    self.canvas.marker(at, Shape::Circle, paint, false, thick);
+                    self.canvas.marker(at, Marker::Circle, paint, false, thick);
                 }
-                _ => self
-                    .area
-                    .draw(&PathElement::new(run.clone(), line(paint, thick)))
-                    .expect("recording an element does not fail"),
+                _ => {
+                    let points: Vec<_> = run.iter().map(|(x, y)| self.at(*x, *y)).collect();
+                    self.canvas.path(&points, line(paint, thick));
+                }
             }
         }
     }
@@ -243,6 +242,15 @@ impl<'a> Panel<'a> {
         }
     }
 
+    /// Draws a curve with markers for each series. Returns whether there was a point to draw.
+    pub(super) fn lines(&self, lines: &[Runs], looks: &[Look]) -> bool {
+        for (at, (runs, look)) in lines.iter().zip(looks).enumerate() {
+            self.curve(runs, look.line, 1.8);
+            self.marks_along(runs, *look, (at, lines.len()));
+        }
+        lines.iter().any(|runs| !runs.is_empty())
+    }
+
     /// Draws a horizontal line at a value, with a label at one end.
     pub(super) fn level(&self, value: f64, label: &str, paint: Paint, end: End) {
         let Frame {
@@ -254,9 +262,9 @@ impl<'a> Panel<'a> {
         let below = end == End::RightBelow || y - top < 16.0;
         let y = if below { y + 11.0 } else { y - 10.0 };
         match end {
-            End::Left => self.canvas.text((left + 6.0, y), &label, Side::Right),
+            End::Left => self.canvas.text((left + 6.0, y), &label, Anchor::Right),
             End::Right | End::RightBelow => {
-                self.canvas.text((right - 4.0, y), &label, Side::Left);
+                self.canvas.text((right - 4.0, y), &label, Anchor::Left);
             }
         }
     }
@@ -271,12 +279,17 @@ impl<'a> Panel<'a> {
             ..
         } = self.frame;
         let middle = (f64::midpoint(left, right), f64::midpoint(top, bottom));
-        self.canvas.text(middle, "no data", Side::Middle);
+        self.canvas.text(middle, "no data", Anchor::Middle);
     }
 }
 
 /// The parts of a curve, separated by gaps.
 pub(super) type Runs = Vec<Vec<(f64, f64)>>;
+
+/// Returns the values of all points of the curves.
+pub(super) fn values(lines: &[Runs]) -> impl Iterator<Item = f64> + Clone {
+    lines.iter().flatten().flatten().map(|point| point.1)
+}
 
 /// Sorts points by x and drops those that cannot be drawn. Splits the curve where a value is
 /// unknown, or where two points are more than `gap` apart.

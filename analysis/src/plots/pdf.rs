@@ -11,14 +11,11 @@ pub(super) mod read;
 
 use pdf_writer::types::LineJoinStyle;
 use pdf_writer::{Content, Finish as _, Name, Pdf, Rect, Ref, Str, TextStr};
-use plotters_backend::BackendCoord;
-use plotters_backend::text_anchor::HPos;
 
-use super::PDF_PRODUCER;
-use super::backend::{Element, Ink, Shape, TENTHS, Text};
 use super::canvas::WIDTH;
+use super::drawing::{Anchor, Element, Ink, Label, Position, Shape, TENTHS};
 use super::style::{Paint, Role};
-use super::text;
+use super::{PDF_PRODUCER, text};
 use font::Font;
 
 /// The width of the page in points: that of a text line in LaTeX's `article`. Text has 8.6 points.
@@ -126,7 +123,7 @@ struct Page {
 
 impl Page {
     /// Returns a place. PDF counts from the lower edge.
-    fn place(&self, (x, y): BackendCoord) -> (f32, f32) {
+    fn place(&self, (x, y): Position) -> (f32, f32) {
         (
             short(f64::from(x) / TENTHS),
             short(self.height - f64::from(y) / TENTHS),
@@ -147,7 +144,6 @@ impl Page {
             }
         };
         match shape {
-            Shape::Line(from, to) => self.path(&[*from, *to]),
             Shape::Path(points) => self.path(points),
             Shape::Polygon(corners) => {
                 self.path(corners);
@@ -165,7 +161,7 @@ impl Page {
         };
     }
 
-    fn path(&mut self, points: &[BackendCoord]) {
+    fn path(&mut self, points: &[Position]) {
         for (nth, point) in points.iter().enumerate() {
             let (x, y) = self.place(*point);
             if nth == 0 {
@@ -176,7 +172,7 @@ impl Page {
         }
     }
 
-    fn circle(&mut self, (x, y): BackendCoord, radius: u32) {
+    fn circle(&mut self, (x, y): Position, radius: u32) {
         let (x, y) = (f64::from(x) / TENTHS, self.height - f64::from(y) / TENTHS);
         let radius = f64::from(radius) / TENTHS;
         let at = |across: f64, up: f64| (short(x + across * radius), short(y + up * radius));
@@ -195,7 +191,7 @@ impl Page {
         self.content.close_path();
     }
 
-    fn text(&mut self, text: &Text) {
+    fn text(&mut self, text: &Label) {
         let [(regular, _, regular_name), (bold, _, bold_name)] = FONTS;
         let (font, name) = if text.bold {
             (bold, bold_name)
@@ -210,9 +206,9 @@ impl Page {
         let wide = wide * squeeze;
         let x = f64::from(text.x) / TENTHS;
         let left = match text.side {
-            HPos::Left => x,
-            HPos::Center => x - wide / 2.0,
-            HPos::Right => x - wide,
+            Anchor::Right => x,
+            Anchor::Middle => x - wide / 2.0,
+            Anchor::Left => x - wide,
         };
         let baseline = self.height - text.baseline;
 

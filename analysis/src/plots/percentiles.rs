@@ -5,7 +5,7 @@ use super::canvas::Canvas;
 use super::legend::{Legend, Symbol, of_series};
 use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
-use super::style::{Look, Shape, looks};
+use super::style::{Look, Marker, looks};
 use super::text::{list, sane, three_digits};
 use super::{Colour, Heading, Plot};
 
@@ -103,7 +103,7 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
         }
         if let (Some((quantile, ms)), true) = (line.last(), series.beyond_timeout) {
             let end = panel.at(*quantile, *ms);
-            panel.canvas.marker(end, Shape::Up, look.line, true, 6.5);
+            panel.canvas.marker(end, Marker::Up, look.line, true, 6.5);
         }
     }
     if lines.iter().all(Vec::is_empty) {

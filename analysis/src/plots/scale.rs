@@ -1,14 +1,10 @@
 //! Scales convert values to positions on an axis, and choose its ticks.
 
-use std::ops::Range;
-
-use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint, Ranged};
-
 use super::text::{SIZE, decimal, fit, float, sane};
 
 /// The distribution of values over an axis.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Kind {
+enum Spacing {
     Linear,
     Log,
     /// The logarithm of the value plus one, which includes zero.
@@ -28,7 +24,7 @@ pub(super) struct Tick {
 /// An axis. Its ends always differ.
 #[derive(Clone, Debug)]
 pub(super) struct Scale {
-    kind: Kind,
+    kind: Spacing,
     low: f64,
     high: f64,
     pub(super) ticks: Vec<Tick>,
@@ -95,7 +91,7 @@ impl Scale {
             (high / step - 1e-9).ceil() * step,
         );
         Scale {
-            kind: Kind::Linear,
+            kind: Spacing::Linear,
             low,
             high,
             ticks: multiples(low, high, step),
@@ -113,7 +109,7 @@ impl Scale {
         let step = round.into_iter().find(|step| *step >= least);
         let step = step.unwrap_or_else(|| nice_step(least));
         Scale {
-            kind: Kind::Linear,
+            kind: Spacing::Linear,
             low: 0.0,
             high: end,
             ticks: multiples(0.0, end, step),
@@ -138,7 +134,7 @@ impl Scale {
             }
         }
         Scale {
-            kind: Kind::Linear,
+            kind: Spacing::Linear,
             low: low - margin,
             high: high + margin,
             ticks,
@@ -152,7 +148,7 @@ impl Scale {
             label: Some(fit(label, SIZE, 200.0)),
         };
         Scale {
-            kind: Kind::Linear,
+            kind: Spacing::Linear,
             low: -0.5,
             high: float(labels.len().max(1)) - 0.5,
             ticks: labels.iter().enumerate().map(tick).collect(),
@@ -208,7 +204,7 @@ impl Scale {
         }
         ticks.sort_by(|one, other| one.at.total_cmp(&other.at));
         Scale {
-            kind: Kind::Log,
+            kind: Spacing::Log,
             low,
             high,
             ticks,
@@ -233,7 +229,7 @@ impl Scale {
         let every = above / (usize::try_from(most.max(2)).unwrap_or(5)) + 1;
         ticks.extend((0..=above).step_by(every).map(|at| labelled(decades[at])));
         Scale {
-            kind: Kind::LogFromZero,
+            kind: Spacing::LogFromZero,
             low: 0.0,
             high: decades[above].max(greatest),
             ticks,
@@ -263,7 +259,7 @@ impl Scale {
                 label: (!name.is_empty()).then(|| name.to_owned()),
             });
         Scale {
-            kind: Kind::Nines,
+            kind: Spacing::Nines,
             low: 0.0,
             high: highest,
             ticks: ticks.collect(),
@@ -277,7 +273,7 @@ impl Scale {
             return Vec::new();
         }
         let ticks = match self.kind {
-            Kind::LogFromZero => {
+            Spacing::LogFromZero => {
                 let decades = (-6..=12).map(power).filter(|at| *at <= highest);
                 // Below one entry the axis is linear, and powers of ten would overlap.
                 let shown = decades.filter(|at| *at / factor >= 0.9);
@@ -302,10 +298,10 @@ impl Scale {
     /// that end, as is zero on a logarithmic axis.
     pub(super) fn place(&self, value: f64) -> f64 {
         let spread = |value: f64| match self.kind {
-            Kind::Linear => value,
-            Kind::Log => value.max(1e-9).log10(),
-            Kind::LogFromZero => value.max(0.0).ln_1p(),
-            Kind::Nines => -(1.0 - value.clamp(0.0, 1.0 - 1e-12)).log10(),
+            Spacing::Linear => value,
+            Spacing::Log => value.max(1e-9).log10(),
+            Spacing::LogFromZero => value.max(0.0).ln_1p(),
+            Spacing::Nines => -(1.0 - value.clamp(0.0, 1.0 - 1e-12)).log10(),
         };
         let (low, high) = (spread(self.low), spread(self.high));
         let place = (spread(value.clamp(self.low, self.high)) - low) / (high - low);
@@ -319,8 +315,8 @@ impl Scale {
     /// Returns the suffix for the axis name if it is not linear.
     pub(super) fn manner(&self) -> &'static str {
         match self.kind {
-            Kind::Log | Kind::LogFromZero => ", logarithmic",
-            Kind::Linear | Kind::Nines => "",
+            Spacing::Log | Spacing::LogFromZero => ", logarithmic",
+            Spacing::Linear | Spacing::Nines => "",
         }
     }
 
@@ -344,29 +340,6 @@ fn log_label(value: f64) -> String {
         return "0".to_owned();
     }
     decimal(value, decimals(value.max(1e-9)))
-}
-
-impl Ranged for Scale {
-    type FormatOption = DefaultFormatting;
-    type ValueType = f64;
-
-    fn map(&self, value: &f64, (from, to): (i32, i32)) -> i32 {
-        let place = self.place(*value);
-        #[allow(
-            clippy::cast_possible_truncation,
-            reason = "between two numbers of pixels"
-        )]
-        let moved = (place * f64::from(to - from)).round() as i32;
-        from + moved
-    }
-
-    fn key_points<Hint: KeyPointHint>(&self, _: Hint) -> Vec<f64> {
-        self.ticks.iter().map(|tick| tick.at).collect()
-    }
-
-    fn range(&self) -> Range<f64> {
-        self.low..self.high
-    }
 }
 
 #[cfg(test)]

@@ -4,14 +4,15 @@
 //! log write runs while the entry is replicated: it delays the commit only if the leader's vote was
 //! needed. It therefore has a thin bar of its own below, which starts with the commit.
 
-use plotters_backend::FontStyle;
-
-use super::canvas::{Canvas, Side, WIDTH, line};
+use super::canvas::{Canvas, WIDTH, line};
+use super::drawing::Anchor;
 use super::legend::{Legend, Symbol};
 use super::panel::{Frame, NAMED_FOOT, Panel};
 use super::scale::Scale;
 use super::style::{Paint, Role};
-use super::text::{LINE_HEIGHT, SIZE, decimal, fit, float, list, sane, three_digits, width, wrap};
+use super::text::{
+    FontStyle, LINE_HEIGHT, SIZE, decimal, fit, float, list, sane, three_digits, width, wrap,
+};
 use super::{Colour, Heading, Plot};
 
 /// The input.
@@ -19,13 +20,13 @@ use super::{Colour, Heading, Plot};
 pub(crate) struct Stages {
     pub(crate) heading: Heading,
     /// One bar per configuration.
-    pub(crate) configurations: Vec<Configuration>,
+    pub(crate) configurations: Vec<StageMeans>,
 }
 
 /// The mean times of a configuration's writes, in milliseconds. Means can be added up, unlike
 /// medians and percentiles.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Configuration {
+pub(crate) struct StageMeans {
     pub(crate) label: String,
     /// From the mailbox to the proposal.
     pub(crate) queue_ms: Option<f64>,
@@ -58,7 +59,7 @@ fn fills() -> [(&'static str, Paint, Paint); 4] {
     ]
 }
 
-impl Configuration {
+impl StageMeans {
     fn stages(&self) -> [Option<f64>; 4] {
         let ms = |ms: Option<f64>| ms.and_then(sane).map(|ms| ms.max(0.0));
         [
@@ -102,7 +103,7 @@ pub(crate) fn draw(input: &Stages) -> Plot {
 
     let head = legend.height + 14.0;
     let top = head + 12.0;
-    let lanes: f64 = shown.iter().map(Configuration::height).sum();
+    let lanes: f64 = shown.iter().map(StageMeans::height).sum();
     let frame = Frame {
         edge: 0.0,
         left: 8.0,
@@ -114,7 +115,7 @@ pub(crate) fn draw(input: &Stages) -> Plot {
     legend.draw(&canvas, 2.0);
     let panel = Panel::new(&canvas, frame, x, Scale::places(&[]));
     panel.x_axis(Some("mean time since the request was queued (ms)"));
-    canvas.text((WIDTH - 8.0, head), "queue + commit + apply", Side::Left);
+    canvas.text((WIDTH - 8.0, head), "queue + commit + apply", Anchor::Left);
     let mut lane = top;
     for configuration in shown {
         draw_lane(&panel, configuration, lane);
@@ -131,7 +132,7 @@ pub(crate) fn draw(input: &Stages) -> Plot {
     input.heading.plot(canvas, alt(shown), &caption)
 }
 
-fn draw_lane(panel: &Panel, configuration: &Configuration, top: f64) {
+fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let canvas = panel.canvas;
     let stages = configuration.stages();
     let [_, _, _, log_write] = stages;
@@ -147,7 +148,7 @@ fn draw_lane(panel: &Panel, configuration: &Configuration, top: f64) {
     canvas.styled(
         (WIDTH - 8.0, row),
         &numbers,
-        Side::Left,
+        Anchor::Left,
         Role::Ink,
         FontStyle::Normal,
     );
@@ -173,12 +174,12 @@ fn draw_lane(panel: &Panel, configuration: &Configuration, top: f64) {
         let label_ms = format!("{} ms", formatted_ms(ms, configuration));
         let place = panel.at(from + ms, 0.0).0 + 6.0;
         let rightmost = WIDTH - 8.0 - width(&label_ms, SIZE);
-        canvas.text((place.min(rightmost), top + 60.0), &label_ms, Side::Right);
+        canvas.text((place.min(rightmost), top + 60.0), &label_ms, Anchor::Right);
     }
 }
 
 /// Formats milliseconds with the same number of decimals for all stages of a configuration.
-fn formatted_ms(ms: f64, configuration: &Configuration) -> String {
+fn formatted_ms(ms: f64, configuration: &StageMeans) -> String {
     let most = configuration.stages()[3]
         .unwrap_or(0.0)
         .max(configuration.path_ms());
@@ -192,7 +193,7 @@ fn formatted_ms(ms: f64, configuration: &Configuration) -> String {
 }
 
 /// For example `0.07 + 0.77 + 0.09 = 0.93 ms`.
-fn numbers(configuration: &Configuration) -> String {
+fn numbers(configuration: &StageMeans) -> String {
     let stages = configuration.stages();
     let described: Vec<String> = stages[..3]
         .iter()
@@ -209,8 +210,8 @@ fn numbers(configuration: &Configuration) -> String {
     format!("{}{sum}", described.join(" + "))
 }
 
-fn alt(shown: &[Configuration]) -> String {
-    let describe = |configuration: &Configuration| {
+fn alt(shown: &[StageMeans]) -> String {
+    let describe = |configuration: &StageMeans| {
         let names = ["queue", "commit", "apply", "own log write"];
         let stages = configuration.stages();
         let described: Vec<String> = names

@@ -1,14 +1,11 @@
 //! The style of plots: roles instead of colours, palettes for light and dark pages, dashes and
 //! markers.
 //!
-//! Plotters only knows colours, so a role is encoded as a colour ([`Paint`]). The backend decodes
-//! it, and writes a class and the light colour. Viewers with style sheets use the class, whose
+//! The SVG has a class and the light colour for each role.
+//! Viewers with style sheets use the class, whose
 //! colour depends on the reader's colour scheme. Others, and printers, use the light colour.
 
 use std::fmt::Write as _;
-
-use plotters::style::Color;
-use plotters_backend::BackendColor;
 
 /// What a series stands for, which decides its colour. Equal things have the same colour in all
 /// plots of a report.
@@ -155,7 +152,7 @@ impl Colour {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Look {
     pub(super) line: Paint,
-    pub(super) shape: Shape,
+    pub(super) shape: Marker,
 }
 
 /// Returns the looks of a plot's series. Series with the same colour differ in dashes and markers.
@@ -173,7 +170,7 @@ pub(super) fn looks(colours: impl Iterator<Item = Colour>) -> Vec<Look> {
     colours.map(look).collect()
 }
 
-/// A role with a dash and an opacity, which replaces colours in plotters.
+/// A role with a dash and an opacity.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Paint {
     pub(super) role: Role,
@@ -202,53 +199,15 @@ impl Paint {
         Paint { opacity, ..self }
     }
 
-    /// Decodes a colour that plotters received.
-    pub(super) fn of(colour: BackendColor) -> Paint {
-        let (role, at, dash) = colour.rgb;
-        let role = match role {
-            0 => Role::Ink,
-            1 => Role::Axis,
-            2 => Role::Grid,
-            3 => Role::Paper,
-            4 => Role::Data(Colour::Hue(usize::from(at))),
-            5 => Role::Data(Colour::Shade(usize::from(at))),
-            _ => Role::Data(Colour::Null),
-        };
-        Paint {
-            role,
-            dash,
-            opacity: colour.alpha,
-        }
-    }
-
     /// Returns the lengths of dashes and gaps, in pixels; none for solid lines.
     pub(super) fn dashes(self) -> &'static [u8] {
         DASHES.get(usize::from(self.dash)).copied().unwrap_or(&[])
     }
 }
 
-impl Color for Paint {
-    fn to_backend_color(&self) -> BackendColor {
-        let index = |at: usize| u8::try_from(at).unwrap_or(0);
-        let (role, at) = match self.role {
-            Role::Ink => (0, 0),
-            Role::Axis => (1, 0),
-            Role::Grid => (2, 0),
-            Role::Paper => (3, 0),
-            Role::Data(Colour::Hue(at)) => (4, index(at % HUES)),
-            Role::Data(Colour::Shade(at)) => (5, index(at % SHADES)),
-            Role::Data(Colour::Null) => (6, 0),
-        };
-        BackendColor {
-            alpha: self.opacity,
-            rgb: (role, at, self.dash),
-        }
-    }
-}
-
 /// The shapes of markers, which distinguish series without colour.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Shape {
+pub(super) enum Marker {
     Circle,
     Square,
     Up,
@@ -257,13 +216,13 @@ pub(super) enum Shape {
     Cross,
 }
 
-const SHAPES: [Shape; 6] = [
-    Shape::Circle,
-    Shape::Square,
-    Shape::Up,
-    Shape::Diamond,
-    Shape::Down,
-    Shape::Cross,
+const SHAPES: [Marker; 6] = [
+    Marker::Circle,
+    Marker::Square,
+    Marker::Up,
+    Marker::Diamond,
+    Marker::Down,
+    Marker::Cross,
 ];
 
 /// Returns the style sheet of a plot. All rules are limited to the class `telegraft-plot`, because
@@ -403,14 +362,6 @@ mod tests {
                     }
                 }
             }
-        }
-    }
-
-    #[test]
-    fn paints_survive_the_conversion_to_colours() {
-        for role in Role::all() {
-            let paint = Paint::from(role).dashed(3).faint(0.25);
-            assert_eq!(Paint::of(paint.to_backend_color()), paint);
         }
     }
 

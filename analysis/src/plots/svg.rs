@@ -2,12 +2,9 @@
 
 use std::fmt::Write as _;
 
-use plotters_backend::BackendCoord;
-use plotters_backend::text_anchor::HPos;
-
 use super::SVG_CLASS;
-use super::backend::{Element, Ink, Shape, TENTHS, Text};
 use super::canvas::WIDTH;
+use super::drawing::{Anchor, Element, Ink, Label, Position, Shape, TENTHS};
 use super::style::{Paint, sheet};
 use super::text::escape;
 
@@ -51,7 +48,7 @@ fn number(value: f64) -> String {
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
-fn points(path: &[BackendCoord]) -> String {
+fn points(path: &[Position]) -> String {
     let points = path.iter().map(|(x, y)| format!("{},{}", px(*x), px(*y)));
     points.collect::<Vec<_>>().join(" ")
 }
@@ -98,13 +95,6 @@ fn outline(shape: &Shape, ink: Ink) -> String {
         Ink::Stroke(..) => r#" fill="none""#,
     };
     match shape {
-        Shape::Line((x1, y1), (x2, y2)) => format!(
-            r#"<line x1="{}" y1="{}" x2="{}" y2="{}" {style}/>"#,
-            px(*x1),
-            px(*y1),
-            px(*x2),
-            px(*y2)
-        ),
         Shape::Rect((x, y), (x2, y2)) => format!(
             r#"<rect x="{}" y="{}" width="{}" height="{}" {style}{hollow}/>"#,
             px(*x.min(x2)),
@@ -128,11 +118,11 @@ fn outline(shape: &Shape, ink: Ink) -> String {
     }
 }
 
-fn written(text: &Text) -> String {
+fn written(text: &Label) -> String {
     let anchor = match text.side {
-        HPos::Left => "start",
-        HPos::Center => "middle",
-        HPos::Right => "end",
+        Anchor::Right => "start",
+        Anchor::Middle => "middle",
+        Anchor::Left => "end",
     };
     let weight = if text.bold {
         r#" font-weight="600""#

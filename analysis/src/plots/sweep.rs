@@ -1,13 +1,11 @@
 //! Plots measurements by the value of a setting, with confidence intervals, in one panel or several.
 
-use plotters_backend::FontStyle;
-
 use super::canvas::{Canvas, WIDTH, line};
 use super::legend::{Legend, Symbol};
 use super::panel::{End, Frame, HEAD, NAMED_FOOT, Panel};
 use super::scale::Scale;
-use super::style::{Look, Paint, REFERENCE_DASH, Role, Shape, looks};
-use super::text::{LINE_HEIGHT, SIZE, float, list, sane, width, with_interval, wrap};
+use super::style::{Look, Marker, Paint, REFERENCE_DASH, Role, looks};
+use super::text::{FontStyle, LINE_HEIGHT, SIZE, float, list, sane, width, with_interval, wrap};
 use super::{Colour, Heading, Plot};
 
 /// The height of the panels if they form one row, in pixels.
@@ -63,15 +61,15 @@ pub(crate) struct Quantity {
 pub(crate) struct Point {
     /// An index into [`Sweep::places`].
     pub(crate) place: usize,
-    pub(crate) value: Value,
+    pub(crate) value: PointValue,
     /// The value of each trial, if they are to be drawn.
     pub(crate) trials: Vec<f64>,
 }
 
 /// What the trials of a configuration tell.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) enum Value {
-    Known(Estimate),
+pub(crate) enum PointValue {
+    Known(DrawnEstimate),
     /// A latency that is unknown because too many operations failed.
     BeyondTimeout,
     /// No trial is valid, or the files do not contain the value.
@@ -81,7 +79,7 @@ pub(crate) enum Value {
 
 /// A value with its interval.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Estimate {
+pub(crate) struct DrawnEstimate {
     pub(crate) value: f64,
     /// The 95 % interval; `None` if there are too few trials.
     pub(crate) interval: Option<(f64, f64)>,
@@ -92,26 +90,26 @@ pub(crate) struct Estimate {
 pub(crate) struct Ceiling {
     /// `null`, or `null` and the workload.
     pub(crate) label: String,
-    pub(crate) value: Estimate,
+    pub(crate) value: DrawnEstimate,
 }
 
-impl Estimate {
+impl DrawnEstimate {
     /// Returns the value and its interval, if they can be drawn. The bounds are in order.
-    fn sane(self) -> Option<Estimate> {
+    fn sane(self) -> Option<DrawnEstimate> {
         let interval = self.interval.and_then(|(low, high)| {
             let (low, high) = (sane(low)?, sane(high)?);
             Some((low.min(high), low.max(high)))
         });
         let value = sane(self.value)?;
-        Some(Estimate { value, interval })
+        Some(DrawnEstimate { value, interval })
     }
 }
 
 impl Point {
-    fn estimate(&self) -> Option<Estimate> {
+    fn estimate(&self) -> Option<DrawnEstimate> {
         match self.value {
-            Value::Known(estimate) => estimate.sane(),
-            Value::BeyondTimeout | Value::Unknown => None,
+            PointValue::Known(estimate) => estimate.sane(),
+            PointValue::BeyondTimeout | PointValue::Unknown => None,
         }
     }
 
@@ -122,7 +120,7 @@ impl Point {
     }
 
     fn beyond_timeout(&self) -> bool {
-        matches!(self.value, Value::BeyondTimeout)
+        matches!(self.value, PointValue::BeyondTimeout)
     }
 }
 
@@ -131,7 +129,7 @@ impl Quantity {
         self.points.iter().flatten()
     }
 
-    fn ceilings(&self) -> impl Iterator<Item = (&str, Estimate)> {
+    fn ceilings(&self) -> impl Iterator<Item = (&str, DrawnEstimate)> {
         let ceilings = self.ceilings.iter();
         ceilings.filter_map(|ceiling| Some((&*ceiling.label, ceiling.value.sane()?)))
     }
@@ -223,7 +221,7 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
     if has_trials(input) {
         let symbol = Symbol::Marker {
             paint: Paint::from(Role::Axis).faint(0.55),
-            shape: Shape::Circle,
+            shape: Marker::Circle,
             hollow: false,
         };
         entries.push((symbol, "single trials".to_owned()));
@@ -290,7 +288,7 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Loo
         (0.25 * step / float(series.len())).min(15.0)
     };
     for (nth, (points, look)) in series.iter().enumerate() {
-        let lane = Lane {
+        let lane = SeriesLayout {
             panel,
             aside: (float(nth) - (float(series.len()) - 1.0) / 2.0) * room,
             bar: input.bars.then_some(0.85 * room),
@@ -307,10 +305,10 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, looks: &[Loo
 }
 
 fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
-    let mut ceilings: Vec<(&str, Estimate)> = quantity.ceilings().collect();
+    let mut ceilings: Vec<(&str, DrawnEstimate)> = quantity.ceilings().collect();
     ceilings.sort_by(|one, other| other.1.value.total_cmp(&one.1.value));
     let mut above = f64::NEG_INFINITY;
-    for (label, Estimate { value, .. }) in ceilings {
+    for (label, DrawnEstimate { value, .. }) in ceilings {
         let y = panel.at(0.0, value).1;
         let end = if y - above < 24.0 {
             End::RightBelow
@@ -324,7 +322,7 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
 }
 
 /// Where and how one series is drawn in a panel.
-struct Lane<'a> {
+struct SeriesLayout<'a> {
     panel: &'a Panel<'a>,
     /// The distance from the setting's value, in pixels.
     aside: f64,
@@ -333,7 +331,7 @@ struct Lane<'a> {
     look: Look,
 }
 
-impl Lane<'_> {
+impl SeriesLayout<'_> {
     fn at(&self, point: &Point, value: f64) -> (f64, f64) {
         let (x, y) = self.panel.at(float(point.place), value);
         (x + self.aside, y)
@@ -361,7 +359,7 @@ impl Lane<'_> {
         let solid = self.look.line.dashed(0);
         if point.beyond_timeout() {
             let place = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);
-            canvas.marker(place, Shape::Up, solid, true, 6.0);
+            canvas.marker(place, Marker::Up, solid, true, 6.0);
         }
         let Some(estimate) = point.estimate() else {
             return;
@@ -376,7 +374,7 @@ impl Lane<'_> {
         // A hundred trials show their distribution well enough.
         for trial in point.trials.iter().filter(|it| y.contains(**it)).take(100) {
             let place = (x + beside, self.at(point, *trial).1);
-            canvas.marker(place, Shape::Circle, solid.faint(0.4), false, 2.3);
+            canvas.marker(place, Marker::Circle, solid.faint(0.4), false, 2.3);
         }
         let thick = line(solid, 1.8);
         let whisker: Vec<(f64, f64)> = point.ends().map(|end| self.at(point, end)).collect();
@@ -406,7 +404,7 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
         if point.beyond_timeout() {
             return Some(format!("beyond the timeout at {place}"));
         }
-        let Estimate { value, interval } = point.estimate()?;
+        let DrawnEstimate { value, interval } = point.estimate()?;
         Some(format!("{} at {place}", with_interval(value, interval)))
     };
     let before = |name: &str| match name {

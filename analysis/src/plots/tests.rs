@@ -15,13 +15,12 @@ use super::gallery::{
 };
 use super::lag::{self, Lag};
 use super::offered::{self, Offered};
-use super::pdf;
 use super::percentiles::{self, Percentiles};
-use super::stages::{self, Configuration, Stages};
-use super::sweep::{self, Ceiling, Estimate, Quantity, Sweep, Value};
+use super::stages::{self, StageMeans, Stages};
+use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
 use super::text::{self, SIZE};
-use super::timeline::{self, Timeline};
-use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
+use super::timeline::{self, TimelinePlot};
+use super::{Colour, Heading, Latency, Mark, MarkKind, Plot, pdf};
 
 /// Panics if the SVG is malformed, lacks a description, or draws anything outside its bounds, or if
 /// the PDF has other texts.
@@ -184,7 +183,7 @@ fn empty_plots_say_so() {
         percentiles::draw(&Percentiles::default()),
         sweep::draw(&Sweep::default()),
         offered::draw(&Offered::default()),
-        timeline::draw(&Timeline::default()),
+        timeline::draw(&TimelinePlot::default()),
         stages::draw(&Stages::default()),
         lag::draw(&Lag::default()),
         floor::draw(&Floor::default()),
@@ -232,7 +231,7 @@ fn intervals_and_trials_are_drawn_and_described() {
     );
     let mut bare = replicas_input();
     for point in bare.quantities[0].points.iter_mut().flatten() {
-        if let Value::Known(estimate) = &mut point.value {
+        if let PointValue::Known(estimate) = &mut point.value {
             estimate.interval = None;
         }
     }
@@ -245,7 +244,7 @@ fn intervals_and_trials_are_drawn_and_described() {
 #[test]
 fn an_outlying_interval_does_not_set_the_axis() {
     let mut input = replicas_input();
-    input.quantities[0].points[1][0].value = Value::Known(Estimate {
+    input.quantities[0].points[1][0].value = PointValue::Known(DrawnEstimate {
         value: 37_000.0,
         interval: Some((7_000.0, 197_000.0)),
     });
@@ -356,16 +355,16 @@ fn quantile() -> impl Strategy<Value = f64> {
     prop_oneof![0.0..1.0, amount()]
 }
 
-fn estimate() -> impl Strategy<Value = Estimate> {
+fn estimate() -> impl Strategy<Value = DrawnEstimate> {
     (amount(), option::of((amount(), amount())))
-        .prop_map(|(value, interval)| Estimate { value, interval })
+        .prop_map(|(value, interval)| DrawnEstimate { value, interval })
 }
 
 fn sweep_point() -> impl Strategy<Value = sweep::Point> {
     let value = prop_oneof![
-        4 => estimate().prop_map(Value::Known),
-        1 => Just(Value::BeyondTimeout),
-        1 => Just(Value::Unknown),
+        4 => estimate().prop_map(PointValue::Known),
+        1 => Just(PointValue::BeyondTimeout),
+        1 => Just(PointValue::Unknown),
     ];
     let parts = (0..8_usize, value, vec(amount(), 0..4));
     parts.prop_map(|(place, value, trials)| sweep::Point {
@@ -472,7 +471,7 @@ proptest! {
             tenths,
             seconds: seconds.into_iter().map(second).collect(),
         });
-        check(&timeline::draw(&Timeline { heading, series: series.collect(), marks }));
+        check(&timeline::draw(&TimelinePlot { heading, series: series.collect(), marks }));
     }
 
     #[test]
@@ -480,7 +479,7 @@ proptest! {
         heading in heading(),
         configurations in vec((label(), prop::array::uniform4(option::of(amount()))), 0..15),
     ) {
-        let configurations = configurations.into_iter().map(|(label, [queue_ms, commit_ms, apply_ms, log_write_ms])| Configuration {
+        let configurations = configurations.into_iter().map(|(label, [queue_ms, commit_ms, apply_ms, log_write_ms])| StageMeans {
             label, queue_ms, commit_ms, apply_ms, log_write_ms,
         });
         check(&stages::draw(&Stages { heading, configurations: configurations.collect() }));

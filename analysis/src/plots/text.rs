@@ -1,8 +1,12 @@
 //! Measures, shortens and formats text for plots.
 
-use plotters_backend::FontStyle;
-
 use crate::number::{Number, group};
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum FontStyle {
+    Normal,
+    Bold,
+}
 
 /// The font size in the plot's own units. A plot is [`super::canvas::WIDTH`] units wide.
 pub(super) const SIZE: f64 = 15.0;

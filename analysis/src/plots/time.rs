@@ -1,8 +1,9 @@
 //! Shared parts of plots over time: buckets for long runs, and marks for events.
 
-use super::canvas::{Canvas, Side, WIDTH, line};
+use super::canvas::{Canvas, WIDTH, line};
+use super::drawing::Anchor;
 use super::panel::{Panel, Runs, runs};
-use super::style::{DOTTED, Paint, REFERENCE_DASH, Role, Shape};
+use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{SIZE, fit, sane, width};
 use super::{Mark, MarkKind};
 
@@ -16,13 +17,19 @@ const ROW: f64 = 19.0;
 const MOST_ROWS: usize = 4;
 
 /// Returns how many seconds one point represents.
-pub(super) fn bucket(seconds: f64) -> f64 {
+fn bucket(seconds: f64) -> f64 {
     let round = [
         1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_200.0, 3_600.0,
     ];
     let least = seconds / MOST_POINTS;
     let fits = round.into_iter().find(|length| *length >= least);
     fits.unwrap_or_else(|| least.ceil())
+}
+
+/// Returns how many seconds one point represents, and the end of the last point.
+pub(super) fn extent(times_s: impl Iterator<Item = f64>) -> (f64, f64) {
+    let last = times_s.filter_map(sane).fold(0.0, f64::max);
+    (bucket(last), last + bucket(last))
 }
 
 /// Groups points into buckets of `length` seconds. `combine` merges the known values of a bucket;
@@ -52,10 +59,17 @@ pub(super) fn in_buckets(
         .collect()
 }
 
-/// Returns the curve of a rate per tenth of a second.
-pub(super) fn fine(tenths: &[(f64, f64)]) -> Runs {
-    let points = tenths.iter().map(|(at_s, rate)| (*at_s, Some(*rate)));
-    runs(points, 0.15)
+/// Returns the curve of a rate: by tenths of a second if there are any, or else by buckets of
+/// `length` seconds.
+pub(super) fn rate(
+    seconds: impl Iterator<Item = (f64, Option<f64>)>,
+    tenths: &[(f64, f64)],
+    length: f64,
+) -> Runs {
+    if tenths.is_empty() {
+        return runs(in_buckets(seconds, length, mean).into_iter(), length * 1.5);
+    }
+    runs(tenths.iter().map(|(at_s, rate)| (*at_s, Some(*rate))), 0.15)
 }
 
 /// The caption for throughput by tenths of a second.
@@ -153,12 +167,12 @@ impl<'a> Marks<'a> {
                 continue;
             };
             let shape = match mark.kind {
-                MarkKind::Fault => Shape::Down,
-                MarkKind::Leader => Shape::Diamond,
+                MarkKind::Fault => Marker::Down,
+                MarkKind::Leader => Marker::Diamond,
             };
             let (x, y) = (first.at(mark.at_s, 0.0).0, head + row * ROW + 8.0);
             canvas.marker((x, y), shape, Role::Ink.into(), false, 4.6);
-            canvas.text((*begins, y), label, Side::Right);
+            canvas.text((*begins, y), label, Anchor::Right);
         }
     }
 

@@ -2,18 +2,18 @@
 
 use crate::number::plain;
 
-use super::canvas::Canvas;
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
-use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, Runs, runs};
+use super::panel::{Frame, HEAD, Panel, Runs, runs, values};
 use super::scale::Scale;
-use super::style::{Paint, Shape, looks};
+use super::stack::Stack;
+use super::style::{Marker, Paint, looks};
 use super::text::{list, sane, three_digits};
-use super::time::{COARSE, FINE, Marks, bucket, fine, greatest, in_buckets, mean};
+use super::time::{COARSE, FINE, Marks, extent, greatest, in_buckets, mean, rate};
 use super::{Colour, Heading, Latency, Mark, Plot};
 
 /// The input.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Timeline {
+pub(crate) struct TimelinePlot {
     pub(crate) heading: Heading,
     /// One series per operation. Only the first ten are drawn.
     pub(crate) series: Vec<Series>,
@@ -41,85 +41,50 @@ pub(crate) struct Second {
     pub(crate) p99: Latency,
 }
 
-/// The lines of one series.
-struct Lines {
-    ops_per_s: Runs,
-    p99_ms: Runs,
-    /// The beginnings of buckets in which p99 is beyond the timeout.
-    beyond_s: Vec<f64>,
-}
-
 /// Draws the plot.
-pub(crate) fn draw(input: &Timeline) -> Plot {
+pub(crate) fn draw(input: &TimelinePlot) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
-    let seconds = || shown.iter().flat_map(|series| &series.seconds);
-    let last = seconds()
-        .filter_map(|second| sane(second.at_s))
-        .fold(0.0, f64::max);
-    let length = bucket(last);
-    let lines: Vec<Lines> = shown.iter().map(|series| lines(series, length)).collect();
-
-    let all = |of: fn(&Lines) -> &Runs| {
-        let points = lines.iter().flat_map(of).flatten().map(|point| point.1);
-        points.collect::<Vec<f64>>()
-    };
-    let ops = Scale::linear(all(|lines| &lines.ops_per_s).into_iter(), 4);
-    let p99 = Scale::log(all(|lines| &lines.p99_ms).into_iter());
-    let x = Scale::seconds(last + length, 6);
+    let seconds = shown.iter().flat_map(|series| &series.seconds);
+    let (length, end_s) = extent(seconds.map(|second| second.at_s));
+    let ops: Vec<Runs> = shown.iter().map(|it| throughput(it, length)).collect();
+    let (p99, beyond_s): (Vec<Runs>, Vec<_>) = shown.iter().map(|it| p99(it, length)).unzip();
+    let scales = [Scale::linear(values(&ops), 4), Scale::log(values(&p99))];
 
     let looks = looks(shown.iter().map(|series| series.colour));
     let mut entries = of_series(input.series.iter().map(|series| &*series.label), &looks);
-    let beyond = lines.iter().any(|lines| !lines.beyond_s.is_empty());
+    let beyond = beyond_s.iter().any(|times| !times.is_empty());
     if beyond {
         entries.push((Symbol::beyond_timeout(), "p99 >timeout".to_owned()));
     }
-    let legend = Legend::new(entries);
-    let frame = Frame::beside(&[&ops, &p99], 0.0, 0.0);
-    let across = |at_s: f64| frame.left + x.place(at_s) * (frame.right - frame.left);
-    let marks = Marks::new(&input.marks, across, x.high());
-
-    let head = legend.height + HEAD + 4.0;
-    let top = head + marks.height;
-    let upper = Frame {
-        top,
-        bottom: top + 170.0,
-        ..frame
-    };
-    let top = upper.bottom + FOOT + HEAD + 8.0;
-    let lower = Frame {
-        top,
-        bottom: top + 170.0,
-        ..frame
-    };
-    let canvas = Canvas::new(lower.bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
-    let upper = Panel::new(&canvas, upper, x.clone(), ops);
-    let lower = Panel::new(&canvas, lower, x, p99);
-    upper.axes_below(head, None, "throughput (successful operations/s)");
-    lower.axes(
-        Some("seconds since counting began"),
-        "p99 response time (ms), logarithmic",
+    let sides = Frame::beside(&scales.each_ref(), 0.0, 0.0);
+    let stack = Stack::new(
+        &Legend::new(entries),
+        sides,
+        [170.0, HEAD, 170.0],
+        end_s,
+        &input.marks,
     );
-    marks.draw(&canvas, &[&upper, &lower]);
-    let mut taken: Vec<f64> = Vec::new();
-    for (at, (lines, look)) in lines.iter().zip(&looks).enumerate() {
-        for (panel, runs) in [(&upper, &lines.ops_per_s), (&lower, &lines.p99_ms)] {
-            panel.curve(runs, look.line, 1.8);
-            panel.marks_along(runs, *look, (at, shown.len()));
-        }
-        draw_beyond_timeout(&lower, &lines.beyond_s, look.line, &mut taken);
-    }
-    let none = |of: fn(&Lines) -> &Runs| lines.iter().all(|l| of(l).is_empty());
-    if none(|lines| &lines.ops_per_s) {
+    let panels = stack.panels(scales);
+    let names = [
+        "throughput (successful operations/s)",
+        "p99 response time (ms), logarithmic",
+    ];
+    stack.axes(&panels, names);
+    let [upper, lower] = panels;
+    if !upper.lines(&ops, &looks) {
         upper.empty();
     }
-    if none(|lines| &lines.p99_ms) && !beyond {
+    if !lower.lines(&p99, &looks) && !beyond {
         lower.empty();
     }
+    let mut taken: Vec<f64> = Vec::new();
+    for (times_s, look) in beyond_s.iter().zip(&looks) {
+        draw_beyond_timeout(&lower, times_s, look.line, &mut taken);
+    }
 
-    let caption = caption(input, &marks, length, beyond);
-    let alt = alt(shown, input.series.len(), &marks);
-    input.heading.plot(canvas, alt, &caption)
+    let caption = caption(input, &stack.marks, length, beyond);
+    let alt = alt(shown, input.series.len(), &stack.marks);
+    input.heading.plot(stack.canvas, alt, &caption)
 }
 
 /// Marks the times at which p99 is beyond the timeout. `taken` has the places of earlier series.
@@ -133,12 +98,12 @@ fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, taken: &mu
         own.push(x);
         let down = f64::from(u32::try_from(row.min(9)).unwrap_or(9)) * 12.0;
         let place = (x, panel.frame.top + 7.0 + down);
-        panel.canvas.marker(place, Shape::Up, paint, true, 5.0);
+        panel.canvas.marker(place, Marker::Up, paint, true, 5.0);
     }
     taken.append(&mut own);
 }
 
-fn caption(input: &Timeline, marks: &Marks, length: f64, beyond: bool) -> Vec<String> {
+fn caption(input: &TimelinePlot, marks: &Marks, length: f64, beyond: bool) -> Vec<String> {
     let mut shown = input.series.iter().take(MOST_SERIES);
     let fine = shown.any(|series| !series.tenths.is_empty());
     let mut caption = vec![if length > 1.0 {
@@ -168,14 +133,22 @@ fn caption(input: &Timeline, marks: &Marks, length: f64, beyond: bool) -> Vec<St
     caption
 }
 
-fn lines(series: &Series, length: f64) -> Lines {
+fn throughput(series: &Series, length: f64) -> Runs {
+    let seconds = series
+        .seconds
+        .iter()
+        .map(|second| (second.at_s, second.ops_per_s));
+    rate(seconds, &series.tenths, length)
+}
+
+/// Returns the curve, and the beginnings of buckets in which p99 is beyond the timeout.
+fn p99(series: &Series, length: f64) -> (Runs, Vec<f64>) {
     let values = |of: fn(&Second) -> Option<f64>| {
         series
             .seconds
             .iter()
             .map(move |second| (second.at_s, of(second)))
     };
-    let ops = in_buckets(values(|second| second.ops_per_s), length, mean);
     let p99 = in_buckets(values(|second| second.p99.ms()), length, greatest);
     let beyond = values(|second| (second.p99 == Latency::BeyondTimeout).then_some(1.0));
     let beyond_s: Vec<f64> = in_buckets(beyond, length, greatest)
@@ -190,15 +163,7 @@ fn lines(series: &Series, length: f64) -> Lines {
             (at_s, ms)
         }
     });
-    let gap = length * 1.5;
-    Lines {
-        ops_per_s: match series.tenths.as_slice() {
-            [] => runs(ops.into_iter(), gap),
-            tenths => fine(tenths),
-        },
-        p99_ms: runs(p99, gap),
-        beyond_s,
-    }
+    (runs(p99, length * 1.5), beyond_s)
 }
 
 fn alt(shown: &[Series], all: usize, marks: &Marks) -> String {

@@ -5,13 +5,13 @@ use super::legend::{Legend, MOST_SERIES, of_series};
 use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
 use super::style::{Colour, Look, looks};
-use super::sweep::Estimate;
+use super::sweep::DrawnEstimate;
 use super::text::{SIZE, list, sane, three_digits, width};
 use super::{Heading, Plot};
 
 /// The input.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Trend {
+pub(crate) struct TrendPlot {
     pub(crate) heading: Heading,
     /// The measurements in order of time.
     pub(crate) measurements: Vec<Measurement>,
@@ -31,13 +31,13 @@ pub(crate) struct Measurement {
 pub(crate) struct Series {
     pub(crate) label: String,
     /// The change in successful operations per second, in percent of the first measurement.
-    pub(crate) throughput_percent: Vec<Option<Estimate>>,
+    pub(crate) throughput_percent: Vec<Option<DrawnEstimate>>,
     /// The change of the 99th percentile of response times, in percent of the first measurement.
-    pub(crate) p99_percent: Vec<Option<Estimate>>,
+    pub(crate) p99_percent: Vec<Option<DrawnEstimate>>,
 }
 
 /// Returns the changes that a panel shows.
-type Changes = fn(&Series) -> &[Option<Estimate>];
+type Changes = fn(&Series) -> &[Option<DrawnEstimate>];
 
 /// The panels with the names of their vertical axes.
 const PANELS: [(&str, Changes); 2] = [
@@ -54,7 +54,7 @@ const PANELS: [(&str, Changes); 2] = [
 const HEIGHT: f64 = 190.0;
 
 /// Draws the plot. A panel without any change is left out.
-pub(crate) fn draw(input: &Trend) -> Plot {
+pub(crate) fn draw(input: &TrendPlot) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
     let known = |changes: &Changes| points(shown, *changes).next().is_some();
     let mut panels: Vec<(&str, Changes)> = PANELS.into_iter().filter(|(_, of)| known(of)).collect();
@@ -104,7 +104,8 @@ pub(crate) fn draw(input: &Trend) -> Plot {
             panel.empty();
         }
     }
-    let any = |is: fn(Estimate) -> bool| PANELS.iter().any(|(_, of)| points(shown, *of).any(is));
+    let any =
+        |is: fn(DrawnEstimate) -> bool| PANELS.iter().any(|(_, of)| points(shown, *of).any(is));
     let mut caption = vec!["Changes are relative to the first measurement.".to_owned()];
     if any(|point| interval(point).is_some()) {
         caption.push("Bars are 95 % intervals.".to_owned());
@@ -137,27 +138,32 @@ fn across(measurements: &[Measurement], pixels: f64) -> Scale {
 }
 
 /// Returns all changes that can be drawn.
-fn points(series: &[Series], of: Changes) -> impl Iterator<Item = Estimate> {
+fn points(series: &[Series], of: Changes) -> impl Iterator<Item = DrawnEstimate> {
     let changes = series.iter().flat_map(of);
     changes.filter_map(|change| drawable(*change))
 }
 
-fn drawable(change: Option<Estimate>) -> Option<Estimate> {
+fn drawable(change: Option<DrawnEstimate>) -> Option<DrawnEstimate> {
     let change = change?;
-    Some(Estimate {
+    Some(DrawnEstimate {
         value: sane(change.value)?,
         ..change
     })
 }
 
 /// Returns the interval with its bounds in order.
-fn interval(change: Estimate) -> Option<(f64, f64)> {
+fn interval(change: DrawnEstimate) -> Option<(f64, f64)> {
     let (low, high) = change.interval?;
     let (low, high) = (sane(low)?, sane(high)?);
     Some((low.min(high), low.max(high)))
 }
 
-fn draw_series(panel: &Panel, changes: &[Option<Estimate>], look: Look, (nth, of): (usize, usize)) {
+fn draw_series(
+    panel: &Panel,
+    changes: &[Option<DrawnEstimate>],
+    look: Look,
+    (nth, of): (usize, usize),
+) {
     let paint = look.line;
     let places = (0..u32::try_from(changes.len()).unwrap_or(u32::MAX)).map(f64::from);
     let changes = places.zip(changes.iter().map(|change| drawable(*change)));
@@ -186,8 +192,8 @@ fn draw_series(panel: &Panel, changes: &[Option<Estimate>], look: Look, (nth, of
     }
 }
 
-fn alt(input: &Trend, shown: &[Series]) -> String {
-    let last = |changes: &[Option<Estimate>], name: &str| {
+fn alt(input: &TrendPlot, shown: &[Series]) -> String {
+    let last = |changes: &[Option<DrawnEstimate>], name: &str| {
         let last = drawable(*changes.last()?)?;
         let sign = if last.value > 0.0 { "+" } else { "" };
         Some(format!("{name} {sign}{} %", three_digits(last.value)))
@@ -225,14 +231,14 @@ fn alt(input: &Trend, shown: &[Series]) -> String {
 mod tests {
     use super::*;
 
-    fn change(value: f64) -> Option<Estimate> {
-        Some(Estimate {
+    fn change(value: f64) -> Option<DrawnEstimate> {
+        Some(DrawnEstimate {
             value,
             interval: Some((value - 2.0, value + 2.0)),
         })
     }
 
-    fn input(name: &str, series: usize) -> Trend {
+    fn input(name: &str, series: usize) -> TrendPlot {
         let measurement = |letter: &str| Measurement {
             name: format!("{name}{letter}"),
             letter: letter.to_owned(),
@@ -242,7 +248,7 @@ mod tests {
             throughput_percent: vec![change(0.0), None, change(-12.0), change(-11.0)],
             p99_percent: vec![change(0.0), change(4.0), change(30.0), change(f64::NAN)],
         };
-        Trend {
+        TrendPlot {
             heading: Heading {
                 name: "trend".to_owned(),
                 title: "Trend".to_owned(),
@@ -301,7 +307,7 @@ mod tests {
             names.collect::<Vec<String>>()
         };
         assert_eq!(names(&draw(&open)), [PANELS[1].0]);
-        let empty = draw(&Trend::default());
+        let empty = draw(&TrendPlot::default());
         assert_eq!(names(&empty), [PANELS[0].0]);
         assert!(texts(&empty).contains(&"no data".to_owned()));
     }

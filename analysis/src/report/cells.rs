@@ -4,11 +4,11 @@ use telegraft_loadgen::results::{LatencyUs, RunVerdict, Word as _};
 
 use super::table::{Cell, MARK};
 use super::text::Text;
-use crate::data::Run;
+use crate::groups::group::{Group, Pooled};
+use crate::input::run::Run;
 use crate::number::{Number, spread};
 use crate::plots::{Heading, Latency};
 use crate::stats::{Estimate, Interval};
-use crate::summary::{Group, Pooled};
 
 /// A configuration that loses more than one in so many trials gets a mark.
 const LOST_ONE_IN: usize = 5;
@@ -210,5 +210,13 @@ pub(super) fn latency_in_plot(latency: Option<LatencyUs>) -> Latency {
         Some(LatencyUs::Known(us)) => Latency::Ms(ms(us)),
         Some(LatencyUs::BeyondTimeout) => Latency::BeyondTimeout,
         Some(LatencyUs::None) | None => Latency::Unknown,
+    }
+}
+
+/// Returns the name of the file of the plot with the index `nth` among several of a kind.
+pub(super) fn numbered(name: &str, nth: usize) -> String {
+    match nth {
+        0 => name.to_owned(),
+        nth => format!("{name}-{}", nth + 1),
     }
 }

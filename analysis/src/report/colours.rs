@@ -6,10 +6,10 @@ use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::{Operation, OrOther};
 
 use super::context::Context;
-use super::facets::distinct;
-use crate::data::Op;
+use super::lists::distinct;
+use crate::groups::group::Group;
+use crate::input::op::Op;
 use crate::plots::Colour;
-use crate::summary::Group;
 
 /// Returns the colour of a workload, by the report's order of workloads.
 pub(super) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
@@ -64,7 +64,7 @@ mod tests {
     use std::collections::BTreeMap;
     use std::path::Path;
 
-    use crate::data::Data;
+    use crate::input::data::Data;
     use crate::report::document;
 
     /// Returns the class of the legend's symbol before `label`.

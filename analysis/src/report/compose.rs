@@ -15,8 +15,9 @@ use super::varied::Varied;
 use super::{
     design, figures, not_counted, original, over_time, reproduce, runs, sweep_figures, threats,
 };
-use crate::data::{Data, Run};
-use crate::summary::Group;
+use crate::groups::group::Group;
+use crate::input::data::Data;
+use crate::input::run::Run;
 
 /// Returns the main results as sentences.
 pub(super) fn findings(context: &Context<'_>, summary: &Summary) -> Vec<Text> {

@@ -2,10 +2,12 @@
 
 use telegraft_loadgen::results::Environment;
 
+use super::lists::listed;
 use super::text::one_line;
-use crate::data::{Data, Run, Source};
+use crate::groups::settings::{CONDITIONS, NO_CONDITION, settings};
+use crate::input::data::{Data, Source};
+use crate::input::run::Run;
 use crate::number::sig3;
-use crate::summary::{CONDITIONS, NO_CONDITION, settings};
 
 /// The value of a setting that does not apply, such as the mailbox of `null`.
 pub(super) const NOTHING: &str = "-";
@@ -79,14 +81,14 @@ fn of_runs(runs: &[&Run], value: impl Fn(&Run) -> String) -> String {
 }
 
 /// Returns a value that all have in common. If there are several values, returns each with its
-/// owners.
+/// directories.
 pub(super) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
     let mut found: Vec<(String, Vec<&str>)> = Vec::new();
-    for (value, owner) in values {
+    for (value, directory) in values {
         match found.iter_mut().find(|(other, _)| *other == value) {
-            Some((_, owners)) if owners.contains(&owner) => {}
-            Some((_, owners)) => owners.push(owner),
-            None => found.push((value, vec![owner])),
+            Some((_, directories)) if directories.contains(&directory) => {}
+            Some((_, directories)) => directories.push(directory),
+            None => found.push((value, vec![directory])),
         }
     }
     match found.as_slice() {
@@ -94,18 +96,9 @@ pub(super) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> 
         several => {
             let each = several
                 .iter()
-                .map(|(value, owners)| format!("{value} ({})", owners.join(", ")));
+                .map(|(value, directories)| format!("{value} ({})", directories.join(", ")));
             each.collect::<Vec<String>>().join(", ")
         }
-    }
-}
-
-/// For example `a, b and c`.
-pub(super) fn listed(items: &[String], and: &str) -> String {
-    match items {
-        [] => String::new(),
-        [one] => one.clone(),
-        [head @ .., last] => format!("{} {and} {last}", head.join(", ")),
     }
 }
 

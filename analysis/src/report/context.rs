@@ -4,13 +4,14 @@ use telegraft_loadgen::suite::{System, Workload};
 
 use super::cells::why_not;
 use super::conditions::conditions;
-use super::facets::distinct;
+use super::lists::distinct;
 use super::setting::Setting;
 use super::table::{Column, MARK, Table};
 use super::text::Text;
 use super::varied::{Varied, varied};
-use crate::data::{Data, Run};
-use crate::summary::{Group, groups};
+use crate::groups::group::{Group, groups};
+use crate::input::data::Data;
+use crate::input::run::Run;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -34,9 +35,9 @@ impl<'a> Context<'a> {
     pub(crate) fn new(data: &'a Data) -> Self {
         let groups = groups(data);
         let mut varied_loads = Vec::new();
-        for alike in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
-            let varies = |it: &Setting| it.is_load() && it.varies(alike.iter().map(Group::any));
-            let workload = alike[0].any().workload.as_str();
+        for similar in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
+            let varies = |it: &Setting| it.is_load() && it.varies(similar.iter().map(Group::any));
+            let workload = similar[0].any().workload.as_str();
             varied_loads.extend(Setting::further().filter(varies).map(|it| (workload, it)));
         }
         let mut context = Context {
@@ -54,7 +55,7 @@ impl<'a> Context<'a> {
         context
     }
 
-    /// Returns a group's label with all settings that need a name, also those of the first of several alike groups.
+    /// Returns a group's label with all settings that need a name, also those of the first of several similar groups.
     fn whole_label(&self, group: &Group<'_>) -> String {
         let labels = self.named_in_label(group).into_iter();
         let labels = labels.map(|setting| setting.label(group.any()));

@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 
 use telegraft_loadgen::results::Environment;
 
-use super::conditions::{NOTHING, each_once, listed, processor};
+use super::conditions::{NOTHING, each_once, processor};
 use super::context::Context;
+use super::lists::listed;
 use super::table::{Cell, Column, Table};
 use super::text::Text;
-use crate::data::{Data, Run};
-use crate::number::{plain, sig3, spread};
-use crate::summary::{
+use crate::groups::settings::{
     ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CONDITIONS, NO_CONDITION, SYNC_TIME,
     settings,
 };
-
-/// Formats a property of a directory's environment.
-type OfEnvironment = fn(&Environment) -> String;
+use crate::input::data::Data;
+use crate::input::machine_and_build::OfEnvironment;
+use crate::input::run::Run;
+use crate::number::{plain, sig3, spread};
 
 /// The properties of a directory's environment.
 const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
@@ -80,14 +80,14 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         cells.push(Cell::text(group.runs.len().to_string()));
         table.row(cells);
     }
-    let alike = alike(&mut table);
-    let alike = if alike.is_empty() {
+    let common = take_common(&mut table);
+    let common = if common.is_empty() {
         String::new()
     } else {
-        format!("Common to all: {}.", alike.join(", "))
+        format!("Common to all: {}.", common.join(", "))
     };
     let turns = turns(context).map_or(String::new(), |turns| format!(" {turns}"));
-    table.caption = Text::plain(alike)
+    table.caption = Text::plain(common)
         .then(Text::plain(turns))
         .then(Text::parse(
             " `-` means that the system has no such setting, `unknown` that the cluster was already \
@@ -122,7 +122,7 @@ pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
 
 /// Removes the columns that have the same value in all rows, and returns these values. Also removes
 /// the connections if each client has its own.
-fn alike(table: &mut Table) -> Vec<String> {
+fn take_common(table: &mut Table) -> Vec<String> {
     let mut common = Vec::new();
     let mut at = 2;
     while at < table.columns.len() {

@@ -5,10 +5,11 @@ use std::path::Path;
 
 use telegraft_loadgen::results::{Problem, ResultsError, Row as _, RunRow};
 
-use super::owner;
+use super::own_files;
 use super::table::MARK;
 use crate::AnalysisError;
-use crate::data::{Data, INCOMPLETE};
+use crate::input::data::Data;
+use crate::input::run::INCOMPLETE;
 
 /// The maximum number of runs that an error names.
 const MAX_NAMED: usize = 5;
@@ -70,7 +71,7 @@ impl Contents {
 /// Returns the complete runs of the report in `out`.
 fn reported(out: &Path) -> Vec<String> {
     let path = out.join("tables/every-run.csv");
-    if !owner::is_table(&path) {
+    if !own_files::is_table(&path) {
         return Vec::new();
     }
     let Ok(mut reader) = csv::ReaderBuilder::new().flexible(true).from_path(path) else {

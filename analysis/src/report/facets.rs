@@ -4,9 +4,10 @@ use telegraft_loadgen::suite::System;
 
 use super::colours;
 use super::context::Context;
+use super::lists::distinct;
 use super::setting::Setting;
+use crate::groups::group::Group;
 use crate::plots::{Colour, MOST_LINES};
-use crate::summary::Group;
 
 /// The most lines that differ in several ways. Their legend takes longer to read.
 const MOST_MIXED_LINES: usize = 4;
@@ -132,15 +133,4 @@ fn joined<'f>(facets: impl Iterator<Item = &'f Facet>, group: &Group<'_>) -> Str
     let texts = facets.map(|facet| facet.text(group));
     let texts: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
     texts.join(", ")
-}
-
-/// Returns each item once, in the order of their first appearance.
-pub(super) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
-    let mut found = Vec::new();
-    for item in items {
-        if !found.contains(&item) {
-            found.push(item);
-        }
-    }
-    found
 }

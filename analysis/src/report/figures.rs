@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cells::{count_f64, heading, latency_in_plot, ms};
+use super::cells::{count_f64, heading, latency_in_plot, ms, numbered};
 use super::colours;
 use super::context::Context;
 use super::document::Figure;
+use super::lists::evenly;
 use super::phrases::whole;
 use super::results::stages;
 use super::setting::Setting;
-use crate::alike::differing;
+use crate::groups::differences::differing;
+use crate::groups::group::Group;
 use crate::plots::{self, Colour, MOST_LINES};
-use crate::summary::Group;
 
 /// The maximum number of workloads with a plot of percentiles.
 const MAX_PERCENTILES: usize = 8;
@@ -86,20 +87,6 @@ pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
     figures
 }
 
-/// Splits items into the fewest parts of similar size with at most `most` items.
-pub(super) fn evenly<T>(items: &[T], most: usize) -> impl Iterator<Item = &[T]> {
-    let parts = items.len().div_ceil(most).max(1);
-    items.chunks(items.len().div_ceil(parts).max(1))
-}
-
-/// Returns the name of the file of the plot with the index `nth` among several of a kind.
-pub(super) fn numbered(name: &str, nth: usize) -> String {
-    match nth {
-        0 => name.to_owned(),
-        nth => format!("{name}-{}", nth + 1),
-    }
-}
-
 /// For example `telegraft ×3, least sync time 2 ms`: all settings that need a name, except the rate.
 fn system(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
@@ -119,7 +106,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         |group: &&Group<'_>| !context.data.sources[group.runs[0].source].probes.is_empty();
     let others = context.groups.iter().filter(|group| !is_probe(group));
     let curves = curves(&others.collect::<Vec<_>>());
-    let workloads: BTreeSet<&str> = curves.iter().map(Curve::workload).collect();
+    let workloads: BTreeSet<&str> = curves.iter().map(RateCurve::workload).collect();
     // Curves of one workload differ in the system.
     let colour = |group: &Group<'_>| match workloads.len() {
         0 | 1 => colours::of_system(context, group),
@@ -151,12 +138,12 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
 }
 
 /// Configurations that differ only in the offered rate.
-struct Curve<'c, 'a> {
+struct RateCurve<'c, 'a> {
     groups: Vec<&'c Group<'a>>,
     points: Vec<plots::offered::Point>,
 }
 
-impl Curve<'_, '_> {
+impl RateCurve<'_, '_> {
     fn workload(&self) -> &str {
         &self.groups[0].any().workload
     }
@@ -171,8 +158,8 @@ impl Curve<'_, '_> {
 }
 
 /// Returns the curves with enough points.
-fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Curve<'c, 'a>> {
-    let mut curves: Vec<Curve<'c, 'a>> = Vec::new();
+fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<RateCurve<'c, 'a>> {
+    let mut curves: Vec<RateCurve<'c, 'a>> = Vec::new();
     for group in groups {
         let Some(rate) = group.any().target_rate_per_s else {
             continue;
@@ -185,7 +172,7 @@ fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Curve<'c, 'a>> {
             p99: at(990),
             valid: group.valid().next().is_some(),
         };
-        let same = |curve: &&mut Curve<'_, '_>| {
+        let same = |curve: &&mut RateCurve<'_, '_>| {
             let changed = differing(group, curve.groups[0]);
             changed.is_some_and(|d| d.iter().all(|(name, ..)| *name == "arrival"))
         };
@@ -194,7 +181,7 @@ fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Curve<'c, 'a>> {
                 curve.groups.push(group);
                 curve.points.push(point);
             }
-            None => curves.push(Curve {
+            None => curves.push(RateCurve {
                 groups: vec![group],
                 points: vec![point],
             }),
@@ -237,7 +224,7 @@ pub(super) fn stage_means(context: &Context<'_>) -> Vec<Figure> {
     let groups = stages::with_stages(context);
     let configurations = groups.iter().map(|group| {
         let means = stages::means(group);
-        plots::stages::Configuration {
+        plots::stages::StageMeans {
             label: format!("{}, {}", group.any().workload, group.system()),
             queue_ms: means.queue_ms,
             commit_ms: means.commit_ms,

@@ -10,7 +10,7 @@ use telegraft_loadgen::results::ResultsError;
 
 use super::document::Document;
 use super::html::html;
-use super::{owner, table};
+use super::{own_files, table};
 use crate::AnalysisError;
 
 /// The directory of the tables.
@@ -53,10 +53,10 @@ pub(super) fn write(
     for (name, _) in &files {
         let path = out.join(name);
         let ours = match name.as_str() {
-            MARKDOWN => owner::is_markdown(&path),
-            PAGE => owner::is_page(&path),
-            _ if name.starts_with(PLOTS) => owner::is_plot(&path),
-            _ => owner::is_table(&path),
+            MARKDOWN => own_files::is_markdown(&path),
+            PAGE => own_files::is_page(&path),
+            _ if name.starts_with(PLOTS) => own_files::is_plot(&path),
+            _ => own_files::is_table(&path),
         };
         if !ours && fs::symlink_metadata(&path).is_ok() {
             return Err(AnalysisError::Foreign { path });
@@ -84,9 +84,9 @@ pub(super) fn write(
         fs::rename(new.path().join(name), &path).map_err(failed("write", &path))?;
     }
     let written: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
-    let is_table = |path: &Path| has_table_name(path) && owner::is_table(path);
+    let is_table = |path: &Path| has_table_name(path) && own_files::is_table(path);
     remove_others(out, TABLES, &written, is_table)?;
-    remove_others(out, PLOTS, &written, owner::is_plot)
+    remove_others(out, PLOTS, &written, own_files::is_plot)
 }
 
 /// Returns the name and content of each file.

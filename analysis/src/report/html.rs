@@ -17,7 +17,7 @@ mod tests;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::document::{Block, Document, Figure, Picture, Section};
-use super::owner::PAGE_MARK;
+use super::own_files::PAGE_MARK;
 use super::text::Text;
 use escape::{attribute, content, lines, mark, text};
 

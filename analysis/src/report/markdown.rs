@@ -1,7 +1,7 @@
 //! Writes reports as Markdown.
 
 use super::document::{Block, Document, Figure, Section};
-use super::owner::MARKDOWN_MARK;
+use super::own_files::MARKDOWN_MARK;
 use super::text::{Text, escape};
 
 /// Returns the contents of `report.md`, with links to `plots/NAME.svg`.

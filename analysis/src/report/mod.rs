@@ -10,8 +10,9 @@
 //! | `setting.rs`, `varied.rs` | which settings were varied, which decides what a report begins with |
 //! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
-//! | `markdown.rs`, `terminal.rs`, `html.rs` | the output formats |
+//! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
 
+mod audit;
 mod cells;
 mod colours;
 mod compose;
@@ -24,17 +25,19 @@ mod facets;
 mod figures;
 mod files;
 mod html;
+mod json;
+mod lists;
 mod markdown;
 mod not_counted;
 mod original;
 mod over_time;
-mod owner;
+mod own_files;
 mod phrases;
 mod reproduce;
 mod results;
 mod runs;
 mod setting;
-pub(crate) mod summary;
+mod summary;
 mod sweep_figures;
 pub(crate) mod table;
 mod terminal;
@@ -46,14 +49,14 @@ mod varied;
 use std::path::{Path, PathBuf};
 
 use crate::AnalysisError;
-use crate::data::Data;
-use crate::export::everything;
+use crate::input::data::Data;
 use compose::{compose, findings};
 use context::Context;
 use document::Document;
 use earlier::Contents;
 
-pub use summary::{Answer, Audit, Question, Row, Summary};
+pub use audit::Audit;
+pub use summary::{Answer, Question, Row, Summary};
 
 /// A report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -140,7 +143,7 @@ impl Draft {
     /// If a `runs.csv` is not empty but has no readable run.
     pub fn json(&self) -> Result<String, AnalysisError> {
         self.data.readable()?;
-        Ok(everything(&self.data, &self.document, &self.summary))
+        Ok(json::everything(&self.data, &self.document, &self.summary))
     }
 
     /// Writes the report's files into `out`, which is created if necessary. Removes tables and

@@ -6,8 +6,9 @@ use super::cells::{latency, why_not};
 use super::context::Context;
 use super::table::{Cell, Column, Table};
 use super::text::Text;
-use crate::data::{ALL, Run, missed};
-use crate::summary::CLOSED;
+use crate::groups::settings::CLOSED;
+use crate::input::op::ALL;
+use crate::input::run::{Run, missed};
 
 const CAPTION: &str = "\
 What these runs measured, all operations together. Their numbers appear only here and in the \

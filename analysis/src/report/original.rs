@@ -6,9 +6,10 @@ use super::cells::{self, why_not};
 use super::context::Context;
 use super::table::{Cell, Column, MARK, Table};
 use super::text::Text;
-use crate::data::{ALL, Run, missed, sum};
+use crate::groups::group::{Group, pooled};
+use crate::input::op::ALL;
+use crate::input::run::{Run, missed, sum};
 use crate::number::{Number, spread};
-use crate::summary::{Group, pooled};
 
 /// The published results, with their sources.
 const PUBLISHED: &str = include_str!("original.csv");

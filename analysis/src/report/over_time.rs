@@ -9,8 +9,9 @@ use super::cells::{count_f64, heading, latency_in_plot, marked};
 use super::colours;
 use super::context::Context;
 use super::document::Figure;
-use crate::cluster::ReplicaSecond;
-use crate::data::{Run, SEND};
+use crate::input::cluster::ReplicaSecond;
+use crate::input::op::SEND;
+use crate::input::run::Run;
 use crate::plots::{self, Colour, MOST_LINES, Mark, MarkKind};
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
@@ -105,7 +106,7 @@ pub(super) fn timelines(context: &Context<'_>) -> Vec<Figure> {
                     })
                     .collect(),
             });
-        let input = plots::timeline::Timeline {
+        let input = plots::timeline::TimelinePlot {
             heading: heading(
                 format!("timeline-{}", run.name),
                 format!("Throughput and p99 over time: {}", marked(run)),

@@ -1,16 +1,17 @@
 //! Phrases that the sentences of a report share.
 
+use telegraft_loadgen::plan::Kind;
+use telegraft_loadgen::results::{Operation, OrOther};
 use telegraft_loadgen::suite::{System, Workload};
 
-use crate::data::{ALL, Op, SEND};
+use crate::groups::group::Group;
+use crate::groups::pairing::Difference;
+use crate::input::op::{ALL, Op, SEND};
 use crate::number::plain;
-use crate::pairing::Difference;
-use crate::report::conditions::listed;
 use crate::report::context::Context;
-use crate::report::results::speed::several;
+use crate::report::lists::listed;
 use crate::report::setting::Setting;
 use crate::stats::{Interval, MIN_TRIALS};
-use crate::summary::Group;
 
 /// The numbers that are written as words.
 const WORDS: [&str; 11] = [
@@ -22,6 +23,15 @@ pub(crate) fn number(n: usize) -> String {
     WORDS
         .get(n)
         .map_or_else(|| n.to_string(), |word| (*word).to_owned())
+}
+
+/// Returns the plural of an operation's name.
+pub(crate) fn several(op: &Op) -> String {
+    match op {
+        OrOther::Known(Operation::All) => "operations".to_owned(),
+        OrOther::Known(Operation::Kind(Kind::Inbox)) => "inbox reads".to_owned(),
+        op => format!("{op}s"),
+    }
 }
 
 /// Names a configuration: `three replicas`.
@@ -214,13 +224,16 @@ fn short(ratio: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metric::{Metric, Value};
+    use crate::groups::metric::{Metric, TrialValue};
     use crate::stats::NOISE;
 
     /// Describes paired trials with these ratios.
     fn described(ratios: &[f64]) -> String {
-        let of: Vec<_> = ratios.iter().map(|it| Some(Value::Known(*it))).collect();
-        let to = vec![Some(Value::Known(1.0)); ratios.len()];
+        let of: Vec<_> = ratios
+            .iter()
+            .map(|it| Some(TrialValue::Known(*it)))
+            .collect();
+        let to = vec![Some(TrialValue::Known(1.0)); ratios.len()];
         operations(Difference::between(&of, &to, true, Metric::OkPerS, NOISE).unwrap())
     }
 

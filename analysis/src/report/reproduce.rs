@@ -3,7 +3,7 @@
 use super::context::Context;
 use super::document::{Block, Section};
 use super::text::{Text, one_line};
-use crate::data::Source;
+use crate::input::data::Source;
 use crate::number::plain;
 
 /// Returns the commands, and each distinct suite with the directories that use it.
@@ -106,7 +106,7 @@ fn stress_commands(context: &Context<'_>, source: &Source) -> Option<Vec<String>
         }
     }
     let mut runs = context.data.runs.iter().filter(|run| run.source == at);
-    (!lines.is_empty() && runs.all(crate::data::Run::is_stress)).then_some(lines)
+    (!lines.is_empty() && runs.all(crate::input::run::Run::is_stress)).then_some(lines)
 }
 
 /// A command, and the text before it.

@@ -7,8 +7,9 @@ use super::context::Context;
 use super::table::{Cell, Column, MARK, Table, UNKNOWN};
 use super::text::Text;
 use super::threats::STEADY_FROM_S;
-use crate::data::{Data, Run, distinct};
-use crate::limit::{Limit, limit};
+use crate::groups::limit::{Limit, limit};
+use crate::input::data::Data;
+use crate::input::run::{Run, unusual_values};
 
 const RUNS_CAPTION: &str = "\
 The audit compares what every replica holds with what was acknowledged. Runs marked ⚠ count in \
@@ -34,7 +35,7 @@ const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
 
 /// Returns the distinct values of a column in a run's rows.
 fn distinct_values<'a>(run: &'a Run, value: impl Fn(&'a RunRow) -> &'a str) -> String {
-    distinct(run.rows.iter().map(value), "")
+    unusual_values(run.rows.iter().map(value), "")
 }
 
 /// The results of the runs that have SLOs.
@@ -196,7 +197,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(marked(run)),
             Cell::text(run.verdict()),
-            Cell::text(distinct(
+            Cell::text(unusual_values(
                 run.rows.iter().map(|row| row.audit.as_str()),
                 "ok",
             )),

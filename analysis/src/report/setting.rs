@@ -7,10 +7,10 @@ use telegraft_loadgen::results::{LogStorage, RunRow};
 
 use super::cells::{count_f64, ms};
 use super::conditions::NOTHING;
-use crate::number::plain;
-use crate::summary::{
+use crate::groups::settings::{
     ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CLOSED, NO_CONDITION, SYNC_TIME,
 };
+use crate::number::plain;
 
 /// The clients of the built-in closed loops.
 const USUAL_CLIENTS: usize = 64;
@@ -40,23 +40,23 @@ pub(crate) enum Setting {
 /// The value of a setting.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
-pub(crate) enum Value {
-    /// A number in the unit that [`Words::head`] names.
+pub(crate) enum SettingValue {
+    /// A number in the unit that [`SettingNames::head`] names.
     Number(f64),
     Word(String),
 }
 
-impl fmt::Display for Value {
+impl fmt::Display for SettingValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Value::Number(number) => f.write_str(&plain(*number)),
-            Value::Word(word) => f.write_str(word),
+            SettingValue::Number(number) => f.write_str(&plain(*number)),
+            SettingValue::Word(word) => f.write_str(word),
         }
     }
 }
 
 /// The names of a setting.
-pub(crate) struct Words {
+pub(crate) struct SettingNames {
     /// The key in CSV and JSON.
     pub(crate) key: &'static str,
     /// The name in a title, after `by`.
@@ -90,7 +90,7 @@ impl Setting {
         Setting::ALL.into_iter().skip(2)
     }
 
-    pub(crate) fn words(self) -> Words {
+    pub(crate) fn names(self) -> SettingNames {
         let same = |name| [name; 4];
         let [key, title, head, short] = match self {
             Setting::System => same("system"),
@@ -113,7 +113,7 @@ impl Setting {
             Setting::Durability => same("durability"),
             Setting::Mailbox => same("mailbox"),
         };
-        Words {
+        SettingNames {
             key,
             title,
             head,
@@ -123,7 +123,7 @@ impl Setting {
 
     /// Returns the name in the names of files, which is that of the option: `sync-time`.
     pub(crate) fn file_name(self) -> String {
-        let key = self.words().key;
+        let key = self.names().key;
         let units = ["_mb_per_s", "_per_s", "_ms"];
         let name = units.iter().find_map(|unit| key.strip_suffix(unit));
         name.unwrap_or(key).replace('_', "-")
@@ -144,20 +144,21 @@ impl Setting {
     }
 
     /// Returns the value in a row; `None` if the system has no such setting.
-    pub(crate) fn of(self, row: &RunRow) -> Option<Value> {
-        let count = |count: usize| (count > 0).then(|| Value::Number(count_f64(count as u64)));
-        let time = |us: Option<u64>| us.map(|us| Value::Number(ms(us)));
-        let word = |word: &str| (word != NOTHING).then(|| Value::Word(word.to_owned()));
+    pub(crate) fn of(self, row: &RunRow) -> Option<SettingValue> {
+        let count =
+            |count: usize| (count > 0).then(|| SettingValue::Number(count_f64(count as u64)));
+        let time = |us: Option<u64>| us.map(|us| SettingValue::Number(ms(us)));
+        let word = |word: &str| (word != NOTHING).then(|| SettingValue::Word(word.to_owned()));
         match self {
             Setting::System => word(row.system.as_str()),
             Setting::Replicas => count(row.replicas),
             Setting::Clients => count(row.clients),
-            Setting::Rate => row.target_rate_per_s.map(Value::Number),
+            Setting::Rate => row.target_rate_per_s.map(SettingValue::Number),
             Setting::MessageBytes => count(row.message_bytes),
             Setting::Rtt => time(row.rtt_us),
             Setting::Jitter => time(row.jitter_us),
             Setting::Bandwidth => match row.bandwidth_bytes_per_s {
-                Some(rate) => Some(Value::Number(count_f64(rate) / 1e6)),
+                Some(rate) => Some(SettingValue::Number(count_f64(rate) / 1e6)),
                 None => row.rtt_us.and(word(NO_CONDITION)),
             },
             Setting::SyncTime => time(row.sync_time_us),
@@ -174,13 +175,13 @@ impl Setting {
         let Some(value) = self.of(row) else {
             return false;
         };
-        let is = |word: &str| matches!(&value, Value::Word(own) if own == word);
+        let is = |word: &str| matches!(&value, SettingValue::Word(own) if own == word);
         match self {
             Setting::System | Setting::Replicas | Setting::Rate => false,
             Setting::Clients => row.arrival == CLOSED && row.clients != USUAL_CLIENTS,
             Setting::MessageBytes => row.message_bytes != USUAL_MESSAGE_BYTES,
             Setting::Rtt | Setting::Jitter | Setting::SyncTime | Setting::ClientRtt => {
-                value != Value::Number(0.0)
+                value != SettingValue::Number(0.0)
             }
             Setting::Bandwidth => !is(NO_CONDITION),
             Setting::Consistency => is("lease") || is("local"),
@@ -194,9 +195,11 @@ impl Setting {
     pub(crate) fn amount(self, row: &RunRow) -> String {
         match self.of(row) {
             None => String::new(),
-            Some(Value::Number(0.0)) if self.is_delay() => NO_CONDITION.to_owned(),
+            Some(SettingValue::Number(0.0)) if self.is_delay() => NO_CONDITION.to_owned(),
             Some(value) if self.is_delay() => format!("{value} ms"),
-            Some(value @ Value::Number(_)) if self == Setting::Bandwidth => format!("{value} MB/s"),
+            Some(value @ SettingValue::Number(_)) if self == Setting::Bandwidth => {
+                format!("{value} MB/s")
+            }
             Some(value) if self == Setting::MessageBytes => format!("{value} bytes"),
             Some(value) => value.to_string(),
         }
@@ -215,9 +218,9 @@ impl Setting {
             Setting::Rate => format!("{} a second", counted("operation")),
             Setting::MessageBytes => format!("{} messages", amount.replace(" bytes", "-byte")),
             _ if amount == NO_CONDITION && self != Setting::Durability => {
-                format!("no {}", self.words().title)
+                format!("no {}", self.names().title)
             }
-            _ => format!("{} {amount}", self.words().title),
+            _ => format!("{} {amount}", self.names().title),
         }
     }
 

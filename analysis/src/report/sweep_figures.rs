@@ -5,16 +5,17 @@ use telegraft_loadgen::results::LatencyUs;
 use super::cells::heading;
 use super::context::Context;
 use super::document::Figure;
-use super::facets::{Facets, distinct};
+use super::facets::Facets;
+use super::lists::distinct;
 use super::phrases::whole;
 use super::results::latency;
-use super::setting::{Setting, Value};
+use super::setting::{Setting, SettingValue};
 use super::text::Text;
 use super::varied::{Varied, by_value};
+use crate::groups::group::{Group, ceiling};
 use crate::plots::Colour;
-use crate::plots::sweep::{self, Ceiling, Estimate, Point, Quantity};
+use crate::plots::sweep::{self, Ceiling, DrawnEstimate, Point, Quantity};
 use crate::stats;
-use crate::summary::{Group, ceiling};
 
 /// The most ceilings in a panel. With more, none is drawn, because they would hide the results.
 const MOST_CEILINGS: usize = 2;
@@ -40,27 +41,27 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     curves.retain(|curve| curve.len() * 2 > longest);
     // The throughput of open loops is given.
     let mut closed = curves.clone();
-    closed.retain(|curve| !latency::is_open(curve[0]));
-    let layout = |curves| Layout::new(context, varied.setting, curves);
+    closed.retain(|curve| !curve[0].is_open());
+    let layout = |curves| SweepLayout::new(context, varied.setting, curves);
     let figures = [
-        layout(closed).map(Layout::throughput),
-        layout(curves).map(Layout::latency),
+        layout(closed).map(SweepLayout::throughput),
+        layout(curves).map(SweepLayout::latency),
     ];
     figures.into_iter().flatten().collect()
 }
 
 /// The curves of a plot, with their panels and labels.
-struct Layout<'c, 'a> {
+struct SweepLayout<'c, 'a> {
     context: &'c Context<'a>,
     setting: Setting,
     curves: Vec<Curve<'c, 'a>>,
     facets: Facets<'c, 'a>,
     /// The values of the setting, in the order of the axis.
-    values: Vec<Value>,
+    values: Vec<SettingValue>,
     series: Vec<(String, Colour)>,
 }
 
-impl<'c, 'a> Layout<'c, 'a> {
+impl<'c, 'a> SweepLayout<'c, 'a> {
     /// Returns `None` without curves.
     fn new(context: &'c Context<'a>, setting: Setting, curves: Vec<Curve<'c, 'a>>) -> Option<Self> {
         curves.first()?;
@@ -76,7 +77,7 @@ impl<'c, 'a> Layout<'c, 'a> {
                 series.push((label, facets.colour(group, series.len())));
             }
         }
-        Some(Layout {
+        Some(SweepLayout {
             context,
             setting,
             curves,
@@ -171,7 +172,7 @@ impl<'c, 'a> Layout<'c, 'a> {
         }
         for (label, nulls) in lines {
             if !self.setting.is_load() && self.setting != Setting::ClientRtt {
-                if let sweep::Value::Known(value) = throughput(nulls[0]).value {
+                if let sweep::PointValue::Known(value) = throughput(nulls[0]).value {
                     quantity.ceilings.push(Ceiling { label, value });
                 }
                 continue;
@@ -193,16 +194,19 @@ impl<'c, 'a> Layout<'c, 'a> {
 
     /// The texts are the start of the file's name, of the title, of the alternative text and of the caption.
     fn figure(self, [name, title, alt, what]: [&str; 4], quantities: Vec<Quantity>) -> Figure {
-        let words = self.setting.words();
+        let names = self.setting.names();
         let input = sweep::Sweep {
             heading: heading(
                 format!("{name}-{}", self.setting.file_name()),
-                format!("{title} by {}", words.title),
+                format!("{title} by {}", names.title),
             ),
-            what: format!("{alt} by {}", words.title),
-            axis: words.head.to_owned(),
-            places: self.values.iter().map(Value::to_string).collect(),
-            bars: self.values.iter().all(|it| matches!(it, Value::Word(_))),
+            what: format!("{alt} by {}", names.title),
+            axis: names.head.to_owned(),
+            places: self.values.iter().map(SettingValue::to_string).collect(),
+            bars: self
+                .values
+                .iter()
+                .all(|it| matches!(it, SettingValue::Word(_))),
             series: self.series,
             quantities,
         };
@@ -229,7 +233,7 @@ fn throughput(group: &Group<'_>) -> Point {
 fn percentile(group: &Group<'_>, per_mille: u64) -> Point {
     let trials = group.percentile_by_trial(whole(group), "", per_mille);
     let value = if trials.contains(&LatencyUs::BeyondTimeout) {
-        sweep::Value::BeyondTimeout
+        sweep::PointValue::BeyondTimeout
     } else {
         value(latency::typical_ms(group, whole(group), per_mille))
     };
@@ -239,9 +243,9 @@ fn percentile(group: &Group<'_>, per_mille: u64) -> Point {
     }
 }
 
-fn value(typical: Option<stats::Estimate>) -> sweep::Value {
-    typical.map_or(sweep::Value::Unknown, |typical| {
-        sweep::Value::Known(Estimate {
+fn value(typical: Option<stats::Estimate>) -> sweep::PointValue {
+    typical.map_or(sweep::PointValue::Unknown, |typical| {
+        sweep::PointValue::Known(DrawnEstimate {
             value: typical.value,
             interval: typical.interval.map(|it| (it.low, it.high)),
         })

@@ -3,15 +3,14 @@
 use super::cells::{has_many_invalid, warning};
 use super::context::Context;
 use super::design::turns;
-use super::facets::distinct;
+use super::lists::distinct;
 use super::results::slos;
 use super::text::Text;
-use crate::data::Run;
+use crate::groups::group::Group;
+use crate::groups::pairing::{Pairs, pairs};
+use crate::input::run::{MUCH_STOLEN, Run};
 use crate::number::{count, plain, sig3};
-use crate::pairing::{Pairs, pairs};
-use crate::run::MUCH_STOLEN;
 use crate::stats::MIN_TRIALS;
-use crate::summary::Group;
 use telegraft_loadgen::results::LogStorage;
 use telegraft_loadgen::stress::FaultKind;
 use telegraft_loadgen::suite::System;
@@ -151,7 +150,7 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
     found.extend(lateness(context));
     found.extend(stolen(context));
     found.extend(young(context));
-    found.extend(circumstances(context));
+    found.extend(machine_and_build(context));
     if !stress_alone(context) {
         found.push(Text::plain(
         "The audit compares what every replica holds after the load with what was acknowledged, and the \
@@ -258,11 +257,7 @@ fn few_trials(context: &Context<'_>) -> Option<Text> {
 /// Reports the widest spread between trials of one configuration.
 fn spread(context: &Context<'_>) -> Option<Text> {
     let mut widest: Option<(f64, String)> = None;
-    for group in context
-        .groups
-        .iter()
-        .filter(|g| !super::results::latency::is_open(g))
-    {
+    for group in context.groups.iter().filter(|g| !g.is_open()) {
         let trials: Vec<f64> = group.per_trial(|run| Some(run.ok_per_s()));
         let Some(found) = crate::number::spread(trials.iter().copied()) else {
             continue;
@@ -373,10 +368,10 @@ fn young(context: &Context<'_>) -> Option<Text> {
     })
 }
 
-fn circumstances(context: &Context<'_>) -> Option<Text> {
+fn machine_and_build(context: &Context<'_>) -> Option<Text> {
     let runs = &context.data.runs;
-    let first = runs.first()?.circumstances;
-    if runs.iter().any(|run| run.circumstances != first) {
+    let first = runs.first()?.machine_and_build;
+    if runs.iter().any(|run| run.machine_and_build != first) {
         return Some(warning(
             "The directories come from different machines, file systems or builds, which may explain their \
              differences.",

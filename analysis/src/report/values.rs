@@ -176,7 +176,7 @@ mod tests {
     use telegraft_loadgen::results::LatencyUs;
 
     use super::*;
-    use crate::report::summary::Audit;
+    use crate::report::audit::Audit;
     use crate::stats::{Estimate, Interval};
 
     fn row(workload: &str, replicas: usize) -> Row {

@@ -4,8 +4,8 @@ use std::cmp::{Ordering, Reverse};
 
 use telegraft_loadgen::suite::System;
 
-use super::setting::{Setting, Value};
-use crate::summary::Group;
+use super::setting::{Setting, SettingValue};
+use crate::groups::group::Group;
 
 /// A setting counts as swept if it varies among at least one in so many configurations. Below that, it
 /// is a side question of a larger suite.
@@ -55,7 +55,7 @@ pub(super) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
 }
 
 /// A group's value of each of [`Setting::ALL`].
-type Values = [Option<Value>; Setting::ALL.len()];
+type Values = [Option<SettingValue>; Setting::ALL.len()];
 
 fn values(group: &Group<'_>) -> Values {
     Setting::ALL.map(|setting| setting.of(group.any()))
@@ -71,9 +71,9 @@ fn curves(
     let by_system = Setting::ALL[nth] == Setting::System;
     let frame = |at: usize| {
         let (run, row) = (groups[at].runs[0], groups[at].any());
-        (run.circumstances, &row.workload, &row.arrival)
+        (run.machine_and_build, &row.workload, &row.arrival)
     };
-    let alike = |one: usize, other: usize| {
+    let similar = |one: usize, other: usize| {
         let mut pairs = values[one].iter().zip(&values[other]).enumerate();
         frame(one) == frame(other)
             && pairs.all(|(at, (one, other))| {
@@ -87,7 +87,7 @@ fn curves(
     compared.sort_by_key(|at| groups[*at].any().system != System::Telegraft);
     let mut curves: Vec<Vec<usize>> = Vec::new();
     for at in compared {
-        match curves.iter_mut().find(|curve| alike(curve[0], at)) {
+        match curves.iter_mut().find(|curve| similar(curve[0], at)) {
             Some(curve) if curve.iter().any(|it| values[*it][nth] == values[at][nth]) => {}
             Some(curve) => curve.push(at),
             None => curves.push(vec![at]),
@@ -103,9 +103,9 @@ fn curves(
 }
 
 /// Orders numbers by size, before words. Words keep their order, which is the user's.
-pub(super) fn by_value(one: Option<&Value>, other: Option<&Value>) -> Ordering {
+pub(super) fn by_value(one: Option<&SettingValue>, other: Option<&SettingValue>) -> Ordering {
     let number = |value| match value {
-        Some(&Value::Number(number)) => number,
+        Some(&SettingValue::Number(number)) => number,
         _ => f64::INFINITY,
     };
     number(one).total_cmp(&number(other))

@@ -64,7 +64,7 @@ pub fn typical(trials: &[f64]) -> Option<Estimate> {
 pub fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
     let (numerator, denominator) = (Logs::new(numerator)?, Logs::new(denominator)?);
     let trials = numerator.trials.min(denominator.trials);
-    let difference = Difference::between(&numerator, &denominator);
+    let difference = LogDifference::between(&numerator, &denominator);
     // Divide the means instead of subtracting logarithms: the ratio of equal samples is exactly 1.
     let value = numerator.geometric_mean() / denominator.geometric_mean();
     let half = (trials >= MIN_TRIALS).then(|| {
@@ -144,7 +144,7 @@ impl Logs {
 
 /// The difference between the means of two samples' logarithms.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Difference {
+pub(super) struct LogDifference {
     pub(super) means: f64,
     /// The standard error of `means`.
     pub(super) error: f64,
@@ -153,8 +153,8 @@ pub(super) struct Difference {
     pub(super) df: f64,
 }
 
-impl Difference {
-    pub(super) fn between(a: &Logs, b: &Logs) -> Difference {
+impl LogDifference {
+    pub(super) fn between(a: &Logs, b: &Logs) -> LogDifference {
         let between_firsts = if a.first == b.first {
             0.0
         } else {
@@ -175,7 +175,7 @@ impl Difference {
         } else {
             a.count + b.count - 2.0
         };
-        Difference {
+        LogDifference {
             means: between_firsts + (a.mean - b.mean),
             error: squared_error.sqrt(),
             df,

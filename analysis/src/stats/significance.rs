@@ -1,6 +1,6 @@
 //! Tests for differences between configurations, and their correction for tables of many tests.
 
-use super::estimate::{Difference, Logs};
+use super::estimate::{LogDifference, Logs};
 use super::student;
 
 /// The result of Welch's test.
@@ -27,7 +27,7 @@ pub fn welch(a: &[f64], b: &[f64]) -> Option<Welch> {
     if a.len() < 2 || b.len() < 2 {
         return None;
     }
-    let difference = Difference::between(&Logs::new(a)?, &Logs::new(b)?);
+    let difference = LogDifference::between(&Logs::new(a)?, &Logs::new(b)?);
     // Equal samples that do not vary would give 0 / 0.
     let t = if difference.means == 0.0 {
         0.0

@@ -1,9 +1,9 @@
 //! Looks up what markers ask for in a report.
 
 use super::error::Problem;
-use super::markers::Kind;
+use super::markers::MarkerKind;
 use crate::report::document::{Block, Document, Figure, Section};
-use crate::report::table::{Cell, Kind as ColumnKind, MARK, Table};
+use crate::report::table::{Cell, ColumnKind, MARK, Table};
 use crate::report::text::{Text, escape};
 
 /// Returns the link target of the figure with the given name.
@@ -15,15 +15,15 @@ pub(super) type Link<'a> = dyn Fn(&str) -> Result<String, Problem> + 'a;
 /// If the report has nothing with this name, or a figure's file is missing.
 pub(super) fn content(
     document: &Document,
-    kind: Kind,
+    kind: MarkerKind,
     name: &str,
     link: &Link<'_>,
 ) -> Result<String, Problem> {
     match kind {
-        Kind::Table => Ok(table(document, name)?.markdown_with_caption()),
-        Kind::Figure => figure(document, name, link),
-        Kind::Findings => findings(document, name),
-        Kind::Value => value(document, name),
+        MarkerKind::Table => Ok(table(document, name)?.markdown_with_caption()),
+        MarkerKind::Figure => figure(document, name, link),
+        MarkerKind::Findings => findings(document, name),
+        MarkerKind::Value => value(document, name),
     }
 }
 

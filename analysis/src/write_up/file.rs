@@ -12,7 +12,7 @@ use super::content::content;
 use super::error::{LineError, Problem};
 use super::markers::Request;
 use super::refresh::refresh;
-use crate::data::Data;
+use crate::input::data::Data;
 use crate::report::document::Document;
 use crate::{AnalysisError, report};
 

@@ -6,34 +6,39 @@ use super::error::{LineError, Problem};
 
 /// What a marker asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum MarkerKind {
     Table,
     Figure,
     Findings,
     Value,
 }
 
-impl Kind {
-    const ALL: [Kind; 4] = [Kind::Table, Kind::Figure, Kind::Findings, Kind::Value];
+impl MarkerKind {
+    const ALL: [MarkerKind; 4] = [
+        MarkerKind::Table,
+        MarkerKind::Figure,
+        MarkerKind::Findings,
+        MarkerKind::Value,
+    ];
 
     fn name(self) -> &'static str {
         match self {
-            Kind::Table => "table",
-            Kind::Figure => "figure",
-            Kind::Findings => "findings",
-            Kind::Value => "value",
+            MarkerKind::Table => "table",
+            MarkerKind::Figure => "figure",
+            MarkerKind::Findings => "findings",
+            MarkerKind::Value => "value",
         }
     }
 }
 
-impl FromStr for Kind {
+impl FromStr for MarkerKind {
     type Err = Problem;
 
-    fn from_str(text: &str) -> Result<Kind, Problem> {
-        let found = Kind::ALL.into_iter().find(|kind| kind.name() == text);
+    fn from_str(text: &str) -> Result<MarkerKind, Problem> {
+        let found = MarkerKind::ALL.into_iter().find(|kind| kind.name() == text);
         found.ok_or_else(|| Problem::UnknownKind {
             kind: text.to_owned(),
-            known: Kind::ALL.map(Kind::name).join(", "),
+            known: MarkerKind::ALL.map(MarkerKind::name).join(", "),
         })
     }
 }
@@ -47,7 +52,7 @@ const FROM: &str = " from ";
 
 /// A part of a file.
 #[derive(Debug)]
-pub(super) enum Part<'a> {
+pub(super) enum Segment<'a> {
     /// Text outside of markers, which stays as it is.
     Text(&'a str),
     /// A marker, its content and its end marker.
@@ -57,7 +62,7 @@ pub(super) enum Part<'a> {
 /// What a marker asks for, and from which results.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request<'a> {
-    pub(super) kind: Kind,
+    pub(super) kind: MarkerKind,
     pub(super) name: &'a str,
     /// The result directory; none for the one of the command.
     pub(super) from: Option<&'a str>,
@@ -84,7 +89,7 @@ impl Marked<'_> {
         // A marker in the content would end it when the file is refreshed again.
         let content = content.replace("\\<!--", "<!--").replace("<!--", "&lt;!--");
         text.push_str(self.begin);
-        if self.request.kind == Kind::Value {
+        if self.request.kind == MarkerKind::Value {
             text.push_str(content.trim());
         } else {
             text.push_str(self.line_break);
@@ -145,7 +150,7 @@ impl<'a> Comment<'a> {
 }
 
 /// Splits a file into parts, and finds errors in its markers.
-pub(super) fn parts(source: &str) -> (Vec<Part<'_>>, Vec<LineError>) {
+pub(super) fn parts(source: &str) -> (Vec<Segment<'_>>, Vec<LineError>) {
     let mut parser = Parser::new(source);
     let mut from = 0;
     while let Some(comment) = next_comment(source, from, parser.open.is_some()) {
@@ -170,7 +175,7 @@ pub(super) fn parts(source: &str) -> (Vec<Part<'_>>, Vec<LineError>) {
 struct Parser<'a> {
     source: &'a str,
     line_break: &'static str,
-    parts: Vec<Part<'a>>,
+    parts: Vec<Segment<'a>>,
     errors: Vec<LineError>,
     /// The last marker without an end marker so far.
     open: Option<Comment<'a>>,
@@ -228,8 +233,8 @@ impl<'a> Parser<'a> {
         match begin.request() {
             Ok(request) => {
                 let before = &self.source[self.done..begin.start];
-                self.parts.push(Part::Text(before));
-                self.parts.push(Part::Marked(Marked {
+                self.parts.push(Segment::Text(before));
+                self.parts.push(Segment::Marked(Marked {
                     line: self.line_of(begin.start),
                     request,
                     begin: begin.whole,
@@ -242,12 +247,12 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn finish(mut self) -> (Vec<Part<'a>>, Vec<LineError>) {
+    fn finish(mut self) -> (Vec<Segment<'a>>, Vec<LineError>) {
         if let Some(open) = self.open.take().filter(|open| !open.is_unclosed()) {
             let marker = open.inside.to_owned();
             self.error(open.start, Problem::NoEnd { marker });
         }
-        self.parts.push(Part::Text(&self.source[self.done..]));
+        self.parts.push(Segment::Text(&self.source[self.done..]));
         (self.parts, self.errors)
     }
 }

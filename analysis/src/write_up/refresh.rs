@@ -1,7 +1,7 @@
 //! Refreshes the text of a write-up.
 
 use super::error::{LineError, Problem};
-use super::markers::{Part, Request, parts};
+use super::markers::{Request, Segment, parts};
 
 /// Returns `source` with new contents of all markers. `content` finds what a marker asks for.
 ///
@@ -15,8 +15,8 @@ pub(super) fn refresh(
     let mut text = String::new();
     for part in parts {
         match part {
-            Part::Text(unchanged) => text.push_str(unchanged),
-            Part::Marked(marked) => match content(marked.request) {
+            Segment::Text(unchanged) => text.push_str(unchanged),
+            Segment::Marked(marked) => match content(marked.request) {
                 Ok(content) => marked.write(&content, &mut text),
                 Err(problem) => errors.push(LineError {
                     line: marked.line,

@@ -1,6 +1,6 @@
 //! Errors in a tool's output.
 
-use super::run::Tool;
+use super::tool::Tool;
 use crate::number::plain;
 
 /// What `compare` can read, for error messages.

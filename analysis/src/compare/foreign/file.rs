@@ -2,7 +2,7 @@
 
 use super::error::{Reason, Unreadable};
 use super::line::lines;
-use super::run::{Content, Run};
+use super::run::{Content, ToolRun};
 use super::warning::{Gap, Warning};
 use super::{summary, unsupported, ycsb};
 
@@ -16,7 +16,7 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
     content.warnings.extend(summaries.warnings);
     content.runs.sort_by_key(|run| run.line);
 
-    let has_figures = |run: &Run| run.operations.iter().any(|op| !op.readings().is_empty());
+    let has_figures = |run: &ToolRun| run.operations.iter().any(|op| !op.readings().is_empty());
     if !content.runs.iter().any(has_figures) {
         return Err(unsupported
             .map_or(Reason::UnknownFormat, Reason::Unsupported)
@@ -32,7 +32,7 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
     content
         .warnings
         .extend(unsupported.map(Warning::Unsupported));
-    let lacks_rate = |run: &Run| run.warnings.contains(&Gap::Throughput.into());
+    let lacks_rate = |run: &ToolRun| run.warnings.contains(&Gap::Throughput.into());
     if !content.runs.iter().any(lacks_rate) {
         content.warnings.extend(unfinished(text).map(Warning::Gap));
     }

@@ -9,7 +9,7 @@
 //! | `text.rs`, `line.rs` | encodings, lines and numbers |
 //! | `file.rs`, `unsupported.rs` | which tool wrote a file |
 //! | `ycsb/`, `summary/` | the readers |
-//! | `run.rs`, `operation.rs` | what the readers return |
+//! | `tool.rs`, `run.rs`, `operation.rs` | what the readers return |
 //! | `error.rs`, `warning.rs` | the messages |
 
 mod error;
@@ -19,6 +19,7 @@ mod operation;
 mod run;
 mod summary;
 mod text;
+mod tool;
 mod unsupported;
 mod warning;
 mod ycsb;
@@ -28,14 +29,15 @@ use std::path::{Path, PathBuf};
 
 use error::{Reason, Unreadable};
 use operation::Operation;
-use run::{Content, Run, Tool};
+use run::{Content, ToolRun};
 pub(super) use text::unreadable;
+use tool::Tool;
 use warning::{Gap, Warning};
 
 use super::pairs::Configuration;
 use super::trial::Trial;
 use crate::AnalysisError;
-use crate::data::ALL;
+use crate::input::op::ALL;
 
 /// The warning if both sides come from one tool.
 pub(super) const SAME_TOOL: &str = "the tool's output does not say when and with which options it \
@@ -52,7 +54,7 @@ pub(super) struct Output {
     /// Those of the warnings that name a missing figure.
     pub(super) gaps: Vec<String>,
     /// The trials, each with its name in messages. There is at least one.
-    trials: Vec<(String, Run)>,
+    trials: Vec<(String, ToolRun)>,
 }
 
 impl Output {
@@ -94,7 +96,7 @@ impl Output {
     }
 
     /// Adds a trial, unless it is a copy of an earlier one.
-    fn add_trial(&mut self, name: String, run: Run) {
+    fn add_trial(&mut self, name: String, run: ToolRun) {
         if let Some(same) = self.name_of(&run) {
             let warning = if same == name {
                 format!("{name} is given more than once: it counts once")
@@ -145,7 +147,7 @@ impl Output {
     }
 
     /// Returns the name of the trial of which `run` is a copy.
-    fn name_of(&self, run: &Run) -> Option<&str> {
+    fn name_of(&self, run: &ToolRun) -> Option<&str> {
         let same = self.trials.iter().find(|(_, of)| of.text == run.text);
         same.map(|(name, _)| name.as_str())
     }
@@ -170,7 +172,7 @@ impl Output {
 
     pub(super) fn configuration(&self) -> Configuration {
         let name = self.tool().expect("a side has a trial").to_string();
-        let trial = |(_, run): &(String, Run)| -> Trial {
+        let trial = |(_, run): &(String, ToolRun)| -> Trial {
             run.operations
                 .iter()
                 .flat_map(Operation::readings)

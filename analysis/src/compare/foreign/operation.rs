@@ -1,6 +1,6 @@
 //! The results of one kind of operation, in the form that all tools share.
 
-use crate::compare::trial::{Metric, Reading, Value};
+use crate::compare::trial::{Metric, Reading, TrialValue};
 
 /// The results of one kind of operation.
 #[derive(Clone, Debug, PartialEq)]
@@ -13,8 +13,8 @@ pub(super) struct Operation {
     /// The number of operations in the run's mix; 0 if other operations include them.
     pub(super) mix_count: f64,
     /// Latency percentiles of successful operations.
-    pub(super) p50: Option<Latency>,
-    pub(super) p99: Option<Latency>,
+    pub(super) p50: Option<PrintedLatency>,
+    pub(super) p99: Option<PrintedLatency>,
 }
 
 impl Operation {
@@ -28,16 +28,16 @@ impl Operation {
             step,
         };
         let throughput = self.ok_per_s.iter();
-        let throughput = throughput.map(|ok| reading(Metric::OkPerS, Value::Known(*ok), 0.0));
+        let throughput = throughput.map(|ok| reading(Metric::OkPerS, TrialValue::Known(*ok), 0.0));
         let latencies = [(Metric::P50, self.p50, 0.5), (Metric::P99, self.p99, 0.01)];
         let latencies = latencies
             .into_iter()
             .filter_map(|(metric, latency, above)| {
                 let latency = latency?;
                 let value = if self.failed > above {
-                    Value::BeyondTimeout
+                    TrialValue::BeyondTimeout
                 } else {
-                    Value::Known(latency.us)
+                    TrialValue::Known(latency.us)
                 };
                 Some(reading(metric, value, latency.step_us))
             });
@@ -47,15 +47,15 @@ impl Operation {
 
 /// A latency in the precision in which a tool prints it.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Latency {
+pub(super) struct PrintedLatency {
     pub(super) us: f64,
     /// The unit of the last printed digit.
     pub(super) step_us: f64,
 }
 
-impl Latency {
+impl PrintedLatency {
     /// Parses `number` in `unit`. The last digit determines the precision.
-    pub(super) fn of(number: &str, unit: &str) -> Option<Latency> {
+    pub(super) fn of(number: &str, unit: &str) -> Option<PrintedLatency> {
         let factor = match unit {
             "ns" => 1e-3,
             "us" | "µs" => 1.0,
@@ -72,15 +72,15 @@ impl Latency {
         let (digits, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
         let decimals = digits.split_once('.').map_or(0, |(_, behind)| behind.len());
         let exponent = i32::from(exponent.parse::<i16>().ok()?) - i32::try_from(decimals).ok()?;
-        (value.is_finite() && value >= 0.0).then_some(Latency {
+        (value.is_finite() && value >= 0.0).then_some(PrintedLatency {
             us: value * factor,
             step_us: 10_f64.powi(exponent) * factor,
         })
     }
 
     /// Returns the same latency, rounded to `step_us` or more.
-    pub(super) fn in_steps_of(self, step_us: f64) -> Latency {
-        Latency {
+    pub(super) fn in_steps_of(self, step_us: f64) -> PrintedLatency {
+        PrintedLatency {
             step_us: self.step_us.max(step_us),
             ..self
         }

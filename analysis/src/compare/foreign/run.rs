@@ -2,6 +2,7 @@
 
 use super::error::{Reason, Unreadable};
 use super::operation::Operation;
+use super::tool::Tool;
 use super::warning::Warning;
 
 /// The most runs in one file, which is the most trials of a suite.
@@ -11,30 +12,17 @@ pub(super) const MAX_RUNS: usize = 1_000;
 /// It is four standard deviations for runs of 200 operations.
 const MAX_MIX_DIFFERENCE: f64 = 0.2;
 
-/// A tool whose output can be compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
-pub(super) enum Tool {
-    #[strum(to_string = "YCSB")]
-    Ycsb,
-    #[strum(to_string = "etcd benchmark")]
-    EtcdBenchmark,
-    #[strum(to_string = "hey")]
-    Hey,
-    #[strum(to_string = "oha")]
-    Oha,
-}
-
 /// The content of a file.
 #[derive(Debug, Default)]
 pub(super) struct Content {
-    pub(super) runs: Vec<Run>,
+    pub(super) runs: Vec<ToolRun>,
     /// Warnings that belong to no single run.
     pub(super) warnings: Vec<Warning>,
 }
 
 /// One run of a tool, which is one trial.
 #[derive(Debug)]
-pub(super) struct Run {
+pub(super) struct ToolRun {
     pub(super) tool: Tool,
     /// The line where the run begins.
     pub(super) line: u64,
@@ -44,16 +32,16 @@ pub(super) struct Run {
     pub(super) warnings: Vec<Warning>,
 }
 
-impl Run {
+impl ToolRun {
     /// Adds another part of the same trial.
-    pub(super) fn append(&mut self, part: Run) {
+    pub(super) fn append(&mut self, part: ToolRun) {
         self.text += &part.text;
         self.operations.extend(part.operations);
         self.warnings.extend(part.warnings);
     }
 
     /// Checks that this run can be another trial of the workload of `first`.
-    pub(super) fn check_like(&self, first: &Run) -> Result<(), Unreadable> {
+    pub(super) fn check_like(&self, first: &ToolRun) -> Result<(), Unreadable> {
         if self.tool != first.tool {
             let (found, expected) = (self.tool, first.tool);
             return Err(Reason::OtherTool { found, expected }.at(self.line));

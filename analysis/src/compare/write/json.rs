@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 use telegraft_loadgen::results::utc;
 
-use crate::compare::comparison::{Comparison, What};
-use crate::compare::rows::{Row, Sample};
-use crate::compare::trend::Trend;
+use crate::compare::comparison::{Compared, Comparison};
+use crate::compare::rows::{MetricRow, Sample};
+use crate::compare::trend_rows::Trend;
 use crate::stats::{ALPHA, CONFIDENCE, Estimate, Verdict};
 
 /// The version of the JSON format.
@@ -17,10 +17,10 @@ impl Comparison {
     /// their ratio B/A with its interval, the p-value before and after correction, and the verdict.
     pub fn json(&self) -> String {
         let (compared, setting) = match self.what {
-            What::Sides => ("sides", None),
-            What::Trend => ("trend", None),
-            What::Setting(setting) => ("setting", Some(setting.name())),
-            What::Halves => ("halves", None),
+            Compared::Sides => ("sides", None),
+            Compared::Trend => ("trend", None),
+            Compared::Setting(setting) => ("setting", Some(setting.name())),
+            Compared::Halves => ("halves", None),
         };
         let unpaired = self
             .unpaired
@@ -66,7 +66,7 @@ impl Comparison {
         .to_string()
     }
 
-    fn row(&self, row: &Row) -> Value {
+    fn row(&self, row: &MetricRow) -> Value {
         let [a, b] = &row.sides;
         json!({
             "workload": row.workload,

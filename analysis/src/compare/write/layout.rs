@@ -9,7 +9,7 @@ pub(super) const WIDTH: usize = 80;
 const GAP: &str = "  ";
 
 /// A line of a table.
-pub(super) enum Line {
+pub(super) enum TableLine {
     /// A text over all columns. It is never cut, because its end tells the values of a sweep apart.
     Heading(String),
     Cells(Vec<String>),
@@ -23,19 +23,19 @@ pub(super) enum Align {
 }
 
 /// Returns the width of a table, with its columns as wide as their widest cell.
-pub(super) fn width(lines: &[Line]) -> usize {
+pub(super) fn width(lines: &[TableLine]) -> usize {
     let widths = widths(lines);
     widths.iter().sum::<usize>() + GAP.len() * widths.len().saturating_sub(1)
 }
 
 /// Returns a table with `heads`, and a rule below them.
-pub(super) fn table(columns: &[Align], lines: &[Line]) -> String {
+pub(super) fn table(columns: &[Align], lines: &[TableLine]) -> String {
     let widths = widths(lines);
     let mut text = String::new();
     for (nth, line) in lines.iter().enumerate() {
         match line {
-            Line::Heading(heading) => text += wrapped("", heading).trim_end(),
-            Line::Cells(cells) => {
+            TableLine::Heading(heading) => text += wrapped("", heading).trim_end(),
+            TableLine::Cells(cells) => {
                 let cells = cells.iter().zip(&widths).zip(columns);
                 let cells = cells.map(|((cell, width), align)| match align {
                     Align::Left => format!("{cell:<width$}"),
@@ -54,10 +54,12 @@ pub(super) fn table(columns: &[Align], lines: &[Line]) -> String {
     text
 }
 
-fn widths(lines: &[Line]) -> Vec<usize> {
+fn widths(lines: &[TableLine]) -> Vec<usize> {
     let mut widths = Vec::new();
     for line in lines {
-        let Line::Cells(cells) = line else { continue };
+        let TableLine::Cells(cells) = line else {
+            continue;
+        };
         widths.resize(cells.len().max(widths.len()), 0);
         for (width, cell) in widths.iter_mut().zip(cells) {
             *width = cell.chars().count().max(*width);
@@ -117,10 +119,10 @@ mod tests {
 
     #[test]
     fn columns_are_aligned_and_headings_cross_them() {
-        let cells = |cells: [&str; 2]| Line::Cells(cells.map(str::to_owned).to_vec());
+        let cells = |cells: [&str; 2]| TableLine::Cells(cells.map(str::to_owned).to_vec());
         let lines = [
             cells(["op", "A"]),
-            Line::Heading("a long heading".to_owned()),
+            TableLine::Heading("a long heading".to_owned()),
             cells(["send", "5,000"]),
         ];
         assert_eq!(

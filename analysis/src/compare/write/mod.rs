@@ -2,11 +2,12 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `sentence.rs`, `words.rs` | the result in one sentence, and changes in words |
+//! | `sentence.rs`, `change.rs` | the result in one sentence, and changes in words |
 //! | `terminal.rs`, `layout.rs` | text with 80 columns |
 //! | `table.rs`, `plot.rs`, `page.rs` | a Markdown page with its table and its plot |
 //! | `json.rs` | JSON |
 
+mod change;
 mod json;
 mod layout;
 mod page;
@@ -14,11 +15,10 @@ mod plot;
 mod sentence;
 mod table;
 mod terminal;
-mod words;
 
-pub(super) use words::change_and_interval;
+pub(super) use change::change_and_interval;
 
-use super::comparison::{Comparison, What};
+use super::comparison::{Compared, Comparison};
 
 impl Comparison {
     /// Lists what the table does not contain, and why. Names at most this many configurations in a line,
@@ -27,12 +27,12 @@ impl Comparison {
         let mut lines = Vec::new();
         for of_side in self.unpaired.chunk_by(|one, other| one.side == other.side) {
             let why = match self.what {
-                What::Sides | What::Trend => format!("only in {}", of_side[0].side),
-                What::Setting(setting) => {
+                Compared::Sides | Compared::Trend => format!("only in {}", of_side[0].side),
+                Compared::Setting(setting) => {
                     let setting = setting.name();
                     format!("no other configuration differs in {setting} alone")
                 }
-                What::Halves => "no odd and even trials that count".to_owned(),
+                Compared::Halves => "no odd and even trials that count".to_owned(),
             };
             let names = of_side.iter().map(|one| one.configuration.clone());
             let mut names: Vec<String> = names.take(most_names).collect();
@@ -41,7 +41,7 @@ impl Comparison {
             }
             lines.push(format!("{why}: {}", names.join("; ")));
         }
-        let inside = matches!(self.what, What::Setting(_) | What::Halves);
+        let inside = matches!(self.what, Compared::Setting(_) | Compared::Halves);
         let of = |side: &str| {
             if inside {
                 String::new()

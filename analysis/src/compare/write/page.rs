@@ -8,9 +8,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use telegraft_loadgen::results::ResultsError;
 
 use crate::AnalysisError;
-use crate::compare::comparison::{Comparison, What};
+use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::differs::minute;
-use crate::compare::rows::{Outcome, Row};
+use crate::compare::rows::{MetricRow, RowResult};
 use crate::number::plain;
 use crate::plots::{Plot, SVG_CLASS};
 use crate::report::table::MARK;
@@ -76,7 +76,7 @@ impl Comparison {
             parts.push(table.caption.markdown());
             parts.push(paragraph(&self.counts()));
         }
-        if self.what == What::Halves && !self.is_empty() {
+        if self.what == Compared::Halves && !self.is_empty() {
             parts.push(paragraph(&self.false_alarms()));
         }
         if let Some(regressions) = &self.regressions {
@@ -101,10 +101,10 @@ impl Comparison {
 
     fn title(&self) -> String {
         match self.what {
-            What::Sides => "Comparison of two sides".to_owned(),
-            What::Trend => "Trend over several measurements".to_owned(),
-            What::Setting(setting) => format!("Comparison by {}", setting.name()),
-            What::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
+            Compared::Sides => "Comparison of two sides".to_owned(),
+            Compared::Trend => "Trend over several measurements".to_owned(),
+            Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
+            Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
         }
     }
 
@@ -135,14 +135,14 @@ impl Comparison {
             Verdict::WithinNoise,
             Verdict::TooFewTrials,
         ];
-        let of = |verdict| self.count(|row| row.outcome == Outcome::Judged(verdict));
+        let of = |verdict| self.count(|row| row.outcome == RowResult::Judged(verdict));
         let mut counts: Vec<String> = verdicts
             .into_iter()
             .map(|verdict| (of(verdict), verdict))
             .filter(|(count, _)| *count > 0)
             .map(|(count, verdict)| format!("{count} {verdict}"))
             .collect();
-        let untestable = self.count(|row| matches!(row.outcome, Outcome::Untestable(_)));
+        let untestable = self.count(|row| matches!(row.outcome, RowResult::Untestable(_)));
         if untestable > 0 {
             counts.push(format!("{untestable} that cannot be tested"));
         }
@@ -172,7 +172,7 @@ impl Comparison {
         )
     }
 
-    fn count(&self, is: impl Fn(&Row) -> bool) -> usize {
+    fn count(&self, is: impl Fn(&MetricRow) -> bool) -> usize {
         self.rows.iter().filter(|row| is(row)).count()
     }
 }

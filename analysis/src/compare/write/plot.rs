@@ -3,9 +3,9 @@
 use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
 use crate::compare::rows::Sample;
-use crate::compare::trend::{Trend, TrendRow};
+use crate::compare::trend_rows::{Trend, TrendRow};
 use crate::compare::trial::Metric;
-use crate::plots::sweep::Estimate;
+use crate::plots::sweep::DrawnEstimate;
 use crate::plots::trend::{self, Measurement, Series};
 use crate::plots::{Heading, Plot};
 
@@ -22,11 +22,11 @@ impl Comparison {
             .map(|rows| of_configuration(trend, rows))
             .collect();
         series.sort_by(|one, other| largest(other).total_cmp(&largest(one)));
-        let measurement = |side: &crate::compare::trend::TrendSide| Measurement {
+        let measurement = |side: &crate::compare::trend_rows::TrendSide| Measurement {
             name: side.short.clone(),
             letter: side.letter.to_owned(),
         };
-        Some(trend::draw(&trend::Trend {
+        Some(trend::draw(&trend::TrendPlot {
             heading: Heading {
                 name: "trend".to_owned(),
                 title: "Change since the first measurement".to_owned(),
@@ -50,7 +50,7 @@ fn of_configuration(trend: &Trend, rows: &[TrendRow]) -> Series {
 }
 
 /// Returns the change of each sample against the first one, in percent.
-fn changes(samples: &[Sample]) -> Vec<Option<Estimate>> {
+fn changes(samples: &[Sample]) -> Vec<Option<DrawnEstimate>> {
     let Some(first) = samples.first() else {
         return Vec::new();
     };
@@ -58,7 +58,7 @@ fn changes(samples: &[Sample]) -> Vec<Option<Estimate>> {
     let change = |(at, sample): (usize, &Sample)| {
         let ratio = sample.divided_by(first)?;
         let interval = ratio.interval.filter(|_| at > 0);
-        Some(Estimate {
+        Some(DrawnEstimate {
             value: percent(ratio.value),
             interval: interval.map(|ends| (percent(ends.low), percent(ends.high))),
         })

@@ -1,11 +1,11 @@
 //! The result of a comparison in one sentence.
 
-use super::words::Amount;
-use crate::compare::comparison::{Comparison, What};
+use super::change::Amount;
+use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::Names;
-use crate::compare::rows::Row;
+use crate::compare::rows::MetricRow;
 use crate::compare::setting::Setting;
-use crate::compare::trend::{Step, Trend, TrendRow};
+use crate::compare::trend_rows::{Step, Trend, TrendRow};
 use crate::compare::trial::Metric;
 use crate::number::plain;
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
@@ -15,8 +15,8 @@ use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 const THROUGHPUT_WEIGHT: f64 = 2.0;
 
 /// The rows of one configuration.
-struct Group<'a> {
-    rows: Vec<&'a Row>,
+struct ConfigurationRows<'a> {
+    rows: Vec<&'a MetricRow>,
 }
 
 /// The results of a configuration's rows together.
@@ -38,7 +38,7 @@ impl Comparison {
         if self.is_empty() {
             return self.nothing();
         }
-        if self.what == What::Halves {
+        if self.what == Compared::Halves {
             return self.halves();
         }
         let groups = self.groups();
@@ -76,7 +76,7 @@ impl Comparison {
         let others = groups
             .iter()
             .filter(|group| !named.contains(&Some(group.rows[0].pair)));
-        let others: Vec<&Group<'_>> = match first {
+        let others: Vec<&ConfigurationRows<'_>> = match first {
             Some(_) => others.collect(),
             // The sentence already speaks of all configurations without a difference.
             None => others.filter(|g| g.state() == State::Unknown).collect(),
@@ -86,15 +86,15 @@ impl Comparison {
 
     /// Returns the rows of each configuration. `null` is left out, because it says something about the
     /// machine only; unless there is nothing else.
-    fn groups(&self) -> Vec<Group<'_>> {
+    fn groups(&self) -> Vec<ConfigurationRows<'_>> {
         let only_null = self.rows.iter().all(|row| row.is_null);
-        let rows: Vec<&Row> = self
+        let rows: Vec<&MetricRow> = self
             .rows
             .iter()
             .filter(|row| only_null || !row.is_null)
             .collect();
         rows.chunk_by(|one, other| one.pair == other.pair)
-            .map(|rows| Group {
+            .map(|rows| ConfigurationRows {
                 rows: rows.to_vec(),
             })
             .collect()
@@ -103,19 +103,21 @@ impl Comparison {
     fn nothing(&self) -> String {
         let [a, b] = &self.short;
         match self.what {
-            What::Sides | What::Trend => {
+            Compared::Sides | Compared::Trend => {
                 format!("There is nothing to compare: {a} and {b} have no configuration in common.")
             }
-            What::Setting(Setting::Part) => {
+            Compared::Setting(Setting::Part) => {
                 "There is nothing to compare: no part repeats a configuration.".to_owned()
             }
-            What::Setting(setting) => format!(
+            Compared::Setting(setting) => format!(
                 "There is nothing to compare: no two configurations differ in {} alone.",
                 setting.name()
             ),
-            What::Halves => "There is nothing to compare: no configuration has an odd and an even \
+            Compared::Halves => {
+                "There is nothing to compare: no configuration has an odd and an even \
                              trial that count."
-                .to_owned(),
+                    .to_owned()
+            }
         }
     }
 
@@ -131,9 +133,9 @@ impl Comparison {
                 return "Nothing could be tested: the last column of the table says why."
                     .to_owned();
             }
-            (What::Sides | What::Trend, true, true) => format!("{a} and {b} have"),
-            (What::Sides | What::Trend, true, false) => format!("{a} has"),
-            (What::Sides | What::Trend, false, true) => format!("{b} has"),
+            (Compared::Sides | Compared::Trend, true, true) => format!("{a} and {b} have"),
+            (Compared::Sides | Compared::Trend, true, false) => format!("{a} has"),
+            (Compared::Sides | Compared::Trend, false, true) => format!("{b} has"),
             _ => "These results have".to_owned(),
         };
         format!(
@@ -148,7 +150,7 @@ impl Comparison {
             format!("give the output of {MIN_TRIALS} or more runs for each side")
         } else {
             let least = match self.what {
-                What::Halves => MIN_TRIALS * 2,
+                Compared::Halves => MIN_TRIALS * 2,
                 _ => MIN_TRIALS,
             };
             format!("run with --trials {least} or more")
@@ -161,7 +163,7 @@ impl Comparison {
         if tested == 0 {
             return self.too_few();
         }
-        let alarms: Vec<&Row> = self.rows.iter().filter(|row| row.differs()).collect();
+        let alarms: Vec<&MetricRow> = self.rows.iter().filter(|row| row.differs()).collect();
         let largest = alarms
             .iter()
             .filter_map(|row| row.ratio)
@@ -186,7 +188,7 @@ impl Comparison {
     fn no_difference(&self) -> String {
         let [a, b] = &self.short;
         let mut text = match self.what {
-            What::Setting(setting) => {
+            Compared::Setting(setting) => {
                 format!(
                     "No difference seen between the values of {}",
                     setting.name()
@@ -224,7 +226,7 @@ impl Comparison {
     }
 
     /// For example `after handles 5 % more operations a second than before`.
-    fn finding(&self, row: &Row) -> String {
+    fn finding(&self, row: &MetricRow) -> String {
         let [a, b] = &self.short;
         let sides = || Names {
             subject: b.clone(),
@@ -237,7 +239,7 @@ impl Comparison {
 
     /// Returns the workload of a row, and its system if there are several: ` in chat (telegraft ×3)`.
     /// Other tools have no workloads.
-    fn place(&self, row: &Row) -> String {
+    fn place(&self, row: &MetricRow) -> String {
         match &row.names {
             Some(_) => format!(" in {}", row.workload),
             None => self.place_of(&row.workload, &row.system),
@@ -255,7 +257,7 @@ impl Comparison {
     }
 
     /// Names the first side of a trend at which the row's change is seen.
-    fn since(&self, row: &Row) -> String {
+    fn since(&self, row: &MetricRow) -> String {
         let of_row = |trend: &Trend| {
             let is_it = |one: &&TrendRow| {
                 let change = one.change.map(|at| &self.rows[at]);
@@ -269,8 +271,8 @@ impl Comparison {
 
     /// Sums up the configurations that the sentence has not named, for example `; faster in 2 other
     /// workloads and no difference seen in 3`.
-    fn others(&self, others: &[&Group<'_>]) -> String {
-        let inside = matches!(self.what, What::Setting(_));
+    fn others(&self, others: &[&ConfigurationRows<'_>]) -> String {
+        let inside = matches!(self.what, Compared::Setting(_));
         if let ([only], false) = (others, inside) {
             return format!("; {}", self.other(only));
         }
@@ -312,7 +314,7 @@ impl Comparison {
     }
 
     /// Describes the only configuration that the sentence has not named.
-    fn other(&self, group: &Group<'_>) -> String {
+    fn other(&self, group: &ConfigurationRows<'_>) -> String {
         let row = group.rows[0];
         let place = self.place(row);
         let name = place.strip_prefix(" in ").unwrap_or(&row.workload);
@@ -333,9 +335,9 @@ impl Comparison {
     }
 }
 
-impl<'a> Group<'a> {
+impl<'a> ConfigurationRows<'a> {
     /// Returns the row with the largest difference of this kind. Rows over all operations come first.
-    fn heaviest(&self, verdict: Verdict) -> Option<&'a Row> {
+    fn heaviest(&self, verdict: Verdict) -> Option<&'a MetricRow> {
         let rows = self.rows.iter().copied();
         rows.filter(|row| row.verdict() == Some(verdict))
             .max_by(|one, other| {
@@ -358,7 +360,7 @@ impl<'a> Group<'a> {
     }
 }
 
-fn weight_of(row: &Row) -> f64 {
+fn weight_of(row: &MetricRow) -> f64 {
     row.ratio.map_or(0.0, |ratio| weight(row.metric, ratio))
 }
 
@@ -375,14 +377,14 @@ fn weight(metric: Metric, ratio: Estimate) -> f64 {
 #[derive(Clone, Copy)]
 struct Measure<'a> {
     op: &'a str,
-    /// [`Row::is_total`].
+    /// [`MetricRow::is_total`].
     is_total: bool,
     metric: Metric,
     ratio: f64,
 }
 
-impl<'a> From<&'a Row> for Measure<'a> {
-    fn from(row: &'a Row) -> Self {
+impl<'a> From<&'a MetricRow> for Measure<'a> {
+    fn from(row: &'a MetricRow) -> Self {
         Measure {
             op: &row.op,
             is_total: row.is_total,

@@ -1,8 +1,8 @@
 //! The table of a comparison.
 
-use crate::compare::comparison::{Comparison, What};
-use crate::compare::rows::{Outcome, Row, Sample};
-use crate::compare::trend::{Step, Trend, TrendRow};
+use crate::compare::comparison::{Compared, Comparison};
+use crate::compare::rows::{MetricRow, RowResult, Sample};
+use crate::compare::trend_rows::{Step, Trend, TrendRow};
 use crate::compare::trial::Metric;
 use crate::number::{Number, plain};
 use crate::report::table::{Cell, Column, Table};
@@ -87,15 +87,17 @@ impl Comparison {
     fn caption(&self) -> Text {
         let [a, b] = self.letters;
         let sides = match self.what {
-            What::Sides => "A and B are typical trials (geometric means)".to_owned(),
-            What::Trend => {
+            Compared::Sides => "A and B are typical trials (geometric means)".to_owned(),
+            Compared::Trend => {
                 "The columns with letters are typical trials (geometric means)".to_owned()
             }
-            What::Setting(setting) => format!(
+            Compared::Setting(setting) => format!(
                 "A and B are typical trials (geometric means) that differ in `{}`",
                 setting.name()
             ),
-            What::Halves => "A and B are typical odd and even trials (geometric means)".to_owned(),
+            Compared::Halves => {
+                "A and B are typical odd and even trials (geometric means)".to_owned()
+            }
         };
         let steps = if self.trend.is_some() {
             " A step is the place where the trials before and after it differ most clearly."
@@ -103,7 +105,7 @@ impl Comparison {
             ""
         };
         let test = match self.what {
-            What::Setting(_) => {
+            Compared::Setting(_) => {
                 "the paired t-test on the logarithms of the trials (Welch's test between different \
                  directories), times 3 for the measures of an operation"
             }
@@ -141,11 +143,11 @@ fn first_cells<'a>(
 }
 
 /// Returns the change, its interval, p and the verdict.
-fn changes(row: &Row, letters: [&str; 2]) -> [Cell; 4] {
+fn changes(row: &MetricRow, letters: [&str; 2]) -> [Cell; 4] {
     let (change, interval) = change(row.ratio);
     let verdict = match row.outcome {
-        Outcome::Judged(verdict) => verdict.to_string(),
-        Outcome::Untestable(_) => row.why(letters).unwrap_or_default(),
+        RowResult::Judged(verdict) => verdict.to_string(),
+        RowResult::Untestable(_) => row.why(letters).unwrap_or_default(),
     };
     [change, interval, p(row.adjusted_p), Cell::text(verdict)]
 }

@@ -1,13 +1,13 @@
 //! Writes comparisons for terminals with 80 columns.
 
-use super::layout::{Align, Line, WIDTH, shortened, table, width, wrapped};
+use super::change::{change, no_difference, result};
+use super::layout::{Align, TableLine, WIDTH, shortened, table, width, wrapped};
 use super::table::value;
-use super::words::{change, no_difference, result};
-use crate::compare::comparison::{Comparison, What};
+use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::differs::minute;
 use crate::compare::pairs::name;
-use crate::compare::rows::Row;
-use crate::compare::trend::{Step, Trend, TrendRow};
+use crate::compare::rows::MetricRow;
+use crate::compare::trend_rows::{Step, Trend, TrendRow};
 use crate::report::table::MARK;
 use crate::stats::Verdict;
 
@@ -67,7 +67,7 @@ impl Comparison {
             (Some(trend), _) => {
                 let line = |letter: &str, name: &str, started: &str, revision: &str| {
                     let cells = [letter, name, started, revision];
-                    Line::Cells(cells.map(str::to_owned).to_vec())
+                    TableLine::Cells(cells.map(str::to_owned).to_vec())
                 };
                 let mut lines = vec![line("", "name", "started (UTC)", "revision")];
                 lines.extend(trend.sides.iter().map(|side| {
@@ -78,7 +78,9 @@ impl Comparison {
                 }));
                 table(&[Align::Left; 4], &lines)
             }
-            (None, What::Setting(_)) => "A is left of the arrow, B is right of it.\n".to_owned(),
+            (None, Compared::Setting(_)) => {
+                "A is left of the arrow, B is right of it.\n".to_owned()
+            }
             (None, _) => wrapped("A: ", a) + &wrapped("B: ", b),
         }
     }
@@ -86,21 +88,21 @@ impl Comparison {
     fn table_of_sides(&self) -> String {
         let [a, b] = self.letters;
         let heads = ["", "", a, b, &format!("{b} compared with {a}")];
-        let mut lines = vec![Line::Cells(heads.map(str::to_owned).to_vec())];
+        let mut lines = vec![TableLine::Cells(heads.map(str::to_owned).to_vec())];
         for rows in self.rows.chunk_by(|one, other| one.pair == other.pair) {
-            lines.push(Line::Heading(heading(rows)));
+            lines.push(TableLine::Heading(heading(rows)));
             let mut above = "";
-            let total = |row: &Row| {
+            let total = |row: &MetricRow| {
                 let mut totals = rows.iter().filter(|other| other.is_total);
                 totals.find(|other| other.metric == row.metric)
             };
-            let tells_more = |row: &&Row| {
-                let total = total(row).and_then(Row::verdict);
+            let tells_more = |row: &&MetricRow| {
+                let total = total(row).and_then(MetricRow::verdict);
                 row.is_total || row.differs() && row.verdict() != total
             };
             for row in rows.iter().filter(tells_more) {
                 let [a, b] = &row.sides;
-                lines.push(Line::Cells(vec![
+                lines.push(TableLine::Cells(vec![
                     op(&row.op, above),
                     row.metric.shown().to_owned(),
                     value(row.metric, a).shown(),
@@ -134,14 +136,14 @@ impl Comparison {
         }
     }
 
-    fn lines_of_trend(&self, trend: &Trend, shown: &[Option<usize>]) -> Vec<Line> {
+    fn lines_of_trend(&self, trend: &Trend, shown: &[Option<usize>]) -> Vec<TableLine> {
         let cells = |row: [String; 2], of: &dyn Fn(usize) -> String, last: String| {
             let values = shown.iter().map(|at| match at {
                 Some(at) => of(*at),
                 None => LEFT_OUT.to_owned(),
             });
             let cells = row.into_iter().chain(values).chain([last]);
-            Line::Cells(cells.collect())
+            TableLine::Cells(cells.collect())
         };
         let [a, b] = self.letters;
         let letter = |at: usize| trend.sides[at].letter.to_owned();
@@ -152,7 +154,7 @@ impl Comparison {
         };
         for rows in trend.rows.chunk_by(same) {
             let first = &rows[0];
-            lines.push(Line::Heading(name(&first.workload, &first.system)));
+            lines.push(TableLine::Heading(name(&first.workload, &first.system)));
             let verdict = |row: &TrendRow| self.rows.get(row.change?)?.verdict();
             let differs = |row: &TrendRow| row.change.is_some_and(|at| self.rows[at].differs());
             let tells_more = |row: &&TrendRow| {
@@ -201,7 +203,7 @@ impl Comparison {
         if self.trend.is_none() && self.rows.iter().any(|row| row.adjusted_p.is_some()) {
             lines.push("In brackets: the range of the change, with 95 % confidence.".to_owned());
         }
-        let is_alone = matches!(self.what, What::Setting(_));
+        let is_alone = matches!(self.what, Compared::Setting(_));
         if is_alone && self.rows.iter().any(|row| row.pair > 0 && row.differs()) {
             lines.push(
                 "Each comparison is tested alone, so one of many may differ by chance.".to_owned(),
@@ -230,7 +232,7 @@ impl Comparison {
 }
 
 /// For example `chat: telegraft ×3 (5 trials each)`.
-fn heading(rows: &[Row]) -> String {
+fn heading(rows: &[MetricRow]) -> String {
     let most = |side: usize| rows.iter().map(|row| row.sides[side].count()).max();
     let [a, b] = [0, 1].map(|side| most(side).unwrap_or(0));
     let trials = match (a, b) {

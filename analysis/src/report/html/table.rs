@@ -1,7 +1,7 @@
 //! Writes tables for the HTML page.
 
 use super::escape::{attribute, content, text};
-use crate::report::table::{Cell, Column, Kind, MARK, Table};
+use crate::report::table::{Cell, Column, ColumnKind, MARK, Table};
 
 /// The width from which on a table is wider than a phone, in characters.
 const WIDE: usize = 42;
@@ -66,7 +66,10 @@ pub(super) fn table(table: &Table) -> String {
 }
 
 fn sortable(table: &Table) -> bool {
-    let numbers = table.columns.iter().any(|column| column.kind != Kind::Text);
+    let numbers = table
+        .columns
+        .iter()
+        .any(|column| column.kind != ColumnKind::Text);
     numbers && table.rows.len() >= SORTABLE
 }
 
@@ -100,8 +103,8 @@ fn head(column: &Column) -> String {
         unit => format!(" <span class=\"unit\">({})</span>", content(unit)),
     };
     let class = match column.kind {
-        Kind::Text => "",
-        Kind::Number | Kind::Interval => " class=\"number\"",
+        ColumnKind::Text => "",
+        ColumnKind::Number | ColumnKind::Interval => " class=\"number\"",
     };
     format!(
         "<th scope=\"col\"{class}>{}{unit}</th>\n",
@@ -117,7 +120,7 @@ fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
     };
     for (at, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
         let mut classes = Vec::new();
-        if column.kind != Kind::Text {
+        if column.kind != ColumnKind::Text {
             classes.push("number");
         }
         if long.get(at) == Some(&true) {
@@ -127,7 +130,7 @@ fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
             classes.push("unknown");
         }
         // The first cell names the row.
-        let (tag, mut attributes) = if at == 0 && column.kind == Kind::Text {
+        let (tag, mut attributes) = if at == 0 && column.kind == ColumnKind::Text {
             ("th", " scope=\"row\"".to_owned())
         } else {
             ("td", String::new())
@@ -144,7 +147,7 @@ fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
 }
 
 /// Returns the value by which a cell is sorted, if that is not its text.
-fn key(cell: &Cell, kind: Kind) -> Option<String> {
+fn key(cell: &Cell, kind: ColumnKind) -> Option<String> {
     let number = |value: f64| match value {
         f64::INFINITY => Some("Infinity".to_owned()),
         f64::NEG_INFINITY => Some("-Infinity".to_owned()),
@@ -156,13 +159,13 @@ fn key(cell: &Cell, kind: Kind) -> Option<String> {
         Cell::Interval(low, _) => number(low.value),
         Cell::BeyondTimeout => number(f64::INFINITY),
         Cell::Unknown => None,
-        Cell::Marked(cell) if kind != Kind::Text => key(cell, kind),
+        Cell::Marked(cell) if kind != ColumnKind::Text => key(cell, kind),
         cell => {
             let text = cell.shown();
             let bare = text.trim_start_matches(MARK).trim();
             match kind {
-                Kind::Text => (bare != text).then(|| bare.to_owned()),
-                Kind::Number | Kind::Interval => {
+                ColumnKind::Text => (bare != text).then(|| bare.to_owned()),
+                ColumnKind::Number | ColumnKind::Interval => {
                     bare.replace(',', "").parse().ok().and_then(number)
                 }
             }

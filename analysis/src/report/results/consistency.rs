@@ -1,12 +1,13 @@
 //! Whether all replicas hold the same messages, including all acknowledged ones.
 
-use crate::cluster::{OverSeconds, Replica};
-use crate::data::{Run, SEND};
+use crate::groups::group::Group;
+use crate::input::cluster::{OverSeconds, ReplicaTotals};
+use crate::input::op::SEND;
+use crate::input::run::Run;
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::Text;
-use crate::summary::Group;
 
 /// The results of the audits.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
@@ -105,7 +106,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .flat_map(|cluster| cluster.replicas.values())
         };
         let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
-        let worst = |of: fn(&Replica) -> Option<OverSeconds>, at: fn(OverSeconds) -> u64| {
+        let worst = |of: fn(&ReplicaTotals) -> Option<OverSeconds>, at: fn(OverSeconds) -> u64| {
             followers().filter_map(of).map(at).max()
         };
         let lag = |at| worst(|replica| replica.lag_entries, at);

@@ -1,7 +1,8 @@
 //! The cost of operations in processor time, log size and disk syncs.
 
-use crate::cluster::{Rate, Replica};
-use crate::data::{Run, SEND};
+use crate::input::cluster::{Rate, ReplicaTotals};
+use crate::input::op::SEND;
+use crate::input::run::Run;
 use crate::report::cells::{self, estimate};
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, Table};
@@ -55,7 +56,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Returns the mean of `done` per second over the replicas, divided by the messages sent per
 /// second. Returns `None` if the rate of a replica is unknown or nothing was sent.
 #[allow(clippy::cast_precision_loss, reason = "replicas are few")]
-fn per_message(run: &Run, done: impl Fn(&Replica) -> Option<Rate>) -> Option<f64> {
+fn per_message(run: &Run, done: impl Fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
     let sends_per_s = run.row(SEND)?.ok_per_s;
     let replicas = run.cluster.as_ref()?.replicas.values();
     let rates: Option<Vec<f64>> = replicas

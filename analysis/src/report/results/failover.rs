@@ -1,13 +1,13 @@
 //! The time without successful writes after a fault.
 
-use crate::data::Run;
+use crate::groups::group::Group;
+use crate::input::run::Run;
 use crate::number::sig3;
 use crate::report::cells::{self, estimate, estimate_text};
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
-use crate::summary::Group;
 
 const CAPTION: &str = "\
 The longest time without a successful write after a fault, until the next fault or the end of \
@@ -58,7 +58,7 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
     }
     match known.as_slice() {
         [] => "a fault".to_owned(),
-        known => crate::report::conditions::listed(known, "or"),
+        known => crate::report::lists::listed(known, "or"),
     }
 }
 

@@ -1,10 +1,10 @@
 //! The probes of a search for the highest rate.
 
+use crate::groups::group::Group;
 use crate::number::Number;
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, MARK, Table};
-use crate::summary::Group;
 
 const CAPTION: &str = "\
 Each probe offers one rate and measures the response times of all operations together. An \

@@ -3,19 +3,20 @@
 use telegraft_loadgen::results::{LatencyUs, LogStorage};
 use telegraft_loadgen::suite::System;
 
-use crate::alike::differing;
-use crate::data::SEND;
+use crate::groups::differences::differing;
+use crate::groups::group::Group;
+use crate::groups::settings::{ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, SYNC_TIME};
+use crate::input::op::SEND;
 use crate::number::{sig3, spread};
 use crate::plots::{self, Colour, MOST_LINES};
-use crate::report::cells::{self, heading, ms};
+use crate::report::cells::{self, heading, ms, numbered};
 use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::facets::Facets;
-use crate::report::figures::{evenly, numbered};
+use crate::report::lists::evenly;
 use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::stats;
-use crate::summary::{ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, Group, SYNC_TIME};
 
 const CAPTION: &str = "\
 *Network and disk alone*: a round trip to the nearest followers that complete a majority, and their sync. The disk's \
@@ -126,8 +127,8 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             };
             let row = base.any();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
-            let alike: Vec<_> = measured.iter().filter(differs_so).collect();
-            if !is_base || alike.len() < MIN_POINTS {
+            let similar: Vec<_> = measured.iter().filter(differs_so).collect();
+            if !is_base || similar.len() < MIN_POINTS {
                 continue;
             }
             let point = |(group, floor_ms): &&(&Group<'_>, f64)| plots::floor::Point {
@@ -135,7 +136,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
                 p50_ms: p50_ms(group),
                 ok_per_s: stats::typical(&group.ok_per_s_by_trial(SEND)).map(|found| found.value),
             };
-            curves.push((*base, what, alike.iter().map(point).collect()));
+            curves.push((*base, what, similar.iter().map(point).collect()));
         }
     }
     let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();

@@ -4,14 +4,15 @@ use std::fmt;
 
 use telegraft_loadgen::results::{EventKind, EventRow, LatencyUs};
 
-use crate::data::{Run, SEND};
+use crate::groups::group::Group;
+use crate::input::op::SEND;
+use crate::input::run::Run;
 use crate::number::{count, sig3, spread};
 use crate::report::cells::{self, ms};
-use crate::report::conditions::listed;
 use crate::report::context::Context;
+use crate::report::lists::listed;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-use crate::summary::Group;
 
 const CAPTION: &str = "\
 Response times of sends while the cluster has additional work. p50 and p99 are medians over the seconds with this work \
@@ -117,7 +118,7 @@ fn shows(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
 
 /// What was measured while the cluster did one thing, or nothing else.
 #[derive(Clone, Copy, Debug)]
-struct Measured {
+struct PhaseResult {
     /// The length of the log when it began.
     entries: Option<u64>,
     /// None if the run ended first, and for the usual time.
@@ -129,7 +130,7 @@ struct Measured {
 }
 
 /// Returns what was measured during a task, or without any. None if there was no second with this alone.
-fn measured(run: &Run, task: Option<Task>) -> Option<Measured> {
+fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let phases = phases(&run.events);
     let timeline = run.timeline.as_ref()?;
     let seconds = timeline.operations.get(SEND)?.iter();
@@ -150,7 +151,7 @@ fn measured(run: &Run, task: Option<Task>) -> Option<Measured> {
         Task::Checkpoint => phase.to_s.map(|to| to - 1.0 - phase.from_s),
         _ => phase.to_s.map(|to| to - phase.from_s),
     });
-    Some(Measured {
+    Some(PhaseResult {
         entries: entries.filter_map(|second| second.commit_index).max(),
         took_s,
         p50_ms: spread(p50)?.median,

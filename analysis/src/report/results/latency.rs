@@ -4,14 +4,14 @@ use std::rc::Rc;
 
 use telegraft_loadgen::results::{LatencyUs, SERVICE_SUFFIX};
 
-use crate::data::{ALL, Op};
+use crate::groups::group::{Group, Pooled, null_of};
+use crate::input::op::{ALL, Op};
 use crate::number::{Number, plain, sig3};
 use crate::report::cells::{self, estimate, ms};
 use crate::report::context::Context;
 use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, MARK, Table, UNKNOWN};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
-use crate::summary::{CLOSED, Group, Pooled, null_of};
 
 const RESPONSE_CAPTION: &str = "\
 The time from when an operation was due until it was answered: percentiles over all valid trials \
@@ -54,7 +54,7 @@ pub(crate) fn response(context: &Context<'_>) -> Table {
 /// Pooled percentiles of service time for open loops. In closed loops, service time equals response
 /// time.
 pub(crate) fn service(context: &Context<'_>) -> Table {
-    let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| is_open(g)).collect();
+    let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| g.is_open()).collect();
     pooled(
         context,
         "service-time",
@@ -155,10 +155,6 @@ fn by_trial_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<Vec<f64>> {
     known.collect()
 }
 
-pub(crate) fn is_open(group: &Group<'_>) -> bool {
-    group.any().arrival != CLOSED
-}
-
 /// Offered and achieved rates of open loops, with response and service times.
 pub(crate) fn open(context: &Context<'_>) -> Table {
     let columns = [
@@ -172,7 +168,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
         Column::number("response_p99_ms", "response p99", "ms"),
         Column::number("service_p99_ms", "service p99", "ms"),
     ];
-    let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| is_open(g)).collect();
+    let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| g.is_open()).collect();
     let mut table = context.table("open-loop", OPEN_CAPTION, &open, &columns);
     let mut lacking = false;
     for group in open {
@@ -208,7 +204,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
 
 /// Compares response times of the usual cluster with those of the null system, for each open loop.
 pub(crate) fn open_findings(context: &Context<'_>) -> Vec<Text> {
-    let open = context.usual_groups().into_iter().filter(|g| is_open(g));
+    let open = context.usual_groups().into_iter().filter(|g| g.is_open());
     open.filter_map(|group| answers(group, context)).collect()
 }
 

@@ -1,15 +1,15 @@
 //! The effect of the number of replicas.
 
-use crate::alike::same_but_replicas;
-use crate::data::Op;
-use crate::metric::Metric;
-use crate::pairing::difference;
+use crate::groups::differences::same_but_replicas;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::input::op::Op;
 use crate::report::cells::{self, estimate};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-use crate::summary::Group;
 
 const CAPTION: &str = "\
 The results of a cluster divided by those of the cluster that it is compared with, which differs \
@@ -84,15 +84,15 @@ fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)
     let mut found = Vec::new();
     let compared = |group: &&Group<'_>| !group.is_null() && !group.is_stress();
     for group in context.groups.iter().filter(compared) {
-        let alike: Vec<&Group<'_>> = context
+        let similar: Vec<&Group<'_>> = context
             .groups
             .iter()
             .filter(|other| same_but_replicas(group, other))
             .collect();
-        let usual = alike
+        let usual = similar
             .iter()
             .find(|other| other.any().replicas == USUAL_REPLICAS);
-        let least = || alike.iter().min_by_key(|other| other.any().replicas);
+        let least = || similar.iter().min_by_key(|other| other.any().replicas);
         let Some(base) = usual.or_else(least) else {
             continue;
         };

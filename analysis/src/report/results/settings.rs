@@ -3,15 +3,16 @@
 use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::Operation;
 
-use crate::alike::differing;
-use crate::data::Op;
+use crate::groups::differences::differing;
+use crate::groups::group::Group;
+use crate::groups::settings::CONDITIONS;
+use crate::input::op::Op;
 use crate::report::cells::{self, estimate};
 use crate::report::context::Context;
 use crate::report::results::replicas::{differences, ratio_cells};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats;
-use crate::summary::{CONDITIONS, Group};
 
 const CAPTION: &str = "\
 The results with the changed setting divided by those without the change. Ratios of paired \
@@ -47,7 +48,7 @@ const CONNECTIONS: &str = "connections";
 const MAX_CHANGES: usize = 2;
 
 /// Two groups, and the difference between their settings.
-struct Pair<'c, 'a> {
+struct SettingChange<'c, 'a> {
     group: &'c Group<'a>,
     base: &'c Group<'a>,
     change: String,
@@ -57,7 +58,7 @@ struct Pair<'c, 'a> {
 
 /// Pairs each configuration with the earlier one that differs in the fewest settings, at most two. The
 /// suite's own configurations come first.
-fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<Pair<'c, 'a>> {
+fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
     let mut found = Vec::new();
     for (at, group) in context.groups.iter().enumerate() {
         if group.is_null() {
@@ -74,7 +75,7 @@ fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<Pair<'c, 'a>> {
                 .map(|(name, own, other)| format!("{name} {own} instead of {other}"))
                 .collect();
             (1..=MAX_CHANGES).contains(&named.len()).then(|| {
-                let pair = Pair {
+                let pair = SettingChange {
                     group,
                     base,
                     change: named.join(", "),

@@ -4,13 +4,14 @@ use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::slo::{Measured, Miss, judge};
 use telegraft_loadgen::suite::Workload;
 
-use crate::data::{Op, Run, missed, sum};
+use crate::groups::group::{Group, pooled};
+use crate::input::op::Op;
+use crate::input::run::{Run, missed, sum};
 use crate::report::cells::count_f64;
 use crate::report::context::Context;
-use crate::report::facets::distinct;
+use crate::report::lists::distinct;
 use crate::report::table::MARK;
 use crate::report::text::Text;
-use crate::summary::{Group, pooled};
 
 /// The verdict on a configuration whose workload has SLOs.
 pub(crate) struct Judged<'c, 'a> {

@@ -1,18 +1,17 @@
 //! Throughput.
 
-use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{Operation, OrOther};
-
-use crate::data::Op;
-use crate::metric::Metric;
-use crate::pairing::{difference, pairs};
+use crate::groups::group::{Group, ceiling};
+use crate::groups::metric::Metric;
+use crate::groups::pairing::{difference, pairs};
+use crate::groups::settings::CLOSED;
+use crate::input::op::Op;
+use crate::report::audit::Audit;
 use crate::report::cells::{self, estimate, estimate_text, is_many};
 use crate::report::context::Context;
-use crate::report::summary::Audit;
+use crate::report::phrases::several;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
-use crate::summary::{CLOSED, Group, ceiling};
 
 const CAPTION: &str = "\
 Successful operations per second. *Pooled*: over all valid trials together. *Typical trial*: the \
@@ -111,15 +110,6 @@ fn of_null(group: &Group<'_>, op: &Op, context: &Context<'_>) -> Option<Share> {
             0
         },
     })
-}
-
-/// Returns the plural of an operation's name.
-pub(crate) fn several(op: &Op) -> String {
-    match op {
-        OrOther::Known(Operation::All) => "operations".to_owned(),
-        OrOther::Known(Operation::Kind(Kind::Inbox)) => "inbox reads".to_owned(),
-        op => format!("{op}s"),
-    }
 }
 
 /// Compares the throughput of each workload's usual cluster with the ceiling.

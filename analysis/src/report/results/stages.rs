@@ -2,11 +2,11 @@
 
 use telegraft_loadgen::results::StageRow;
 
-use crate::data::Run;
+use crate::groups::group::Group;
+use crate::input::run::Run;
 use crate::report::cells::{self, ms};
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, Table};
-use crate::summary::Group;
 
 const CAPTION: &str = "\
 Mean times over all writes of the valid trials. *Queue*: from the arrival in the leader's \

@@ -1,22 +1,21 @@
 //! The effect of a swept setting, in one sentence.
 
-use crate::metric::Metric;
-use crate::pairing::difference;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
 use crate::report::context::Context;
 use crate::report::phrases::{
     self, Change, change, ended_after, mix, replicas, verb_ending, whole,
 };
-use crate::report::results::latency::is_open;
 use crate::report::setting::Setting;
 use crate::report::varied::Varied;
-use crate::summary::Group;
 
 /// Compares the middle and the last value of a setting with the first, on the curve of the usual cluster.
 pub(crate) fn answer(context: &Context<'_>, varied: &Varied) -> Option<String> {
     let usual = context.usual_groups();
     let is_usual = |group: &&Group<'_>| usual.iter().any(|it| std::ptr::eq(*it, *group));
     let mut curves = context.curves(varied);
-    curves.sort_by_key(|curve| (!curve.iter().any(is_usual), is_open(curve[0])));
+    curves.sort_by_key(|curve| (!curve.iter().any(is_usual), curve[0].is_open()));
     let mut sentences = curves.iter();
     sentences.find_map(|curve| sentence(context, varied.setting, curve))
 }
@@ -27,7 +26,7 @@ fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Op
         .copied()
         .filter(|it| it.valid().next().is_some());
     let base = counted.next()?;
-    let metric = if is_open(base) {
+    let metric = if base.is_open() {
         Metric::P99
     } else {
         Metric::OkPerS
@@ -37,7 +36,7 @@ fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Op
     let (last, of_last) = *compared.last()?;
     let (middle, of_middle) = compared[(compared.len() - 1) / 2];
     let (who, mut load) = (replicas(base), vec![base.any().workload.clone()]);
-    let (effect, again) = if is_open(base) {
+    let (effect, again) = if base.is_open() {
         let effect = format!(
             "the p99 response time of {who} is {}",
             phrases::latency(of_middle)

@@ -3,16 +3,17 @@
 use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 
-use crate::data::ALL;
+use crate::groups::group::Group;
+use crate::groups::settings::CLOSED;
+use crate::input::op::ALL;
 use crate::report::cells::{self, estimate, rounded};
-use crate::report::conditions::listed;
 use crate::report::context::Context;
+use crate::report::lists::listed;
 use crate::report::phrases::{ended, mix};
 use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats;
-use crate::summary::{CLOSED, Group};
 
 const CAPTION: &str = "\
 *Synced*: whether a write is on the disks before the client is told of it. One client wrote, and the disk's flushes were \
@@ -36,7 +37,7 @@ pub(crate) fn differ_in_system(one: &Group<'_>, other: &Group<'_>) -> bool {
     let of = |group: &Group<'_>| {
         let row = group.any();
         (
-            group.runs[0].circumstances,
+            group.runs[0].machine_and_build,
             row.workload.clone(),
             row.replicas,
             row.durability.clone(),

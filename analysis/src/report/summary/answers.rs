@@ -4,23 +4,21 @@ use serde::Serialize;
 use strum::Display;
 use telegraft_loadgen::results::LatencyUs;
 
-use crate::alike::{differing, same_but_replicas};
-use crate::data::{ALL, SEND};
-use crate::metric::Metric;
+use crate::groups::differences::{differing, same_but_replicas};
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::input::op::{ALL, SEND};
 use crate::number::{plain, sig3};
-use crate::pairing::difference;
 use crate::report::cells::{ms, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::{
-    self, Change, change, ended, ended_after, mix, number, operations, replicas, settings,
+    self, Change, change, ended, ended_after, mix, number, operations, replicas, settings, several,
     share_of_sends, verb_ending, whole,
 };
-use crate::report::results::latency::is_open;
-use crate::report::results::speed::several;
 use crate::report::results::{failover, floor, growth, sweep, systems};
 use crate::report::setting::Setting;
 use crate::stats::{self, Estimate};
-use crate::summary::Group;
 
 /// The maximum number of workloads in one sentence.
 const MAX_WORKLOADS: usize = 2;
@@ -109,7 +107,7 @@ fn throughput(group: &Group<'_>) -> Option<Estimate> {
 fn closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let usual = context.usual_groups().into_iter();
     usual
-        .filter(|group| !is_open(group) && throughput(group).is_some())
+        .filter(|group| !group.is_open() && throughput(group).is_some())
         .collect()
 }
 
@@ -140,7 +138,7 @@ fn speed(context: &Context<'_>) -> Option<String> {
         "{} handle{} {}",
         replicas(first),
         verb_ending(first),
-        crate::report::conditions::listed(&parts, "and")
+        crate::report::lists::listed(&parts, "and")
     );
     Some(ended(context, &text, first, &[]))
 }
@@ -148,7 +146,7 @@ fn speed(context: &Context<'_>) -> Option<String> {
 fn latency(context: &Context<'_>) -> Option<String> {
     let usual = context.usual_groups();
     // The rate of an open loop does not fall when the cluster is slow, so its latencies say more.
-    let open = usual.iter().find(|group| is_open(group));
+    let open = usual.iter().find(|group| group.is_open());
     let group = *open.or_else(|| usual.first())?;
     let operations = group.operations();
     let op = if operations.contains(&SEND) {
@@ -157,7 +155,7 @@ fn latency(context: &Context<'_>) -> Option<String> {
         whole(group)
     };
     let pooled = group.latencies(op, "")?;
-    let (load, said) = if is_open(group) {
+    let (load, said) = if group.is_open() {
         let rate = rounded(throughput(group)?);
         (format!("At {rate} operations a second"), Setting::Rate)
     } else {
@@ -190,7 +188,7 @@ fn latency(context: &Context<'_>) -> Option<String> {
 }
 
 fn by_replicas(context: &Context<'_>) -> Option<String> {
-    let alike = |usual: &Group<'_>| -> Vec<&Group<'_>> {
+    let similar = |usual: &Group<'_>| -> Vec<&Group<'_>> {
         let groups = context.groups.iter();
         let mut groups: Vec<_> = groups
             .filter(|group| same_but_replicas(group, usual) && group.valid().next().is_some())
@@ -198,9 +196,9 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
         groups.sort_by_key(|group| group.any().replicas);
         groups
     };
-    let several = closed(context).into_iter().map(alike);
+    let several = closed(context).into_iter().map(similar);
     let Some(groups) = several.clone().find(|groups| groups.len() > 1) else {
-        let usual = context.usual_groups().into_iter().map(alike);
+        let usual = context.usual_groups().into_iter().map(similar);
         return latency_by_replicas(context, &usual.clone().find(|groups| groups.len() > 1)?);
     };
     let (first, last) = (groups[0], groups[groups.len() - 1]);
@@ -268,9 +266,9 @@ fn workload(context: &Context<'_>) -> Option<String> {
         groups.iter().min_by(by_sends)?,
         groups.iter().max_by(by_sends)?,
     );
-    let is_alike = reads.any().replicas == sends.any().replicas
+    let is_similar = reads.any().replicas == sends.any().replicas
         && settings(context, reads, &[]) == settings(context, sends, &[]);
-    if mix(context, reads) == mix(context, sends) || !is_alike {
+    if mix(context, reads) == mix(context, sends) || !is_similar {
         return None;
     }
     let found = difference(reads, sends, ALL, Metric::OkPerS)?;

@@ -23,8 +23,8 @@ use super::text::Text;
 use super::threats;
 
 pub use answers::{Answer, Question};
+pub use rows::Row;
 pub(super) use rows::percent;
-pub use rows::{Audit, Row};
 
 /// The answer of a report in short: a verdict, a table, and one sentence for each question.
 ///

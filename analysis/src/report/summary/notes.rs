@@ -3,13 +3,13 @@
 use telegraft_loadgen::results::LogStorage;
 
 use super::rows::{Row, groups};
-use crate::report::conditions::listed;
+use crate::groups::group::Group;
+use crate::groups::settings::CLOSED;
 use crate::report::context::Context;
-use crate::report::facets::distinct;
+use crate::report::lists::{distinct, listed};
 use crate::report::setting::Setting;
 use crate::report::{phrases, threats};
 use crate::stats::MIN_TRIALS;
-use crate::summary::{CLOSED, Group};
 
 pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
 

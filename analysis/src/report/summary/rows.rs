@@ -1,23 +1,23 @@
 //! The table of a summary.
 
-use std::fmt;
-
 use serde::{Serialize, Serializer};
 use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 
-use crate::alike::same_but_replicas;
+use crate::groups::differences::same_but_replicas;
+use crate::groups::group::Group;
+use crate::groups::settings::CLOSED;
 use crate::number::Number;
+use crate::report::audit::Audit;
 use crate::report::cells::{self, estimate, ms};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::whole;
 use crate::report::results::speed::share_of_null;
 use crate::report::results::systems;
-use crate::report::setting::{Setting, Value};
-use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, MARK, Table};
+use crate::report::setting::{Setting, SettingValue};
+use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
-use crate::summary::{CLOSED, Group};
 
 /// A row of a summary: one configuration with all its operations.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -61,7 +61,7 @@ pub(crate) struct RowSetting {
     #[serde(rename = "name", serialize_with = "key")]
     pub(crate) setting: Setting,
     /// `None` if the row's system has no such setting.
-    pub(crate) value: Option<Value>,
+    pub(crate) value: Option<SettingValue>,
     /// The name and the value: `8 clients`.
     #[serde(skip)]
     pub(crate) phrase: String,
@@ -71,68 +71,7 @@ pub(crate) struct RowSetting {
 }
 
 fn key<S: Serializer>(setting: &Setting, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(setting.words().key)
-}
-
-/// The result of a configuration's audits, which compare what each replica holds with what was
-/// acknowledged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Audit {
-    /// All audits passed.
-    Ok,
-    /// An audit failed.
-    Failed,
-    /// Only some runs were audited, and their audits passed.
-    Partly {
-        /// The number of audited runs.
-        audited: usize,
-        /// The number of all runs.
-        of: usize,
-    },
-    /// There was no audit.
-    Skipped,
-}
-
-impl Audit {
-    /// Returns the result of all trials, valid or not.
-    pub(crate) fn of(group: &Group<'_>) -> Self {
-        let audited = group.runs.iter().filter(|run| run.audited()).count();
-        let of = group.runs.len();
-        if group.runs.iter().any(|run| !run.audit_fine()) {
-            Audit::Failed
-        } else if audited == 0 {
-            Audit::Skipped
-        } else if audited == of {
-            Audit::Ok
-        } else {
-            Audit::Partly { audited, of }
-        }
-    }
-
-    /// Returns a cell, with a mark if something is wrong or missing.
-    pub(crate) fn cell(self) -> Cell {
-        match self {
-            Audit::Ok | Audit::Skipped => Cell::text(self.to_string()),
-            Audit::Failed | Audit::Partly { .. } => Cell::text(format!("{MARK} {self}")),
-        }
-    }
-}
-
-impl fmt::Display for Audit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Audit::Ok => f.write_str("ok"),
-            Audit::Failed => f.write_str("failed"),
-            Audit::Partly { audited, of } => write!(f, "ok in {audited}/{of}"),
-            Audit::Skipped => f.write_str("skipped"),
-        }
-    }
-}
-
-impl Serialize for Audit {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
+    serializer.serialize_str(setting.names().key)
 }
 
 fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::Ok, S::Error> {
@@ -152,8 +91,8 @@ fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     }
     let curve = |usual: &&'c Group<'a>| {
         let groups = context.groups.iter();
-        let alike = groups.filter(|group| same_but_replicas(group, usual));
-        alike.chain(systems::beside(context, usual)).collect()
+        let similar = groups.filter(|group| same_but_replicas(group, usual));
+        similar.chain(systems::beside(context, usual)).collect()
     };
     usual.iter().map(curve).collect()
 }
@@ -229,8 +168,8 @@ pub(super) fn table(rows: &[Row]) -> Table {
         Column::text("replicas", "replicas"),
     ];
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
-    let words = settings.map(|it| it.setting.words());
-    columns.extend(words.map(|words| Column::text(words.key, words.head)));
+    let names = settings.map(|it| it.setting.names());
+    columns.extend(names.map(|names| Column::text(names.key, names.head)));
     columns.extend([
         Column::number("ops_per_s", "operations/s", ""),
         Column::interval("ops_per_s_95", "95 % interval", ""),

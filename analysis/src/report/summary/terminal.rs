@@ -3,9 +3,10 @@
 use telegraft_loadgen::suite::System;
 
 use super::notes::CEILING;
-use super::rows::{Audit, Row, percent};
+use super::rows::{Row, percent};
 use super::{Question, Summary};
 use crate::number::Number;
+use crate::report::audit::Audit;
 use crate::report::cells::{latency, rounded};
 use crate::report::table::{MARK, UNKNOWN};
 use crate::report::text::one_line;
@@ -126,15 +127,15 @@ impl Summary {
 }
 
 /// A column: its head, and then a cell for each row.
-struct Column {
+struct TextColumn {
     cells: Vec<String>,
     is_number: bool,
 }
 
-impl Column {
+impl TextColumn {
     fn new(head: &str, is_number: bool, rows: &[&Row], cell: impl Fn(&Row) -> String) -> Self {
         let cells = std::iter::once(head.to_owned()).chain(rows.iter().map(|row| cell(row)));
-        Column {
+        TextColumn {
             cells: cells.collect(),
             is_number,
         }
@@ -164,7 +165,7 @@ fn table(rows: &[&Row]) -> Vec<String> {
     columns.extend(results(rows));
     let is_alarming = |row: &&Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
     let audit = (!rows.iter().any(is_alarming)).then_some("audit");
-    let width = |columns: &[Column]| columns.iter().map(|it| it.width() + 2).sum::<usize>() - 2;
+    let width = |columns: &[TextColumn]| columns.iter().map(|it| it.width() + 2).sum::<usize>() - 2;
     // The verdict above the table covers the audits that passed.
     for head in audit.into_iter().chain(["ceiling", "p50 ms", "p99 ms"]) {
         if width(&columns) > WIDTH {
@@ -179,8 +180,8 @@ fn table(rows: &[&Row]) -> Vec<String> {
 }
 
 /// Returns the columns that say which configuration a row is.
-fn names(rows: &[&Row]) -> Vec<Column> {
-    let mut workloads = Column::new("workload", false, rows, |row| short(&row.workload));
+fn names(rows: &[&Row]) -> Vec<TextColumn> {
+    let mut workloads = TextColumn::new("workload", false, rows, |row| short(&row.workload));
     for (at, pair) in rows.windows(2).enumerate() {
         if pair[0].workload == pair[1].workload {
             workloads.cells[at + 2].clear();
@@ -193,16 +194,18 @@ fn names(rows: &[&Row]) -> Vec<Column> {
     // Systems of the same size need no number.
     let same_size = rows.iter().all(|row| row.replicas == rows[0].replicas);
     let head = if by_system { "system" } else { "replicas" };
-    columns.push(Column::new(head, false, rows, |row| match row.replicas {
-        replicas if !by_system => replicas.to_string(),
-        replicas if replicas == 0 || same_size => short(&row.system),
-        replicas => format!("{} ×{replicas}", short(&row.system)),
+    columns.push(TextColumn::new(head, false, rows, |row| {
+        match row.replicas {
+            replicas if !by_system => replicas.to_string(),
+            replicas if replicas == 0 || same_size => short(&row.system),
+            replicas => format!("{} ×{replicas}", short(&row.system)),
+        }
     }));
     for (at, first) in rows[0].settings.iter().enumerate() {
         let mut all = rows.iter().map(|row| &row.settings[at]);
         if all.any(|it| it.is_named || it.value != first.value) {
-            columns.push(Column::new(
-                first.setting.words().short,
+            columns.push(TextColumn::new(
+                first.setting.names().short,
                 false,
                 rows,
                 |row| {
@@ -216,18 +219,18 @@ fn names(rows: &[&Row]) -> Vec<Column> {
 }
 
 /// Returns the columns with the results.
-fn results(rows: &[&Row]) -> Vec<Column> {
-    let mut columns = vec![Column::new("operations/s", true, rows, rate)];
+fn results(rows: &[&Row]) -> Vec<TextColumn> {
+    let mut columns = vec![TextColumn::new("operations/s", true, rows, rate)];
     if rows.iter().any(|row| row.of_ceiling.is_some()) {
-        columns.push(Column::new("ceiling", true, rows, |row| {
+        columns.push(TextColumn::new("ceiling", true, rows, |row| {
             let share = row.of_ceiling;
             share.map_or(UNKNOWN.to_owned(), |share| format!("{} %", percent(share)))
         }));
     }
     columns.extend([
-        Column::new("p50 ms", true, rows, |row| latency(row.p50).shown()),
-        Column::new("p99 ms", true, rows, |row| latency(row.p99).shown()),
-        Column::new("audit", false, rows, |row| row.audit.cell().shown()),
+        TextColumn::new("p50 ms", true, rows, |row| latency(row.p50).shown()),
+        TextColumn::new("p99 ms", true, rows, |row| latency(row.p99).shown()),
+        TextColumn::new("audit", false, rows, |row| row.audit.cell().shown()),
     ]);
     columns
 }

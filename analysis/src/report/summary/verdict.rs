@@ -1,6 +1,6 @@
 //! Whether the replicas kept what was acknowledged.
 
-use crate::data::Run;
+use crate::input::run::Run;
 use crate::report::context::Context;
 use crate::report::results::stress;
 use crate::report::table::MARK;

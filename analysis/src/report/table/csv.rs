@@ -11,7 +11,7 @@
 //! - The last columns hold what readers see in other ways: `replicas`, which is part of a system's
 //!   name, and `marked`, which lists the keys of the cells with ⚠.
 
-use super::{BEYOND_TIMEOUT, Cell, Column, Kind, MARK, Table, UNKNOWN};
+use super::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
 use crate::number::Number;
 
 /// The units at the end of keys. Longer ones come before their own endings.
@@ -124,8 +124,8 @@ fn unmarked(cell: &Cell) -> &Cell {
 /// Returns the column's name, or two names for an interval.
 fn heads(column: &Column) -> Vec<String> {
     match column.kind {
-        Kind::Text | Kind::Number => vec![column.key.to_owned()],
-        Kind::Interval => vec![bound_key(column.key, "low"), bound_key(column.key, "high")],
+        ColumnKind::Text | ColumnKind::Number => vec![column.key.to_owned()],
+        ColumnKind::Interval => vec![bound_key(column.key, "low"), bound_key(column.key, "high")],
     }
 }
 
@@ -151,10 +151,10 @@ fn fields(column: &Column, cell: &Cell) -> Vec<String> {
         Cell::Unknown | Cell::Marked(_) => String::new(),
     };
     match (column.kind, cell) {
-        (Kind::Interval, Cell::Interval(low, high)) => vec![plain(*low), plain(*high)],
+        (ColumnKind::Interval, Cell::Interval(low, high)) => vec![plain(*low), plain(*high)],
         // Both bounds have the same text.
-        (Kind::Interval, cell) => vec![field(cell), field(cell)],
-        (Kind::Text | Kind::Number, cell) => vec![field(cell)],
+        (ColumnKind::Interval, cell) => vec![field(cell), field(cell)],
+        (ColumnKind::Text | ColumnKind::Number, cell) => vec![field(cell)],
     }
 }
 

@@ -17,7 +17,7 @@ use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 
 use super::csv::measured;
-use super::{BEYOND_TIMEOUT, Cell, Column, Kind, Table};
+use super::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table};
 use crate::number::Number;
 
 /// A table in the format that the module describes.
@@ -55,9 +55,9 @@ impl Table {
             head: column.head,
             unit: (!column.unit.is_empty()).then_some(column.unit),
             kind: match column.kind {
-                Kind::Text => "text",
-                Kind::Number => "number",
-                Kind::Interval => "interval",
+                ColumnKind::Text => "text",
+                ColumnKind::Number => "number",
+                ColumnKind::Interval => "interval",
             },
         };
         let row = |cells| RowJson {

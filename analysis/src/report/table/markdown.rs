@@ -1,6 +1,6 @@
 //! Writes tables as Markdown.
 
-use super::{Kind, Table};
+use super::{ColumnKind, Table};
 use crate::report::text::escape;
 
 impl Table {
@@ -12,8 +12,8 @@ impl Table {
         };
         let mut text = line(&mut self.columns.iter().map(|column| escape(&column.title())));
         let rules = self.columns.iter().map(|column| match column.kind {
-            Kind::Text => "---",
-            Kind::Number | Kind::Interval => "---:",
+            ColumnKind::Text => "---",
+            ColumnKind::Number | ColumnKind::Interval => "---:",
         });
         text += &line(&mut rules.map(str::to_owned));
         for row in &self.rows {

@@ -51,14 +51,14 @@ pub(crate) struct Column {
     pub(crate) head: &'static str,
     /// The unit of the numbers; empty if they have none.
     pub(crate) unit: &'static str,
-    pub(crate) kind: Kind,
+    pub(crate) kind: ColumnKind,
     /// Whether terminals, which have little room, omit the column.
     pub(crate) page_only: bool,
 }
 
 /// The kind of values in a column. Any cell may also be unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ColumnKind {
     Text,
     Number,
     /// Two numbers.
@@ -95,7 +95,12 @@ pub(crate) const BEYOND_TIMEOUT: &str = ">timeout";
 pub(crate) const MARK: &str = "⚠";
 
 impl Column {
-    const fn new(key: &'static str, head: &'static str, unit: &'static str, kind: Kind) -> Self {
+    const fn new(
+        key: &'static str,
+        head: &'static str,
+        unit: &'static str,
+        kind: ColumnKind,
+    ) -> Self {
         Column {
             key,
             head,
@@ -106,11 +111,11 @@ impl Column {
     }
 
     pub(crate) const fn text(key: &'static str, head: &'static str) -> Self {
-        Column::new(key, head, "", Kind::Text)
+        Column::new(key, head, "", ColumnKind::Text)
     }
 
     pub(crate) const fn number(key: &'static str, head: &'static str, unit: &'static str) -> Self {
-        Column::new(key, head, unit, Kind::Number)
+        Column::new(key, head, unit, ColumnKind::Number)
     }
 
     pub(crate) const fn interval(
@@ -118,7 +123,7 @@ impl Column {
         head: &'static str,
         unit: &'static str,
     ) -> Self {
-        Column::new(key, head, unit, Kind::Interval)
+        Column::new(key, head, unit, ColumnKind::Interval)
     }
 
     /// Omits the column in terminals.

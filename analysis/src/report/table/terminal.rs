@@ -4,7 +4,7 @@ use comfy_table::{
     CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, TableStyle, Width,
 };
 
-use super::{Kind, Table};
+use super::{ColumnKind, Table};
 use crate::report::text::one_line;
 
 /// The width that tables must fit.
@@ -42,8 +42,8 @@ impl Table {
             // The table's style adds another space between columns.
             column.set_padding((0, 1));
             column.set_cell_alignment(match self.columns[shown[nth]].kind {
-                Kind::Text => CellAlignment::Left,
-                Kind::Number | Kind::Interval => CellAlignment::Right,
+                ColumnKind::Text => CellAlignment::Left,
+                ColumnKind::Number | ColumnKind::Interval => CellAlignment::Right,
             });
             // If the table is too wide anyway, comfy-table chooses where to break words.
             if let (true, Ok(width)) = (fits, u16::try_from(widths[nth] + 1)) {

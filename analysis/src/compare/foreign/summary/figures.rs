@@ -2,7 +2,7 @@
 
 use crate::compare::foreign::error::{Reason, Unreadable};
 use crate::compare::foreign::line::{Line, number};
-use crate::compare::foreign::operation::Latency;
+use crate::compare::foreign::operation::PrintedLatency;
 
 /// HTTP statuses from this one on are failures. [`number`] returns floating-point numbers.
 const FIRST_FAILED_STATUS: f64 = 400.0;
@@ -14,7 +14,7 @@ const RATE: &str = "Requests/sec:";
 
 /// One summary.
 #[derive(Default)]
-pub(super) struct Summary {
+pub(super) struct ToolSummary {
     /// The operation.
     pub(super) name: &'static str,
     /// The line where the summary begins.
@@ -32,15 +32,15 @@ pub(super) struct Summary {
     pub(super) requests_per_s: Option<f64>,
     /// The fraction of oha's requests that got a response of any status.
     pub(super) success_rate: Option<f64>,
-    pub(super) p50: Option<Latency>,
-    pub(super) p99: Option<Latency>,
+    pub(super) p50: Option<PrintedLatency>,
+    pub(super) p99: Option<PrintedLatency>,
     /// `None` without a list of status codes.
     pub(super) responses: Option<Responses>,
     /// The number of requests without a response, except for those that were `abandoned`.
     pub(super) errors: f64,
     /// The number of requests that were open when oha's time was over.
     pub(super) abandoned: f64,
-    section: Section,
+    section: SummarySection,
 }
 
 /// The numbers of HTTP responses.
@@ -52,7 +52,7 @@ pub(super) struct Responses {
 
 /// The section of a summary, which gives its lines their meaning.
 #[derive(Clone, Copy, Default, PartialEq)]
-enum Section {
+enum SummarySection {
     #[default]
     Numbers,
     /// The percentiles of some statuses only, which oha adds with `--stats-success-breakdown`.
@@ -71,17 +71,17 @@ pub(super) fn is_figure(line: &str) -> bool {
 }
 
 /// Parses a time with its unit, such as `0.0251 secs.`
-pub(super) fn time(text: &str) -> Option<Latency> {
+pub(super) fn time(text: &str) -> Option<PrintedLatency> {
     let (number, unit) = text.trim_end_matches('.').split_once(char::is_whitespace)?;
-    Latency::of(number, unit.trim())
+    PrintedLatency::of(number, unit.trim())
 }
 
-impl Summary {
-    pub(super) fn new(name: &'static str, line: u64) -> Summary {
-        Summary {
+impl ToolSummary {
+    pub(super) fn new(name: &'static str, line: u64) -> ToolSummary {
+        ToolSummary {
             name,
             line,
-            ..Summary::default()
+            ..ToolSummary::default()
         }
     }
 
@@ -116,7 +116,7 @@ impl Summary {
     ) -> Result<bool, Unreadable> {
         match label {
             "Summary" => self.has_heading = true,
-            "Total" if self.section == Section::Numbers => {
+            "Total" if self.section == SummarySection::Numbers => {
                 line.set(&mut self.total, (value.to_owned(), line.number))?;
             }
             "Requests/sec" => line.set(&mut self.requests_per_s, line.value(value)?)?,
@@ -132,13 +132,13 @@ impl Summary {
             }
             "Response time distribution" => self.is_oha = true,
             _ if label.starts_with("Response time distribution (") => {
-                self.section = Section::Breakdown;
+                self.section = SummarySection::Breakdown;
             }
             "Status code distribution" => {
                 line.set(&mut self.responses, Responses::default())?;
-                self.section = Section::Responses;
+                self.section = SummarySection::Responses;
             }
-            "Error distribution" => self.section = Section::Errors,
+            "Error distribution" => self.section = SummarySection::Errors,
             // These are not compared, but tell runs from copies.
             "Slowest" | "Fastest" | "Average" => {}
             _ => return Ok(false),
@@ -150,7 +150,7 @@ impl Summary {
     fn take_count(&mut self, first: &str, rest: &str, line: &Line<'_>) -> Result<bool, Unreadable> {
         let first = number(first, line.number)?;
         match (self.section, &mut self.responses) {
-            (Section::Responses, Some(responses)) => {
+            (SummarySection::Responses, Some(responses)) => {
                 let count = match rest.strip_suffix("responses") {
                     Some(count) => number(count, line.number)?,
                     None if line.whole => return Ok(false),
@@ -162,11 +162,11 @@ impl Summary {
                     responses.failed += count;
                 }
             }
-            (Section::Errors, _) if rest == DEADLINE => self.abandoned += first,
-            (Section::Errors, _) if !line.whole && DEADLINE.starts_with(rest) => {
+            (SummarySection::Errors, _) if rest == DEADLINE => self.abandoned += first,
+            (SummarySection::Errors, _) if !line.whole && DEADLINE.starts_with(rest) => {
                 return Err(line.cut_off());
             }
-            (Section::Errors, _) => self.errors += first,
+            (SummarySection::Errors, _) => self.errors += first,
             _ => return Ok(false),
         }
         Ok(true)
@@ -186,7 +186,7 @@ impl Summary {
         };
         let latency = latency.trim();
         // oha prints NaN if there was no response.
-        if self.section == Section::Breakdown || self.is_oha && latency.starts_with("NaN") {
+        if self.section == SummarySection::Breakdown || self.is_oha && latency.starts_with("NaN") {
             return Ok(true);
         }
         let slot = match percent {

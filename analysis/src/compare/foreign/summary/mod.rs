@@ -6,13 +6,13 @@
 mod figures;
 mod outcome;
 
-use figures::{Summary, is_figure};
+use figures::{ToolSummary, is_figure};
 
 use super::error::Unreadable;
 use super::line::Line;
 use super::run::{Content, MAX_RUNS, check_room};
 use super::warning::Gap;
-use crate::data::ALL;
+use crate::input::op::ALL;
 
 /// Titles that `benchmark` prints before the summary of one of several operations, and the names of
 /// these operations.
@@ -29,12 +29,12 @@ const TITLES: [(&str, &str); 8] = [
 
 /// Returns the runs; there are none if the text has no summary.
 pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
-    let mut summaries: Vec<Summary> = Vec::new();
+    let mut summaries: Vec<ToolSummary> = Vec::new();
     let mut stray = None;
     for line in lines {
         if let Some(name) = begins(line.text, summaries.last()) {
             check_room(summaries.len(), MAX_RUNS, "summaries", line.number)?;
-            summaries.push(Summary::new(name, line.number));
+            summaries.push(ToolSummary::new(name, line.number));
         }
         let taken = match summaries.last_mut() {
             Some(summary) => summary.take(&line)?,
@@ -48,7 +48,7 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
     let mut content = Content::default();
     let stray = stray.map(|line| Gap::StrayFigure(line).into());
     content.warnings.extend(stray);
-    for summary in summaries.into_iter().filter(Summary::has_figures) {
+    for summary in summaries.into_iter().filter(ToolSummary::has_figures) {
         let name = summary.name;
         let part = outcome::of(summary)?;
         // A run ends where one of its operations comes again.
@@ -64,7 +64,7 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
 ///
 /// A title begins a summary. Without a title, the line `Summary:` does. If every operation failed,
 /// `benchmark` prints only the list of errors.
-fn begins(line: &str, last: Option<&Summary>) -> Option<&'static str> {
+fn begins(line: &str, last: Option<&ToolSummary>) -> Option<&'static str> {
     if let Some((_, name)) = TITLES.iter().find(|(title, _)| line.starts_with(title)) {
         return Some(name);
     }

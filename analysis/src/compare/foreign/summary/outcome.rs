@@ -1,9 +1,10 @@
 //! Derives the rate of successes and the share of failures from a summary's figures.
 
-use super::figures::{Responses, Summary, time};
+use super::figures::{Responses, ToolSummary, time};
 use crate::compare::foreign::error::{Reason, Unreadable};
-use crate::compare::foreign::operation::{Latency, Operation, share};
-use crate::compare::foreign::run::{Run, Tool};
+use crate::compare::foreign::operation::{Operation, PrintedLatency, share};
+use crate::compare::foreign::run::ToolRun;
+use crate::compare::foreign::tool::Tool;
 use crate::compare::foreign::warning::{Gap, Warning, agree};
 
 /// hey keeps the statuses and latencies of this many responses (`maxRes` in its `report.go`).
@@ -14,7 +15,7 @@ const SUCCESS_RATE_STEP: f64 = 1e-4;
 
 const US_PER_S: f64 = 1e6;
 
-struct Outcome {
+struct ToolOutcome {
     ok_per_s: Option<f64>,
     /// The fraction that failed.
     failed: f64,
@@ -22,7 +23,7 @@ struct Outcome {
 }
 
 /// Returns a run with the summary's operation.
-pub(super) fn of(summary: Summary) -> Result<Run, Unreadable> {
+pub(super) fn of(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
     let (tool, total) = tool_and_time(&summary)?;
     let outcome = match (tool, summary.responses) {
         (Tool::EtcdBenchmark, _) => of_etcd(&summary, total),
@@ -42,7 +43,7 @@ pub(super) fn of(summary: Summary) -> Result<Run, Unreadable> {
         let op = name.clone();
         warnings.push(Gap::P99 { op, hint }.into());
     }
-    Ok(Run {
+    Ok(ToolRun {
         tool,
         line: summary.line,
         text: summary.text,
@@ -62,7 +63,7 @@ pub(super) fn of(summary: Summary) -> Result<Run, Unreadable> {
 ///
 /// `benchmark` ends that time with a full stop, omits it if every operation failed, and prints no
 /// status codes. Only oha uses other units than `secs`.
-fn tool_and_time(summary: &Summary) -> Result<(Tool, Option<Latency>), Unreadable> {
+fn tool_and_time(summary: &ToolSummary) -> Result<(Tool, Option<PrintedLatency>), Unreadable> {
     let total = summary.total.as_ref();
     let tool = if summary.is_oha {
         Tool::Oha
@@ -82,13 +83,13 @@ fn tool_and_time(summary: &Summary) -> Result<(Tool, Option<Latency>), Unreadabl
 
 /// The rate that `benchmark` prints counts successful operations only. If there are none, it prints
 /// only the errors.
-fn of_etcd(summary: &Summary, total: Option<Latency>) -> Outcome {
+fn of_etcd(summary: &ToolSummary, total: Option<PrintedLatency>) -> ToolOutcome {
     let all_failed = !summary.has_heading && summary.errors > 0.0;
     let ok_per_s = summary.requests_per_s.or(all_failed.then_some(0.0));
     let succeeded = ok_per_s.unwrap_or(0.0) * total.map_or(0.0, |total| total.us / US_PER_S);
     let listed = (succeeded + summary.errors).round();
     let stated = summary.title_count;
-    Outcome {
+    ToolOutcome {
         ok_per_s,
         failed: share(summary.errors, succeeded),
         warning: stated.and_then(|stated| Warning::of_counts(stated, listed)),
@@ -98,17 +99,17 @@ fn of_etcd(summary: &Summary, total: Option<Latency>) -> Outcome {
 /// The rate that hey and oha print counts responses of every status, and errors. Versions of hey
 /// before December 2017 leave the errors out.
 fn of_http(
-    summary: &Summary,
+    summary: &ToolSummary,
     tool: Tool,
-    total: Option<Latency>,
+    total: Option<PrintedLatency>,
     responses: Responses,
-) -> Result<Outcome, Unreadable> {
+) -> Result<ToolOutcome, Unreadable> {
     let listed = responses.succeeded + responses.failed;
     let unanswered = summary.errors + summary.abandoned;
     check_success_rate(summary, listed)?;
     let (Some(rate), Some(total)) = (summary.requests_per_s, total) else {
         let seconds = total.map(|total| total.us / US_PER_S);
-        return Ok(Outcome {
+        return Ok(ToolOutcome {
             ok_per_s: seconds
                 .filter(|seconds| *seconds > 0.0)
                 .map(|seconds| responses.succeeded / seconds),
@@ -136,7 +137,7 @@ fn of_http(
         return Err(Reason::WrongCount { stated, listed }.at(summary.line));
     }
     let succeeded = answered * (1.0 - share(responses.failed, responses.succeeded));
-    Ok(Outcome {
+    Ok(ToolOutcome {
         ok_per_s: Some(rate * succeeded / requests.max(1.0)),
         failed: share(answered - succeeded + summary.errors, succeeded),
         warning: (tool == Tool::Hey && answered > HEY_KEEPS)
@@ -145,7 +146,7 @@ fn of_http(
 }
 
 /// Checks that the listed errors explain oha's success rate.
-fn check_success_rate(summary: &Summary, responses: f64) -> Result<(), Unreadable> {
+fn check_success_rate(summary: &ToolSummary, responses: f64) -> Result<(), Unreadable> {
     let Some(stated) = summary.success_rate else {
         return Ok(());
     };

@@ -4,8 +4,9 @@ mod summary;
 mod ycsb;
 
 use super::file::parse;
-use super::run::{Run, Tool};
-use crate::compare::trial::{Metric, Reading, Value};
+use super::run::ToolRun;
+use super::tool::Tool;
+use crate::compare::trial::{Metric, Reading, TrialValue};
 
 /// Each value with its operation; `None` for unknown percentiles.
 type Values = Vec<(String, Metric, Option<f64>)>;
@@ -22,13 +23,13 @@ fn trials(text: &str) -> Vec<Values> {
     parse(text).unwrap().runs.iter().map(values).collect()
 }
 
-fn values(run: &Run) -> Values {
+fn values(run: &ToolRun) -> Values {
     let readings = run.operations.iter().flat_map(|op| op.readings());
     let number = |reading: Reading| {
         let value = match reading.value {
             // Removes the rounding error of a sum of fractions.
-            Value::Known(value) => Some((value * 1e6).round() / 1e6),
-            Value::BeyondTimeout => None,
+            TrialValue::Known(value) => Some((value * 1e6).round() / 1e6),
+            TrialValue::BeyondTimeout => None,
         };
         (reading.op, reading.metric, value)
     };

@@ -5,7 +5,7 @@
 mod phase;
 mod section;
 
-use phase::Phase;
+use phase::YcsbPhase;
 
 use super::error::Unreadable;
 use super::line::Line;
@@ -17,7 +17,7 @@ const FIGURES: [&str; 3] = ["Throughput(ops/sec)", "PercentileLatency(", "Return
 
 /// Returns the runs; there are none if YCSB did not write the text.
 pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
-    let mut phases: Vec<Phase<'_>> = Vec::new();
+    let mut phases: Vec<YcsbPhase<'_>> = Vec::new();
     let mut stray = None;
     for line in lines {
         let Some((section, name, value)) = fields(line.text) else {
@@ -31,12 +31,12 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
             .is_none_or(|phase| phase.ends_before(section, name))
         {
             check_room(phases.len(), MAX_RUNS, "runs", line.number)?;
-            phases.push(Phase::new(line.number));
+            phases.push(YcsbPhase::new(line.number));
         }
         let phase = phases.last_mut().expect("one was just begun");
         phase.take(section, name, value, &line)?;
     }
-    phases.retain(Phase::has_figures);
+    phases.retain(YcsbPhase::has_figures);
     let mut content = trials(phases);
     let stray = stray.map(|line| Gap::StrayFigure(line).into());
     content.warnings.extend(stray);
@@ -45,8 +45,8 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
 
 /// Makes a trial of each run of the workload, together with its load if each has one. Without such
 /// runs, the loads are the trials.
-fn trials(phases: Vec<Phase<'_>>) -> Content {
-    let (loads, runs): (Vec<_>, Vec<_>) = phases.into_iter().partition(Phase::only_inserts);
+fn trials(phases: Vec<YcsbPhase<'_>>) -> Content {
+    let (loads, runs): (Vec<_>, Vec<_>) = phases.into_iter().partition(YcsbPhase::only_inserts);
     let mut content = Content::default();
     if loads.len() == runs.len() {
         for (load, run) in loads.iter().zip(&runs) {

@@ -11,13 +11,14 @@
 //! | `READ-MODIFY-WRITE` | pairs of a read and an update, whether or not these failed |
 //! | `VERIFY` | the client's check of each read's values |
 
-use super::section::Section;
+use super::section::YcsbSection;
 use crate::compare::foreign::error::Unreadable;
 use crate::compare::foreign::line::Line;
 use crate::compare::foreign::operation::{Operation, share};
-use crate::compare::foreign::run::{Run, Tool, check_room};
+use crate::compare::foreign::run::{ToolRun, check_room};
+use crate::compare::foreign::tool::Tool;
 use crate::compare::foreign::warning::{Gap, Warning, agree};
-use crate::data::ALL;
+use crate::input::op::ALL;
 
 const OVERALL: &str = "OVERALL";
 const READ: &str = "READ";
@@ -43,14 +44,14 @@ const MAX_SECTIONS: usize = 1_000;
 
 /// The output of one start of the client.
 #[derive(Default)]
-pub(super) struct Phase<'a> {
+pub(super) struct YcsbPhase<'a> {
     /// The line where the phase begins.
     line: u64,
     /// Its lines.
     text: String,
     runtime_ms: Option<f64>,
     ops_per_s: Option<f64>,
-    sections: Vec<Section<'a>>,
+    sections: Vec<YcsbSection<'a>>,
 }
 
 /// Numbers of operations.
@@ -66,11 +67,11 @@ impl Counts {
     }
 }
 
-impl<'a> Phase<'a> {
+impl<'a> YcsbPhase<'a> {
     pub(super) fn new(line: u64) -> Self {
-        Phase {
+        YcsbPhase {
             line,
-            ..Phase::default()
+            ..YcsbPhase::default()
         }
     }
 
@@ -81,7 +82,7 @@ impl<'a> Phase<'a> {
             "Throughput(ops/sec)" => self.ops_per_s.is_some(),
             _ => return false,
         };
-        section == OVERALL && (repeats || self.sections.iter().any(Section::is_measured))
+        section == OVERALL && (repeats || self.sections.iter().any(YcsbSection::is_measured))
     }
 
     pub(super) fn take(
@@ -103,7 +104,7 @@ impl<'a> Phase<'a> {
                 let at = self.sections.iter().position(|of| of.name == section);
                 if at.is_none() {
                     check_room(count, MAX_SECTIONS, "sections in a run", line.number)?;
-                    self.sections.push(Section::new(section));
+                    self.sections.push(YcsbSection::new(section));
                 }
                 self.sections[at.unwrap_or(count)].take(name, value, line)?;
             }
@@ -129,12 +130,12 @@ impl<'a> Phase<'a> {
         requests.peek().is_some() && requests.all(|section| section.name == "INSERT")
     }
 
-    fn section(&self, name: &str) -> Option<&Section<'a>> {
+    fn section(&self, name: &str) -> Option<&YcsbSection<'a>> {
         self.sections.iter().find(|section| section.name == name)
     }
 
     /// The sections whose latencies are compared.
-    fn compared(&self) -> impl Iterator<Item = &Section<'a>> {
+    fn compared(&self) -> impl Iterator<Item = &YcsbSection<'a>> {
         self.sections.iter().filter(|section| {
             let name = without_intended(section.name);
             let of_failures = name.rsplit_once('-').is_some_and(|(op, status)| {
@@ -146,8 +147,8 @@ impl<'a> Phase<'a> {
 
     /// The sections that count requests to the database. YCSB gives each request a status, unless
     /// somebody has removed these lines.
-    fn requests(&self) -> impl Iterator<Item = &Section<'a>> {
-        let has_statuses = self.compared().any(Section::has_statuses);
+    fn requests(&self) -> impl Iterator<Item = &YcsbSection<'a>> {
+        let has_statuses = self.compared().any(YcsbSection::has_statuses);
         self.compared().filter(move |section| {
             let repeats = section.name.starts_with(INTENDED) || section.name == READ_MODIFY_WRITE;
             section.has_statuses() || !has_statuses && !repeats
@@ -209,7 +210,7 @@ impl<'a> Phase<'a> {
     }
 
     /// Returns the phase's results, with `prefix` before the names of its operations.
-    pub(super) fn to_run(&self, prefix: &str) -> Run {
+    pub(super) fn to_run(&self, prefix: &str) -> ToolRun {
         let total = self.total();
         let requests: Vec<&str> = self.requests().map(|section| section.name).collect();
         let (mut operations, mut warnings) = (Vec::new(), Vec::new());
@@ -253,7 +254,7 @@ impl<'a> Phase<'a> {
             p50: None,
             p99: None,
         });
-        Run {
+        ToolRun {
             tool: Tool::Ycsb,
             line: self.line,
             text: self.text.clone(),

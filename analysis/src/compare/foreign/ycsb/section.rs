@@ -2,7 +2,7 @@
 
 use crate::compare::foreign::error::{Reason, Unreadable};
 use crate::compare::foreign::line::{Line, number};
-use crate::compare::foreign::operation::Latency;
+use crate::compare::foreign::operation::PrintedLatency;
 
 /// The statuses of successful operations; early versions have numbers.
 const SUCCEEDED: [&str; 3] = ["OK", "BATCHED_OK", "0"];
@@ -12,7 +12,7 @@ const MS: f64 = 1_000.0;
 
 /// The figures of one section.
 #[derive(Default)]
-pub(super) struct Section<'a> {
+pub(super) struct YcsbSection<'a> {
     pub(super) name: &'a str,
     /// The number of recorded latencies. Since version 0.6 it excludes failures.
     pub(super) operations: Option<f64>,
@@ -20,15 +20,15 @@ pub(super) struct Section<'a> {
     statuses: Vec<(&'a str, f64)>,
     /// Whether latencies are rounded to milliseconds although they are printed in another unit.
     in_ms: bool,
-    p50: Option<Latency>,
-    p99: Option<Latency>,
+    p50: Option<PrintedLatency>,
+    p99: Option<PrintedLatency>,
 }
 
-impl<'a> Section<'a> {
+impl<'a> YcsbSection<'a> {
     pub(super) fn new(name: &'a str) -> Self {
-        Section {
+        YcsbSection {
             name,
-            ..Section::default()
+            ..YcsbSection::default()
         }
     }
 
@@ -62,7 +62,10 @@ impl<'a> Section<'a> {
                 return Err(line.cut_off());
             }
             let unreadable = || Reason::NoLatency(format!("{value} {unit}")).at(line.number);
-            line.set(slot, Latency::of(value, unit).ok_or_else(unreadable)?)?;
+            line.set(
+                slot,
+                PrintedLatency::of(value, unit).ok_or_else(unreadable)?,
+            )?;
         }
         Ok(())
     }
@@ -88,7 +91,7 @@ impl<'a> Section<'a> {
     }
 
     /// Returns the p50 and the p99.
-    pub(super) fn percentiles(&self) -> [Option<Latency>; 2] {
+    pub(super) fn percentiles(&self) -> [Option<PrintedLatency>; 2] {
         let step_us = if self.in_ms { MS } else { 0.0 };
         [self.p50, self.p99].map(|latency| latency.map(|latency| latency.in_steps_of(step_us)))
     }

@@ -2,13 +2,14 @@
 
 use telegraft_history::{Consistency, Kind, Percentiles};
 
-use crate::data::sum;
+use crate::input::run::sum;
+use crate::input::stress::{Stress, StressAnswer};
 use crate::number::{count, plain, sig3};
-use crate::report::conditions::{self, listed};
+use crate::report::conditions::{self};
 use crate::report::context::Context;
+use crate::report::lists::listed;
 use crate::report::table::MARK;
 use crate::report::text::Text;
-use crate::stress::{Answer, Stress};
 
 /// The maximum number of runs that are described individually.
 const MAX_TOLD: usize = 20;
@@ -49,9 +50,9 @@ pub(crate) fn short(context: &Context<'_>) -> Vec<Text> {
 pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
     let stress = &context.data.stress;
     let any = |answer| of(stress, answer).next().is_some();
-    let consistent = if any(Answer::Violated) {
+    let consistent = if any(StressAnswer::Violated) {
         Some(false)
-    } else if any(Answer::Inconclusive) {
+    } else if any(StressAnswer::Inconclusive) {
         None
     } else {
         Some(true)
@@ -113,7 +114,7 @@ fn extent(stress: &[Stress]) -> String {
     )
 }
 
-fn of(stress: &[Stress], answer: Answer) -> impl Iterator<Item = &Stress> {
+fn of(stress: &[Stress], answer: StressAnswer) -> impl Iterator<Item = &Stress> {
     stress
         .iter()
         .filter(move |stress| stress.answer() == answer)
@@ -122,9 +123,12 @@ fn of(stress: &[Stress], answer: Answer) -> impl Iterator<Item = &Stress> {
 /// Returns the answer in one sentence.
 fn answer(stress: &[Stress]) -> Text {
     let many = |answer| of(stress, answer).count();
-    let (violated, open) = (many(Answer::Violated), many(Answer::Inconclusive));
+    let (violated, open) = (
+        many(StressAnswer::Violated),
+        many(StressAnswer::Inconclusive),
+    );
     let (all, extent) = (stress.len(), extent(stress));
-    let others = |rest: &[(usize, Answer)]| {
+    let others = |rest: &[(usize, StressAnswer)]| {
         let rest = rest.iter().filter(|(n, _)| *n > 0);
         let rest: Vec<String> = rest
             .map(|(n, answer)| format!("{n} {}", answer.name()))
@@ -134,7 +138,7 @@ fn answer(stress: &[Stress]) -> Text {
             rest => format!(" Of the others, {}.", listed(rest, "and")),
         }
     };
-    let consistent = many(Answer::Consistent);
+    let consistent = many(StressAnswer::Consistent);
     Text::plain(match (violated, open) {
         (0, 0) => format!(
             "Consistent: in {} no answer contradicts what the cluster promises ({extent}). More faults, \
@@ -147,14 +151,14 @@ fn answer(stress: &[Stress]) -> Text {
             runs(all),
             if open == 1 { "shows" } else { "show" },
             if open == 1 { "it was" } else { "they were" },
-            others(&[(consistent, Answer::Consistent)])
+            others(&[(consistent, StressAnswer::Consistent)])
         ),
         (violated, _) => format!(
             "{MARK} Violated: in {violated} of {} the cluster broke a promise ({extent}).{}",
             runs(all),
             others(&[
-                (consistent, Answer::Consistent),
-                (open, Answer::Inconclusive)
+                (consistent, StressAnswer::Consistent),
+                (open, StressAnswer::Inconclusive)
             ])
         ),
     })
@@ -162,14 +166,14 @@ fn answer(stress: &[Stress]) -> Text {
 
 /// Returns the runs that were not consistent, with the reason for each.
 fn exceptions(stress: &[Stress]) -> Vec<Text> {
-    let mut worse: Vec<&Stress> = of(stress, Answer::Violated).collect();
-    worse.extend(of(stress, Answer::Inconclusive));
+    let mut worse: Vec<&Stress> = of(stress, StressAnswer::Violated).collect();
+    worse.extend(of(stress, StressAnswer::Inconclusive));
     let mut sentences: Vec<Text> = worse
         .iter()
         .take(MAX_TOLD)
         .map(|stress| {
             let mut reasons = Vec::new();
-            if stress.answer() == Answer::Violated {
+            if stress.answer() == StressAnswer::Violated {
                 reasons.push(broken(stress));
             }
             reasons.extend(stress.doubts());
@@ -218,7 +222,7 @@ fn violated(stress: &[Stress], rule: &str) -> u64 {
 fn any_violated(stress: &[Stress]) -> bool {
     stress
         .iter()
-        .any(|stress| stress.answer() == Answer::Violated)
+        .any(|stress| stress.answer() == StressAnswer::Violated)
 }
 
 /// Describes the reads that must not be stale.

@@ -3,13 +3,13 @@
 use telegraft_loadgen::results::{EventKind, EventRow, Word as _};
 use telegraft_loadgen::stress::FaultKind;
 
-use crate::data::Run;
+use crate::input::run::Run;
+use crate::input::stress::Stress;
 use crate::plots::{Heading, faults};
 use crate::report::cells::count_f64;
 use crate::report::colours;
 use crate::report::context::Context;
 use crate::report::document::Figure;
-use crate::stress::Stress;
 
 use super::tables::marked;
 

@@ -7,12 +7,12 @@ use telegraft_loadgen::results::EventKind;
 use telegraft_loadgen::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
 
 use super::answer::conditions;
-use crate::data::sum;
+use crate::input::run::sum;
+use crate::input::stress::{Stress, StressAnswer};
 use crate::number::count;
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::Text;
-use crate::stress::{Answer, Stress};
 
 const RUNS_CAPTION: &str = "\
 *Operations*: all that were checked, answered or not. *Messages*: the acknowledged ones. \
@@ -52,7 +52,7 @@ fn table(context: &Context<'_>, name: &'static str, caption: &str, columns: &[Co
 /// Returns the run's name, with a mark unless the run was consistent.
 pub(super) fn marked(stress: &Stress) -> String {
     match stress.answer() {
-        Answer::Consistent => stress.name.clone(),
+        StressAnswer::Consistent => stress.name.clone(),
         _ => format!("{MARK} {}", stress.name),
     }
 }

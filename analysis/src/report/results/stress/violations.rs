@@ -4,13 +4,13 @@ use telegraft_history::{Excerpt, Violation};
 use telegraft_loadgen::stress::StressVerdict;
 
 use super::tables::marked;
+use crate::input::stress::{Stress, StressAnswer};
 use crate::number::count;
 use crate::report::cells::warning;
 use crate::report::context::Context;
 use crate::report::document::{Block, Picture, Section};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-use crate::stress::{Answer, Stress};
 
 /// The maximum number of violations per run that are shown with their lines. The verdict file has
 /// all of them.
@@ -31,7 +31,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::new("violations", "What was broken");
     let stress = context.data.stress.iter();
     let violated: Vec<&Stress> = stress
-        .filter(|stress| stress.answer() == Answer::Violated)
+        .filter(|stress| stress.answer() == StressAnswer::Violated)
         .collect();
     section.table(table(&violated));
     for stress in violated {

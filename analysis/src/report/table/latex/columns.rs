@@ -3,7 +3,7 @@
 use super::escape::escape;
 use super::width::width;
 use crate::number::Number;
-use crate::report::table::{Cell, Column, Kind, MARK, Table, UNKNOWN};
+use crate::report::table::{Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
 
 /// The maximum number of digits in a column. Longer numbers have an exponent.
 const WIDE: usize = 14;
@@ -52,14 +52,14 @@ impl Set {
     pub(super) fn new(table: &Table, at: usize) -> Set {
         let column = &table.columns[at];
         let cells: Vec<&Cell> = table.rows.iter().map(|row| &row[at]).collect();
-        let format = (column.kind == Kind::Number)
+        let format = (column.kind == ColumnKind::Number)
             .then(|| table_format(&cells))
             .flatten();
         let align = match (&format, column.kind) {
             (Some(format), _) => Align::Point(format.clone()),
-            (None, Kind::Number | Kind::Interval) => Align::Right,
-            (None, Kind::Text) if cells.iter().all(|cell| is_count(cell)) => Align::Right,
-            (None, Kind::Text) => Align::Left,
+            (None, ColumnKind::Number | ColumnKind::Interval) => Align::Right,
+            (None, ColumnKind::Text) if cells.iter().all(|cell| is_count(cell)) => Align::Right,
+            (None, ColumnKind::Text) => Align::Left,
         };
         // A column that is aligned at the point needs room for the widest part on either side.
         let least = format.map_or(0.0, |format| format_width(&format));
@@ -73,7 +73,10 @@ impl Set {
     /// is not in the middle of its interval.
     pub(super) fn with_margins(table: &Table, at: usize) -> Option<Set> {
         let (column, next) = (&table.columns[at], table.columns.get(at + 1)?);
-        if column.kind != Kind::Number || next.kind != Kind::Interval || next.head != CONFIDENCE {
+        if column.kind != ColumnKind::Number
+            || next.kind != ColumnKind::Interval
+            || next.head != CONFIDENCE
+        {
             return None;
         }
         let align = Align::Right;

@@ -76,7 +76,7 @@ const SIZES: [Size; 3] = [
 
 /// The narrowest place that fits a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Space {
     /// A column of a document with two columns.
     Column,
     /// The width of the page.
@@ -87,16 +87,16 @@ pub(super) enum Place {
     Turned,
 }
 
-impl Place {
-    const ALL: [Place; 4] = [Place::Column, Place::Page, Place::WidePage, Place::Turned];
+impl Space {
+    const ALL: [Space; 4] = [Space::Column, Space::Page, Space::WidePage, Space::Turned];
 
     /// The width of the place in points, and that of the next wider one.
     pub(super) fn lines(self) -> (f64, Option<f64>) {
         let at = match self {
-            Place::Column => 0,
-            Place::Page => 1,
-            Place::WidePage => 2,
-            Place::Turned => 3,
+            Space::Column => 0,
+            Space::Page => 1,
+            Space::WidePage => 2,
+            Space::Turned => 3,
         };
         (LINES[at], LINES.get(at + 1).copied())
     }
@@ -105,7 +105,7 @@ impl Place {
 /// The layout of a table.
 #[derive(Debug)]
 pub(super) struct Layout {
-    pub(super) place: Place,
+    pub(super) place: Space,
     pub(super) size: &'static Size,
     /// A larger size, and the width of a line from which on it fits, in points.
     pub(super) larger: Option<(f64, &'static Size)>,
@@ -126,7 +126,7 @@ impl Layout {
     }
 
     fn place(columns: &[Set]) -> Layout {
-        for place in Place::ALL {
+        for place in Space::ALL {
             let (line, next) = place.lines();
             // Try without wrapping first: a name that is broken in every row reads worse than a
             // small one.
@@ -157,7 +157,7 @@ impl Layout {
         }
         let [.., smallest] = &SIZES;
         Layout {
-            place: Place::Turned,
+            place: Space::Turned,
             size: smallest,
             larger: None,
             scaled: true,
@@ -169,9 +169,9 @@ impl Layout {
     /// Divides the rows among as many floats as they need, if possible between groups of rows.
     fn parts(&self, columns: &[Set], notes: f64) -> Vec<Range<usize>> {
         let (width, height) = match self.place {
-            Place::Column => (LINES[0], HEIGHT),
-            Place::Page => (LINES[1], HEIGHT),
-            Place::WidePage | Place::Turned => (HEIGHT, LINES[1]),
+            Space::Column => (LINES[0], HEIGHT),
+            Space::Page => (LINES[1], HEIGHT),
+            Space::WidePage | Space::Turned => (HEIGHT, LINES[1]),
         };
         let largest = self.larger.map_or(self.size, |(_, size)| size);
         let notes = (notes * NOTE.1 / width).ceil() * NOTE.0;
@@ -204,21 +204,21 @@ impl Layout {
 }
 
 /// Returns the maximum number of lines in a cell.
-fn most_lines(place: Place) -> f64 {
+fn most_lines(place: Space) -> f64 {
     match place {
-        Place::Column | Place::Page | Place::WidePage => CELL_LINES,
-        Place::Turned => f64::INFINITY,
+        Space::Column | Space::Page | Space::WidePage => CELL_LINES,
+        Space::Turned => f64::INFINITY,
     }
 }
 
 /// Whether so many cells wrap that a wider place is better.
-fn broken(columns: &[Set], size: &Size, widths: &[Option<f64>], place: Place) -> bool {
+fn broken(columns: &[Set], size: &Size, widths: &[Option<f64>], place: Space) -> bool {
     let lines = lines(columns, size, widths);
     let many = lines.iter().sum::<f64>() > 1.5 * f64::from(count(lines.len()));
     match place {
-        Place::Column => many,
-        Place::Page | Place::WidePage => many && lines.len() > LIST,
-        Place::Turned => false,
+        Space::Column => many,
+        Space::Page | Space::WidePage => many && lines.len() > LIST,
+        Space::Turned => false,
     }
 }
 

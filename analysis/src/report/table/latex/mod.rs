@@ -18,7 +18,7 @@ use std::ops::Range;
 use super::{Cell, MARK, Table};
 use crate::report::text::Text;
 use columns::{Align, Set};
-use layout::{Layout, Place, Size};
+use layout::{Layout, Size, Space};
 
 /// The number of rows from which on groups of rows are separated by space.
 const ROWS_WITH_SPACE: usize = 6;
@@ -41,10 +41,10 @@ impl Table {
         let length = texts.map(|text| width::width(&text.terminal())).sum();
         let mut columns = self.sets();
         let mut layout = Layout::of(&columns, length);
-        if layout.place != Place::Column {
+        if layout.place != Space::Column {
             let short = self.sets_with_margins();
             let shorter = Layout::of(&short, length);
-            if shorter.place == Place::Column {
+            if shorter.place == Space::Column {
                 (columns, layout) = (short, shorter);
                 if !notes.iter().any(|note| note.terminal().contains('±')) {
                     notes.push(Text::plain(MARGIN_NOTE));
@@ -138,9 +138,9 @@ impl Written<'_> {
              before \\input."
         );
         let environment = match self.layout.place {
-            Place::Column => "table",
-            Place::Page => "table*",
-            Place::WidePage => {
+            Space::Column => "table",
+            Space::Page => "table*",
+            Space::WidePage => {
                 // The environment has a name of its own because its end must match its beginning.
                 let (line, _) = self.layout.place.lines();
                 let _ = write!(
@@ -152,7 +152,7 @@ impl Written<'_> {
                 );
                 "\\TableFloat"
             }
-            Place::Turned => "sidewaystable*",
+            Space::Turned => "sidewaystable*",
         };
         let parts = &self.layout.parts;
         for (at, rows) in parts.iter().enumerate() {
@@ -173,7 +173,7 @@ impl Written<'_> {
             }
             let _ = writeln!(text, "\\end{{{environment}}}");
         }
-        if self.layout.place == Place::WidePage {
+        if self.layout.place == Space::WidePage {
             text += "\\endgroup\n";
         }
         text
@@ -184,7 +184,7 @@ impl Written<'_> {
         if self.layout.scaled {
             packages.push("graphicx");
         }
-        if matches!(self.layout.place, Place::WidePage | Place::Turned) {
+        if matches!(self.layout.place, Space::WidePage | Space::Turned) {
             packages.push("rotating");
         }
         packages.push("siunitx");

@@ -1,18 +1,18 @@
-//! Exports the whole report as one JSON document.
-
-use std::path::PathBuf;
+//! Writes the whole report as one JSON document.
 
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde_json::Value;
 use telegraft_loadgen::results::{LatencyUs, RunRow, SERVICE_SUFFIX};
 
-use crate::data::{Data, Op, Run};
-use crate::report::Summary;
+use crate::groups::group::{Group, PER_MILLE, groups};
+use crate::groups::settings::settings;
+use crate::input::data::Data;
+use crate::input::op::Op;
+use crate::input::run::Run;
 use crate::report::document::{Block, Document, Section};
+use crate::report::summary::Summary;
 use crate::report::table::{Table, TableJson};
-use crate::summary::{Group, PER_MILLE, groups, settings};
-use crate::{AnalysisError, report};
 
 /// The version of the format.
 const SCHEMA_VERSION: u32 = 1;
@@ -91,18 +91,8 @@ impl<T: Serialize> Serialize for Named<T> {
     }
 }
 
-/// Returns the whole report of the result directories `paths` as JSON.
-///
-/// `docs/json.md` describes every key.
-///
-/// # Errors
-/// If a directory cannot be read, or a `runs.csv` is not empty but has no readable run.
-pub fn json(paths: &[PathBuf]) -> Result<String, AnalysisError> {
-    report::draft(paths)?.json()
-}
-
 /// Returns the whole report of `data` as JSON.
-pub(crate) fn everything(data: &Data, document: &Document, summary: &Summary) -> String {
+pub(super) fn everything(data: &Data, document: &Document, summary: &Summary) -> String {
     let groups = groups(data);
     let sources = data.sources.iter().map(|source| DirectoryJson {
         name: &source.name,
@@ -228,6 +218,7 @@ fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Value>>
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::report;
     use crate::report::table::Cell;
     use crate::report::table::Column;
     use crate::report::text::Text;

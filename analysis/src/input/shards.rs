@@ -11,17 +11,17 @@ use telegraft_loadgen::results::{
     RunVerdict, SERVICE_SUFFIX, SloResult, Word,
 };
 
-use crate::data::Data;
-use crate::op::{ALL, Op};
-use crate::run::{self, Run, Shares, distinct, missed};
-use crate::timeline::Timeline;
+use crate::input::data::Data;
+use crate::input::op::{ALL, Op};
+use crate::input::run::{self, Run, Shares, missed, unusual_values};
+use crate::input::timeline::Timeline;
 
 /// If the time from the first start to the last end is more than this times the longest share, the
 /// generators' clocks differ, or the shares did not run at the same time.
 const APART: f64 = 1.05;
 
 /// A run with its share of the load; none if the file names no valid share.
-struct Part {
+struct ShareRun {
     run: Run,
     share: Option<Share>,
 }
@@ -29,7 +29,7 @@ struct Part {
 /// Replaces the shares of each run by one merged run, in the place of the first share.
 pub(crate) fn merge(data: &mut Data) {
     let mut groups: Vec<Vec<Run>> = Vec::new();
-    let mut places: HashMap<Key, usize> = HashMap::new();
+    let mut places: HashMap<ShareKey, usize> = HashMap::new();
     let nonces: Vec<Option<String>> = data
         .sources
         .iter()
@@ -66,9 +66,9 @@ pub(crate) fn merge(data: &mut Data) {
 
 /// What is equal in all shares of a run: the suite's nonce, the run's name, the configuration, the
 /// trial and the seed.
-type Key = (String, String, String, u32, u64);
+type ShareKey = (String, String, String, u32, u64);
 
-fn key(nonce: &str, run: &Run) -> Key {
+fn key(nonce: &str, run: &Run) -> ShareKey {
     let row = run.any();
     (
         nonce.to_owned(),
@@ -104,9 +104,9 @@ fn add_problem(data: &mut Data, run: &Run, reason: String) {
 
 /// Merges at least one share into one run. Unusable shares become problems.
 fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
-    let parts: Vec<Part> = shares
+    let parts: Vec<ShareRun> = shares
         .into_iter()
-        .map(|run| Part {
+        .map(|run| ShareRun {
             share: run.any().shard.share(),
             run,
         })
@@ -124,7 +124,7 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
     let mut found: BTreeMap<u32, Run> = BTreeMap::new();
     let mut wrong = Vec::new();
     let mut unused = Vec::new();
-    for Part { run, share } in parts {
+    for ShareRun { run, share } in parts {
         let shard = run.any().shard.as_str();
         let reason = match share {
             Some(share) if share.of != of => format!("shard {shard} is of another division"),
@@ -377,7 +377,7 @@ fn audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
     let findings = labelled(rows, |row| &row.audit);
     if findings.is_empty() {
         let audits = rows.iter().map(|row| row.audit.as_str());
-        distinct(audits, AuditResult::Ok.name()).into()
+        unusual_values(audits, AuditResult::Ok.name()).into()
     } else {
         findings.join("; ").into()
     }

@@ -4,11 +4,8 @@ use telegraft_loadgen::results::{Environment, ProbeRow, Problem, ResultsError};
 use telegraft_loadgen::suite::Workload;
 
 use crate::AnalysisError;
-use crate::stress::Stress;
-
-// Reports and exports take these together with the data.
-pub(crate) use crate::op::{ALL, Op, SEND};
-pub(crate) use crate::run::{INCOMPLETE, Run, distinct, missed, sum};
+use crate::input::run::Run;
+use crate::input::stress::Stress;
 
 /// The content of one result directory or several.
 #[derive(Debug)]

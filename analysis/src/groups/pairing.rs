@@ -11,10 +11,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::data::{Op, Run};
-use crate::metric::{Metric, Value};
+use crate::groups::group::{Group, counted, enough_remain};
+use crate::groups::metric::{Metric, TrialValue};
+use crate::input::op::Op;
+use crate::input::run::Run;
 use crate::stats::{self, Estimate, NOISE, Verdict};
-use crate::summary::{Group, counted, enough_remain};
 
 /// The largest relative difference between numbers that differ only by rounding errors.
 const ROUNDING: f64 = 1e-9;
@@ -34,7 +35,7 @@ pub(crate) fn difference(
     metric: Metric,
 ) -> Option<Difference> {
     let pairs = pairs(of, to);
-    let values = |runs: &[&Run]| -> Vec<Option<Value>> {
+    let values = |runs: &[&Run]| -> Vec<Option<TrialValue>> {
         runs.iter().map(|run| metric.of(run, op)).collect()
     };
     let (of, to) = (values(&pairs.of), values(&pairs.to));
@@ -58,20 +59,20 @@ impl Difference {
     /// Compares the values of trials; a trial without the operation has none. If `is_paired`, values
     /// with the same index are a pair.
     pub(crate) fn between(
-        of: &[Option<Value>],
-        to: &[Option<Value>],
+        of: &[Option<TrialValue>],
+        to: &[Option<TrialValue>],
         is_paired: bool,
         metric: Metric,
         noise: f64,
     ) -> Option<Difference> {
-        let known = |values: &[Option<Value>]| -> Option<Vec<f64>> {
+        let known = |values: &[Option<TrialValue>]| -> Option<Vec<f64>> {
             values.iter().flatten().map(|value| value.known()).collect()
         };
         let (all_of, all_to) = (known(of)?, known(to)?);
         let typical = [stats::typical(&all_of)?, stats::typical(&all_to)?];
         let [a, b] = typical.map(|typical| typical.value);
         let (ratio, p) = if is_paired {
-            let both = |(of, to): (&Option<Value>, &Option<Value>)| {
+            let both = |(of, to): (&Option<TrialValue>, &Option<TrialValue>)| {
                 Some(((*of)?.known()?, (*to)?.known()?))
             };
             let pairs: Vec<(f64, f64)> = of.iter().zip(to).filter_map(both).collect();
@@ -187,9 +188,9 @@ fn by_trial<'a>(runs: &[&'a Run]) -> BTreeMap<(usize, u32), &'a Run> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::data::ALL;
-    use crate::shards::tests::run;
-    use crate::summary::CLOSED;
+    use crate::groups::settings::CLOSED;
+    use crate::input::op::ALL;
+    use crate::input::shards::tests::run;
 
     /// Trials with numbers from 1: `.` is a good one, `x` an invalid one and `d` a disturbed one.
     /// The machine is twice as fast in each trial as in the one before.

@@ -8,9 +8,9 @@ use telegraft_loadgen::results::{
 };
 use telegraft_loadgen::suite::System;
 
-use crate::cluster::Cluster;
-use crate::op::{ALL, Op};
-use crate::timeline::Timeline;
+use crate::input::cluster::Cluster;
+use crate::input::op::{ALL, Op};
+use crate::input::timeline::Timeline;
 
 /// Precedes the missing rows and shards in a verdict.
 pub(crate) const INCOMPLETE: &str = "incomplete: ";
@@ -38,9 +38,9 @@ pub(crate) struct Run {
     pub(crate) start: Option<Duration>,
     /// The index of the run's directory. For a merged run, it is that of the first share.
     pub(crate) source: usize,
-    /// The index of the first directory with an equal machine and build. Only runs with equal
-    /// circumstances are trials of one configuration.
-    pub(crate) circumstances: usize,
+    /// The index of the first directory with an equal machine and build. Only runs that agree
+    /// in it are trials of one configuration.
+    pub(crate) machine_and_build: usize,
     /// The shares of a merged run, whose load several generators had.
     pub(crate) shares: Option<Shares>,
     /// The operations whose rows are missing.
@@ -48,8 +48,8 @@ pub(crate) struct Run {
 }
 
 /// What is equal in all trials of a configuration: workload, system, replicas, the hash of all
-/// settings, and the circumstances.
-pub(crate) type Configuration<'a> = (&'a str, &'a OrOther<System>, usize, &'a str, usize);
+/// settings, and machine and build.
+pub(crate) type ConfigurationKey<'a> = (&'a str, &'a OrOther<System>, usize, &'a str, usize);
 
 impl Run {
     /// Returns a run with these rows, at least one, and nothing else.
@@ -64,21 +64,21 @@ impl Run {
             events: Vec::new(),
             start: None,
             source: 0,
-            circumstances: 0,
+            machine_and_build: 0,
             shares: None,
             lacking: Vec::new(),
         }
     }
 
     /// The run's configuration.
-    pub(crate) fn configuration(&self) -> Configuration<'_> {
+    pub(crate) fn configuration(&self) -> ConfigurationKey<'_> {
         let row = self.any();
         (
             &row.workload,
             &row.system,
             row.replicas,
             &row.config_hash,
-            self.circumstances,
+            self.machine_and_build,
         )
     }
 
@@ -153,7 +153,7 @@ impl Run {
     /// Returns the different verdicts of the rows, and what is missing.
     pub(crate) fn verdict(&self) -> String {
         let valid = RunVerdict::Valid.name();
-        let verdict = distinct(self.rows.iter().map(|row| row.verdict.as_str()), valid);
+        let verdict = unusual_values(self.rows.iter().map(|row| row.verdict.as_str()), valid);
         let shares = self.shares.as_ref().filter(|shares| !shares.complete());
         let wrong = shares.map(Shares::wrong).into_iter();
         let wrong: Vec<String> = wrong.chain(self.missing_rows()).collect();
@@ -265,7 +265,7 @@ pub(crate) fn sum(counts: impl Iterator<Item = u64>) -> u64 {
 }
 
 /// Lists the different values except `usual`, or returns `usual` if there are no others.
-pub(crate) fn distinct<'a>(values: impl Iterator<Item = &'a str>, usual: &str) -> String {
+pub(crate) fn unusual_values<'a>(values: impl Iterator<Item = &'a str>, usual: &str) -> String {
     let mut found: Vec<&str> = Vec::new();
     for value in values {
         if value != usual && !found.contains(&value) {

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::run::Run;
+use crate::input::run::Run;
 
 /// The most runs whose seconds are kept. No reader looks at more plots, and they need at most a few MiB.
 const MAX_RUNS: usize = 24;
@@ -79,7 +79,7 @@ fn runs_with_faults(runs: &[&Run]) -> Vec<Vec<usize>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shards::tests::run;
+    use crate::input::shards::tests::run;
 
     /// A trial of a configuration.
     fn trial(configuration: usize, trial: u32, valid: bool, faults: bool) -> Run {

@@ -14,10 +14,10 @@ use telegraft_loadgen::results::{
 };
 
 use super::{Directory, MAX_UNRECORDED, SkippedRows, check_file, exists};
-use crate::cluster::{Cluster, RunRows};
-use crate::op::{ALL, Op};
-use crate::run::Run;
-use crate::timeline::Timeline;
+use crate::input::cluster::{Cluster, RunRows};
+use crate::input::op::{ALL, Op};
+use crate::input::run::Run;
+use crate::input::timeline::Timeline;
 
 /// The largest log of whole-run histograms that is read, in bytes. It is a hundred times the size
 /// of this program's logs.

@@ -12,9 +12,10 @@ use telegraft_loadgen::results::{
 };
 use telegraft_loadgen::suite::System;
 
-use crate::data::Data;
-use crate::op::{ALL, Op};
-use crate::run::{Configuration, Run, missed};
+use super::settings::{ARRIVAL, CLIENTS, CLOSED, Settings, setting_text, settings};
+use crate::input::data::Data;
+use crate::input::op::{ALL, Op};
+use crate::input::run::{ConfigurationKey, Run, missed};
 use crate::stats::MIN_TRIALS;
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
@@ -29,7 +30,7 @@ pub(crate) struct Group<'a> {
     pub(crate) label: String,
     /// The configuration's settings.
     pub(crate) settings: Settings,
-    known: Known,
+    known: Cache,
 }
 
 /// Pooled latencies that several tables and plots use; none if there are no latencies.
@@ -37,35 +38,12 @@ type Shared = Option<Rc<Pooled>>;
 
 /// A cache of results from a group's histograms, because several tables and plots need the same.
 #[derive(Debug, Default)]
-struct Known {
+struct Cache {
     /// Pooled latencies by operation and suffix.
     pooled: RefCell<HashMap<(Op, String), Shared>>,
     /// Percentiles of each trial by operation, suffix and thousandths.
     by_trial: RefCell<HashMap<(Op, String, u64), Vec<LatencyUs>>>,
 }
-
-/// The names and values of [`settings`].
-pub(crate) type Settings = [(&'static str, String); 9 + CONDITIONS.len()];
-
-/// The names of the settings for a slower network and disk than the machine has.
-pub(crate) const CONDITIONS: [&str; 5] = [
-    ADDED_RTT,
-    ADDED_JITTER,
-    BANDWIDTH,
-    SYNC_TIME,
-    ADDED_CLIENT_RTT,
-];
-pub(crate) const ADDED_RTT: &str = "added rtt";
-pub(crate) const ADDED_JITTER: &str = "added jitter";
-pub(crate) const BANDWIDTH: &str = "bandwidth limit";
-pub(crate) const SYNC_TIME: &str = "least sync time";
-pub(crate) const ADDED_CLIENT_RTT: &str = "added client rtt";
-
-/// The value of such a setting without a condition.
-pub(crate) const NO_CONDITION: &str = "none";
-
-/// The name of the setting for the time before measuring begins.
-pub(crate) const WARM_UP: &str = "warm-up (s)";
 
 impl<'a> Group<'a> {
     /// Returns a group with one run.
@@ -74,7 +52,7 @@ impl<'a> Group<'a> {
             runs: vec![run],
             label: String::new(),
             settings: settings(run.any()),
-            known: Known::default(),
+            known: Cache::default(),
         }
     }
 
@@ -85,6 +63,11 @@ impl<'a> Group<'a> {
 
     pub(crate) fn is_null(&self) -> bool {
         self.any().system == System::Null
+    }
+
+    /// Whether operations are due at their own times, so that the rate is given.
+    pub(crate) fn is_open(&self) -> bool {
+        self.any().arrival != CLOSED
     }
 
     pub(crate) fn is_stress(&self) -> bool {
@@ -319,7 +302,7 @@ impl Pooled {
 /// are sorted by name and replicas, with `null` last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let mut groups: Vec<Group<'_>> = Vec::new();
-    let mut places: HashMap<Configuration<'_>, usize> = HashMap::new();
+    let mut places: HashMap<ConfigurationKey<'_>, usize> = HashMap::new();
     for run in &data.runs {
         let place = *places.entry(run.configuration()).or_insert(groups.len());
         match groups.get_mut(place) {
@@ -343,23 +326,23 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
 
 /// Sets the labels of groups with the same workload, system and replicas. A label has the settings
 /// that differ from the first group, which is the suite's own configuration. It also has the rate
-/// if any rates differ, and the directory if the circumstances differ.
+/// if any rates differ, and the directory if machine or build differ.
 fn label_groups(groups: &mut [Group<'_>], data: &Data) {
-    let mut alike: BTreeMap<(&str, &OrOther<System>, usize), Vec<usize>> = BTreeMap::new();
+    let mut similar: BTreeMap<(&str, &OrOther<System>, usize), Vec<usize>> = BTreeMap::new();
     for (at, group) in groups.iter().enumerate() {
         let row = group.any();
         let key = (row.workload.as_str(), &row.system, row.replicas);
-        alike.entry(key).or_default().push(at);
+        similar.entry(key).or_default().push(at);
     }
-    for alike in alike.into_values().filter(|alike| alike.len() > 1) {
-        let all: Vec<_> = alike
+    for similar in similar.into_values().filter(|similar| similar.len() > 1) {
+        let all: Vec<_> = similar
             .iter()
             .map(|at| groups[*at].settings.clone())
             .collect();
-        let place = |at: usize| groups[at].runs[0].circumstances;
-        let elsewhere = alike.iter().any(|at| place(*at) != place(alike[0]));
+        let place = |at: usize| groups[at].runs[0].machine_and_build;
+        let elsewhere = similar.iter().any(|at| place(*at) != place(similar[0]));
         let rates = all.iter().any(|one| one[ARRIVAL] != all[0][ARRIVAL]);
-        for (nth, at) in alike.iter().enumerate() {
+        for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
             for (setting, (name, value)) in all[nth].iter().enumerate() {
                 let differs = all[nth][setting] != all[0][setting];
@@ -370,8 +353,8 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                 }
             }
             if elsewhere {
-                let circumstances = groups[*at].runs[0].circumstances;
-                label += &format!(", in {}", data.sources[circumstances].name);
+                let machine_and_build = groups[*at].runs[0].machine_and_build;
+                label += &format!(", in {}", data.sources[machine_and_build].name);
             }
             if label.is_empty() && nth > 0 {
                 label = format!(", configuration {}", groups[*at].any().config_hash);
@@ -380,63 +363,6 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
         }
     }
 }
-
-/// Returns a setting for a label. The name is left out if the value is clear without it.
-fn setting_text(name: &str, value: &str) -> String {
-    match name {
-        "consistency" | "mailbox" => value.to_owned(),
-        "arrival" => value.replace("open at", "at"),
-        "clients" if value == "1" => "1 client".to_owned(),
-        "clients" | "connections" => format!("{value} {name}"),
-        _ => format!("{name} {value}"),
-    }
-}
-
-/// The index of the arrival in [`settings`].
-const ARRIVAL: usize = 4;
-/// The index of the clients in [`settings`].
-const CLIENTS: usize = 5;
-
-/// Returns the settings of a configuration, without workload, system and replicas.
-pub(crate) fn settings(row: &RunRow) -> Settings {
-    let rate = row.bandwidth_bytes_per_s;
-    #[allow(clippy::cast_precision_loss, reason = "no connection is that fast")]
-    let rate = rate.map(|rate| format!("{} MB/s", crate::number::plain(rate as f64 / 1e6)));
-    [
-        ("durability", row.durability.to_string()),
-        ("consistency", row.consistency.to_string()),
-        ("mailbox", row.mailbox.to_string()),
-        ("targets", row.targets.to_string()),
-        (
-            "arrival",
-            match row.target_rate_per_s {
-                Some(rate) => format!("{} at {} ops/s", row.arrival, crate::number::plain(rate)),
-                None => row.arrival.to_string(),
-            },
-        ),
-        ("clients", row.clients.to_string()),
-        ("connections", row.connections.to_string()),
-        ("message bytes", row.message_bytes.to_string()),
-        (WARM_UP, crate::number::plain(row.warmup_s)),
-        (ADDED_RTT, delay(row.rtt_us)),
-        (ADDED_JITTER, delay(row.jitter_us)),
-        (BANDWIDTH, rate.unwrap_or_else(|| NO_CONDITION.to_owned())),
-        (SYNC_TIME, delay(row.sync_time_us)),
-        (ADDED_CLIENT_RTT, delay(row.client_rtt_us)),
-    ]
-}
-
-/// Returns an added delay as the value of a setting.
-#[allow(clippy::cast_precision_loss, reason = "conditions are below a second")]
-pub(crate) fn delay(us: Option<u64>) -> String {
-    match us {
-        None | Some(0) => NO_CONDITION.to_owned(),
-        Some(us) => format!("{} ms", crate::number::plain(us as f64 / 1e3)),
-    }
-}
-
-/// The arrival of a closed loop, whose throughput depends on the system. Other loads have a given rate.
-pub(crate) const CLOSED: ArrivalModel = ArrivalModel::Closed;
 
 /// Returns the group of the null system under the same load.
 pub(crate) fn null_of<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Option<&'g Group<'a>> {
@@ -461,7 +387,7 @@ pub(crate) fn null_of<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Opt
     groups
         .iter()
         .filter(|other| other.is_null() && !group.is_null())
-        .filter(|other| other.runs[0].circumstances == group.runs[0].circumstances)
+        .filter(|other| other.runs[0].machine_and_build == group.runs[0].machine_and_build)
         .find(|other| load(other.any()) == load(group.any()))
 }
 

@@ -8,13 +8,13 @@ use std::collections::{HashMap, HashSet};
 
 use telegraft_loadgen::results::{Problem, Row as _, RunRow};
 
-use crate::op::{ALL, Op};
-use crate::run::{Configuration, Run};
+use crate::input::op::{ALL, Op};
+use crate::input::run::{ConfigurationKey, Run};
 
 /// Returns the operations whose rows each run lacks: another trial of its configuration has them.
 /// The row for all operations is missing if another run of the directory has it.
 pub(crate) fn lacking(runs: &[&Run]) -> Vec<Vec<Op>> {
-    let mut operations: HashMap<Configuration<'_>, Vec<&Op>> = HashMap::new();
+    let mut operations: HashMap<ConfigurationKey<'_>, Vec<&Op>> = HashMap::new();
     let mut with_all: HashSet<usize> = HashSet::new();
     for run in runs {
         let known = operations.entry(run.configuration()).or_default();
@@ -54,7 +54,7 @@ mod tests {
     use telegraft_loadgen::results::{RunVerdict, Word as _};
 
     use super::*;
-    use crate::shards::tests::run;
+    use crate::input::shards::tests::run;
 
     /// A run with a row for each of these operations.
     fn with(ops: &[&str], source: usize, hash: &str) -> Run {

@@ -1,6 +1,6 @@
 //! Changes in words.
 
-use crate::compare::rows::{Outcome, Row, Untestable};
+use crate::compare::rows::{MetricRow, RowResult, Untestable};
 use crate::number::{Number, plain};
 use crate::stats::{Better, Interval, Verdict};
 
@@ -48,31 +48,31 @@ fn rounded(value: f64) -> String {
 
 /// Returns the result of a row, for example `12 % slower (6 to 18 %)`. `letters` are those of its
 /// sides.
-pub(super) fn result(row: &Row, letters: [&str; 2]) -> String {
+pub(super) fn result(row: &MetricRow, letters: [&str; 2]) -> String {
     match row.outcome {
-        Outcome::Judged(Verdict::Faster | Verdict::Slower) => change_and_interval(row),
-        Outcome::Judged(Verdict::WithinNoise) => {
+        RowResult::Judged(Verdict::Faster | Verdict::Slower) => change_and_interval(row),
+        RowResult::Judged(Verdict::WithinNoise) => {
             format!("same within {} %", plain((row.noise * 100.0).ceil()))
         }
-        Outcome::Judged(Verdict::NoDifferenceSeen) => {
+        RowResult::Judged(Verdict::NoDifferenceSeen) => {
             let interval = row.ratio.and_then(|ratio| ratio.interval);
             let interval = interval.map_or(String::new(), signed);
             format!("{}{interval}", no_difference(row))
         }
-        Outcome::Judged(Verdict::TooFewTrials) => "too few trials".to_owned(),
-        Outcome::Untestable(Untestable::BeyondTimeout) => {
+        RowResult::Judged(Verdict::TooFewTrials) => "too few trials".to_owned(),
+        RowResult::Untestable(Untestable::BeyondTimeout) => {
             let sides = row.sides.iter().zip(letters);
             let failing = sides.filter(|(sample, _)| sample.beyond_timeout > 0);
             let failing: Vec<&str> = failing.map(|(_, letter)| letter).collect();
             format!("too many failures in {}", failing.join(" and "))
         }
-        Outcome::Untestable(_) => row.why(letters).unwrap_or_default(),
+        RowResult::Untestable(_) => row.why(letters).unwrap_or_default(),
     }
 }
 
 /// Returns the words for a row without a significant difference. Its interval may exclude that there is
 /// none, because only the test is corrected for several rows.
-pub(super) fn no_difference(row: &Row) -> &'static str {
+pub(super) fn no_difference(row: &MetricRow) -> &'static str {
     let interval = row.ratio.and_then(|ratio| ratio.interval);
     if interval.is_some_and(|ends| ends.low > 1.0 || ends.high < 1.0) {
         "uncertain"
@@ -82,7 +82,7 @@ pub(super) fn no_difference(row: &Row) -> &'static str {
 }
 
 /// Returns the change of a row, for example `12 % slower` or `1.5 times as long`.
-pub(super) fn change(row: &Row) -> String {
+pub(super) fn change(row: &MetricRow) -> String {
     let amount = row.ratio.map(|ratio| Amount::of(ratio.value));
     amount.map_or(String::new(), |amount| {
         compared(amount, row.metric.better())
@@ -102,7 +102,7 @@ fn compared(amount: Amount, better: Better) -> String {
 
 /// Returns the change of a row with its interval, for example `12 % slower (6 to 18 %)`. All three
 /// numbers have the same decimals.
-pub(crate) fn change_and_interval(row: &Row) -> String {
+pub(crate) fn change_and_interval(row: &MetricRow) -> String {
     let Some((ratio, interval)) = row.ratio.and_then(|ratio| Some((ratio, ratio.interval?))) else {
         return change(row);
     };

@@ -9,7 +9,7 @@ use telegraft_loadgen::results::{Problem, ResultsError, SCHEMA_VERSION};
 use telegraft_loadgen::stress::StressVerdict;
 
 use super::{Directory, check_file};
-use crate::stress::{Picture, Stress};
+use crate::input::stress::{Stress, ViolationPicture};
 
 /// The directory of these files.
 const PLACE: &str = "verdict";
@@ -122,7 +122,7 @@ fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
 }
 
 /// Returns the readable pictures of a run's violations.
-fn pictures(data: &mut Directory, run_id: &str, names: &[String]) -> Vec<Picture> {
+fn pictures(data: &mut Directory, run_id: &str, names: &[String]) -> Vec<ViolationPicture> {
     let nth = |name: &str| -> Option<usize> {
         let rest = name.strip_prefix(run_id)?.strip_prefix('.')?;
         rest.strip_suffix(".svg")?.parse().ok()
@@ -139,7 +139,7 @@ fn pictures(data: &mut Directory, run_id: &str, names: &[String]) -> Vec<Picture
             })
         });
         match picture {
-            Ok(svg) => pictures.push(Picture {
+            Ok(svg) => pictures.push(ViolationPicture {
                 file,
                 nth: nth - 1,
                 svg,

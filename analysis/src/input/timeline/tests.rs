@@ -5,9 +5,9 @@ use telegraft_loadgen::results::{
 };
 
 use super::*;
-use crate::data::Data;
-use crate::op::SEND;
-use crate::shards::tests::run;
+use crate::input::data::Data;
+use crate::input::op::SEND;
+use crate::input::shards::tests::run;
 
 fn second(second: u32, ok: u64) -> OpSecond {
     OpSecond {
@@ -201,7 +201,7 @@ fn a_directory_is_read_into_seconds_and_sums() {
     let sums = one.cluster.as_ref().expect("it was watched");
     let follower = &sums.replicas[&1];
     assert_eq!(follower.seconds, 2);
-    let rate = Some(crate::cluster::Rate {
+    let rate = Some(crate::input::cluster::Rate {
         sum: 10.0,
         seconds: 2,
     });

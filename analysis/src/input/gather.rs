@@ -6,13 +6,10 @@ use std::path::{Path, PathBuf};
 use telegraft_loadgen::results::{Problem, ResultDir};
 
 use crate::AnalysisError;
-use crate::circumstances;
-use crate::completeness;
-use crate::data::{Data, Source};
-use crate::drawn_runs;
-use crate::read::{self, Directory};
-use crate::run::Run;
-use crate::shards;
+use crate::input::data::{Data, Source};
+use crate::input::read::{self, Directory};
+use crate::input::run::Run;
+use crate::input::{completeness, drawn_runs, machine_and_build, shards};
 
 impl Data {
     /// Reads the result directories at `paths`. A path can also be a directory of result directories.
@@ -72,16 +69,16 @@ impl Data {
             probes: std::mem::take(&mut read.probes),
         };
         let same = |other: &Source| {
-            circumstances::same(other.environment.as_ref(), source.environment.as_ref())
+            machine_and_build::same(other.environment.as_ref(), source.environment.as_ref())
         };
         let at = self.sources.len();
-        let circumstances = self.sources.iter().position(same).unwrap_or(at);
+        let machine_and_build = self.sources.iter().position(same).unwrap_or(at);
         for stress in &mut read.stress {
             stress.source = at;
         }
         for run in &mut read.runs {
             run.source = at;
-            run.circumstances = circumstances;
+            run.machine_and_build = machine_and_build;
         }
         self.sources.push(source);
         Ok(read)

@@ -1,14 +1,14 @@
 //! Finds configurations that differ in few settings.
 
-use crate::summary::Group;
+use crate::groups::group::Group;
 
 /// Returns the settings in which two groups differ, with both values. None if workload, system,
-/// number of replicas or circumstances differ, because such groups are not compared.
+/// number of replicas, machine or build differ, because such groups are not compared.
 pub(crate) fn differing(
     one: &Group<'_>,
     other: &Group<'_>,
 ) -> Option<Vec<(&'static str, String, String)>> {
-    let same_place = one.runs[0].circumstances == other.runs[0].circumstances;
+    let same_place = one.runs[0].machine_and_build == other.runs[0].machine_and_build;
     let (own, others) = (one.any(), other.any());
     let same_system = (&own.workload, &own.system, own.replicas)
         == (&others.workload, &others.system, others.replicas);
@@ -18,7 +18,7 @@ pub(crate) fn differing(
 /// Whether two groups are equal except for the number of replicas.
 pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
     let (own, others) = (one.any(), other.any());
-    one.runs[0].circumstances == other.runs[0].circumstances
+    one.runs[0].machine_and_build == other.runs[0].machine_and_build
         && (&own.workload, &own.system) == (&others.workload, &others.system)
         && one.settings == other.settings
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use telegraft_loadgen::results::{IntervalRow, LatencyUs, Tenths};
 
-use crate::cluster::ReplicaSecond;
-use crate::op::Op;
+use crate::input::cluster::ReplicaSecond;
+use crate::input::op::Op;
 
 /// The number of seconds whose tenths are kept. A plot of a longer run has no room for them.
 const MAX_FINE_S: u32 = 60;

@@ -8,14 +8,14 @@ use telegraft_loadgen::results::{ClusterRow, ReplicaRole};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Cluster {
     /// The replicas by id.
-    pub(crate) replicas: BTreeMap<u64, Replica>,
+    pub(crate) replicas: BTreeMap<u64, ReplicaTotals>,
     /// How often the leader or its term changed between two seconds with a known leader.
     pub(crate) leader_changes: u64,
 }
 
 /// Sums over all seconds of one replica.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Replica {
+pub(crate) struct ReplicaTotals {
     /// The seconds in which it answered.
     pub(crate) seconds: u64,
     /// The seconds in which it was the leader.
@@ -90,7 +90,7 @@ impl ReplicaSecond {
 
 /// The used columns of one row.
 #[derive(Clone, Copy, Debug)]
-struct Second {
+struct SampleColumns {
     line: u64,
     replica: u64,
     log_bytes: Option<f64>,
@@ -101,7 +101,7 @@ struct Second {
 /// The rows of one run, in any order.
 #[derive(Debug, Default)]
 pub(crate) struct RunRows {
-    rows: Vec<Second>,
+    rows: Vec<SampleColumns>,
 }
 
 /// A row for a second that the replica already has.
@@ -114,7 +114,7 @@ pub(crate) struct Twice {
 
 impl RunRows {
     pub(crate) fn add(&mut self, line: u64, row: &ClusterRow) {
-        self.rows.push(Second {
+        self.rows.push(SampleColumns {
             line,
             replica: row.replica,
             log_bytes: row.log_bytes_per_s,
@@ -202,8 +202,8 @@ pub(crate) struct Finished {
     pub(crate) twice: Vec<Twice>,
 }
 
-impl Replica {
-    fn add(&mut self, row: &Second) {
+impl ReplicaTotals {
+    fn add(&mut self, row: &SampleColumns) {
         self.seconds += u64::from(row.seen.role != Some(ReplicaRole::Unreachable));
         self.leader_seconds += u64::from(row.seen.leads());
         // Each row covers one second, so its rate is also the number in that second.

@@ -2,9 +2,10 @@
 
 use telegraft_loadgen::results::{LatencyUs, RunRow};
 
-use crate::data::{Op, Run, missed};
+use crate::groups::settings::CLOSED;
+use crate::input::op::Op;
+use crate::input::run::{Run, missed};
 use crate::stats::Better;
-use crate::summary::CLOSED;
 
 /// A metric of an operation that is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,17 +23,17 @@ const FINE_US: f64 = 1_024.0;
 
 /// The value of a metric in one trial.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Value {
+pub(crate) enum TrialValue {
     Known(f64),
     /// Too many operations have no answer, so the percentile is unknown.
     BeyondTimeout,
 }
 
-impl Value {
+impl TrialValue {
     pub(crate) fn known(self) -> Option<f64> {
         match self {
-            Value::Known(value) => Some(value),
-            Value::BeyondTimeout => None,
+            TrialValue::Known(value) => Some(value),
+            TrialValue::BeyondTimeout => None,
         }
     }
 }
@@ -43,9 +44,11 @@ impl Metric {
 
     /// Returns the value in a run; `None` if the run has no such operations. Only closed loops have
     /// a throughput to compare: in an open loop, the generator sets it.
-    pub(crate) fn of(self, run: &Run, op: &Op) -> Option<Value> {
+    pub(crate) fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
         match self {
-            Metric::OkPerS if run.any().arrival == CLOSED => run.ok_per_s_of(op).map(Value::Known),
+            Metric::OkPerS if run.any().arrival == CLOSED => {
+                run.ok_per_s_of(op).map(TrialValue::Known)
+            }
             Metric::OkPerS => None,
             Metric::P50 => percentile(run, op, 500, |row| row.response_p50_us),
             Metric::P99 => percentile(run, op, 990, |row| row.response_p99_us),
@@ -76,15 +79,15 @@ fn percentile(
     op: &Op,
     per_mille: u64,
     of_row: impl Fn(&RunRow) -> LatencyUs,
-) -> Option<Value> {
+) -> Option<TrialValue> {
     let found = match run.row(op) {
         Some(row) => of_row(row),
         None => run.latencies_of(op, "")?.at(per_mille, run.total(missed)),
     };
     match found {
         #[allow(clippy::cast_precision_loss, reason = "latencies stay below 2^52 µs")]
-        LatencyUs::Known(us) => Some(Value::Known(us as f64)),
-        LatencyUs::BeyondTimeout => Some(Value::BeyondTimeout),
+        LatencyUs::Known(us) => Some(TrialValue::Known(us as f64)),
+        LatencyUs::BeyondTimeout => Some(TrialValue::BeyondTimeout),
         LatencyUs::None => None,
     }
 }

@@ -15,9 +15,9 @@ use telegraft_loadgen::results::{
 };
 use telegraft_loadgen::suite::{self, Overrides, Workload};
 
-use crate::circumstances;
-use crate::run::Run;
-use crate::stress::Stress;
+use crate::input::machine_and_build;
+use crate::input::run::Run;
+use crate::input::stress::Stress;
 
 /// The largest `suite.toml` and `environment.json` that are read, in bytes.
 const MAX_TEXT_BYTES: u64 = 4 << 20;
@@ -176,7 +176,7 @@ impl Directory {
             Err(error) => return self.problems.push(error.into()),
         };
         for (at, one) in later.iter().enumerate() {
-            if circumstances::same(self.environment.as_ref(), Some(&one.environment)) {
+            if machine_and_build::same(self.environment.as_ref(), Some(&one.environment)) {
                 continue;
             }
             // The next file names the runs that were still missing at the next resume.

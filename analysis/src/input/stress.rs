@@ -2,7 +2,7 @@
 
 use telegraft_loadgen::stress::{FaultKind, Judgement, StressVerdict};
 
-use crate::run::sum;
+use crate::input::run::sum;
 
 /// A stress run.
 #[derive(Clone, Debug)]
@@ -16,12 +16,12 @@ pub(crate) struct Stress {
     /// The content of `verdict/<run_id>.json`; none if the file is missing or bad.
     pub(crate) verdict: Option<StressVerdict>,
     /// Pictures of the first violations, in the violations' order.
-    pub(crate) pictures: Vec<Picture>,
+    pub(crate) pictures: Vec<ViolationPicture>,
 }
 
 /// A picture of a violation's operations over time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Picture {
+pub(crate) struct ViolationPicture {
     /// The file's path in the result directory.
     pub(crate) file: String,
     /// The number of the violation, from 0.
@@ -32,7 +32,7 @@ pub(crate) struct Picture {
 
 /// Whether the cluster kept its promises in a run. The worst answer comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Answer {
+pub(crate) enum StressAnswer {
     /// A promise was broken.
     Violated,
     /// No broken promise was found, but the run did not test everything that it should.
@@ -41,29 +41,29 @@ pub(crate) enum Answer {
     Consistent,
 }
 
-impl Answer {
+impl StressAnswer {
     /// The answer in one word.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Answer::Violated => "violated",
-            Answer::Inconclusive => "inconclusive",
-            Answer::Consistent => "consistent",
+            StressAnswer::Violated => "violated",
+            StressAnswer::Inconclusive => "inconclusive",
+            StressAnswer::Consistent => "consistent",
         }
     }
 }
 
 impl Stress {
     /// Returns the run's answer. It is the file's judgement, unless something in the file is worse.
-    pub(crate) fn answer(&self) -> Answer {
+    pub(crate) fn answer(&self) -> StressAnswer {
         let broken = |verdict: &StressVerdict| {
             verdict.judgement == Judgement::Violated
                 || !verdict.check.is_consistent()
                 || verdict.wrong_answers > 0
         };
         match self.verdict.as_ref().is_some_and(broken) {
-            true => Answer::Violated,
-            false if self.doubts().is_empty() => Answer::Consistent,
-            false => Answer::Inconclusive,
+            true => StressAnswer::Violated,
+            false if self.doubts().is_empty() => StressAnswer::Consistent,
+            false => StressAnswer::Inconclusive,
         }
     }
 

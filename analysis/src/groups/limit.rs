@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use telegraft_loadgen::results::RunVerdict;
 use telegraft_loadgen::suite::System;
 
-use crate::op::{ALL, SEND};
-use crate::run::Run;
-use crate::summary::CLOSED;
+use crate::groups::settings::CLOSED;
+use crate::input::op::{ALL, SEND};
+use crate::input::run::Run;
 
 /// A resource that can limit a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,61 @@
+//! The values of all sides of a trend, and the steps between them.
+
+use std::time::SystemTime;
+
+use super::rows::{MetricRow, Sample, Tested};
+use super::trial::Metric;
+
+/// The values of all sides.
+#[derive(Debug)]
+pub(super) struct Trend {
+    /// The sides in order of time.
+    pub(super) sides: Vec<TrendSide>,
+    pub(super) rows: Vec<TrendRow>,
+}
+
+#[derive(Debug)]
+pub(super) struct TrendSide {
+    pub(super) letter: &'static str,
+    /// The names of all directories or files.
+    pub(super) name: String,
+    /// The name in sentences.
+    pub(super) short: String,
+    /// When the first run started; unknown for other tools.
+    pub(super) started: Option<SystemTime>,
+    /// The revisions of the build, if they are known.
+    pub(super) revision: Option<String>,
+}
+
+/// One metric of one operation over time.
+#[derive(Debug)]
+pub(super) struct TrendRow {
+    pub(super) workload: String,
+    pub(super) system: String,
+    pub(super) op: String,
+    pub(super) metric: Metric,
+    /// [`MetricRow::is_total`].
+    pub(super) is_total: bool,
+    /// The trials of each side.
+    pub(super) values: Vec<Sample>,
+    /// The index in the comparison's rows of the change from the first to the last side; `None` if one
+    /// of them lacks the configuration.
+    pub(super) change: Option<usize>,
+    /// The significant steps, in order of time.
+    pub(super) steps: Vec<Step>,
+}
+
+impl TrendRow {
+    /// Returns the first step in the direction of `change`.
+    pub(super) fn step_towards(&self, change: &MetricRow) -> Option<&Step> {
+        let mut steps = self.steps.iter();
+        steps.find(|step| Some(step.change.verdict) == change.verdict())
+    }
+}
+
+/// A change between the sides up to one step and those from there to the next step.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Step {
+    /// The index of the first side after the step.
+    pub(super) at: usize,
+    pub(super) change: Tested,
+}

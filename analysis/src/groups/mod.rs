@@ -1,0 +1,16 @@
+//! Groups runs into configurations, and compares these. Reports and comparisons share this.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `settings.rs` | the settings of a configuration |
+//! | `group.rs` | the trials of one configuration |
+//! | `differences.rs` | the settings in which two configurations differ |
+//! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations surely differ in it |
+//! | `limit.rs` | what limited a run |
+
+pub(crate) mod differences;
+pub(crate) mod group;
+pub(crate) mod limit;
+pub(crate) mod metric;
+pub(crate) mod pairing;
+pub(crate) mod settings;

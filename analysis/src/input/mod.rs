@@ -1,0 +1,27 @@
+//! Reads result directories into one [`data::Data`].
+//!
+//! Each file uses only files above it:
+//!
+//! | file | contents |
+//! |---|---|
+//! | `op.rs`, `cluster.rs`, `timeline.rs` | what is kept of the large files |
+//! | `run.rs`, `stress.rs` | one run, and the verdict of a stress run |
+//! | `machine_and_build.rs` | which directories have an equal machine and build |
+//! | `read.rs` | reading one directory |
+//! | `data.rs` | the content of all directories |
+//! | `completeness.rs`, `drawn_runs.rs`, `shards.rs` | missing rows, runs drawn over time, and merging shares |
+//! | `gather.rs` | reading all directories |
+
+pub(crate) mod cluster;
+pub(crate) mod data;
+pub(crate) mod machine_and_build;
+pub(crate) mod op;
+pub(crate) mod run;
+pub(crate) mod shards;
+pub(crate) mod stress;
+pub(crate) mod timeline;
+
+mod completeness;
+mod drawn_runs;
+mod gather;
+mod read;

@@ -1,0 +1,55 @@
+//! The elements of a drawn plot, from which `svg` and `pdf` write their formats.
+
+use super::style::Paint;
+
+/// Coordinates are whole tenths of a pixel, so that equal inputs give equal bytes.
+pub(super) const TENTHS: f64 = 10.0;
+
+/// A position in tenths of a pixel from the upper left corner.
+pub(super) type Position = (i32, i32);
+
+/// The position of a text relative to its point.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Anchor {
+    /// The text begins at the point.
+    Right,
+    /// The text ends at the point.
+    Left,
+    Middle,
+}
+
+/// A drawn element.
+pub(super) enum Element {
+    Shape(Shape, Ink),
+    Text(Label),
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Shape {
+    /// A rectangle between two corners.
+    Rect(Position, Position),
+    Path(Vec<Position>),
+    Polygon(Vec<Position>),
+    /// A circle with its centre and radius.
+    Circle(Position, u32),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Ink {
+    Fill(Paint),
+    /// A line with its width.
+    Stroke(Paint, u32),
+}
+
+pub(super) struct Label {
+    pub(super) text: String,
+    /// Where the text begins, ends or has its middle.
+    pub(super) x: i32,
+    /// The baseline, in pixels of the plot.
+    pub(super) baseline: f64,
+    pub(super) side: Anchor,
+    /// The font size, in pixels of the plot.
+    pub(super) size: f64,
+    pub(super) bold: bool,
+    pub(super) paint: Paint,
+}

@@ -1,0 +1,67 @@
+//! Two panels below a legend that share the seconds of a run as their horizontal axis.
+
+use super::Mark;
+use super::canvas::Canvas;
+use super::legend::Legend;
+use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel};
+use super::scale::Scale;
+use super::time::Marks;
+
+/// The name of the horizontal axis.
+pub(super) const SECONDS: &str = "seconds since counting began";
+
+/// The canvas and the layout of such a plot.
+pub(super) struct Stack<'a> {
+    pub(super) canvas: Canvas,
+    pub(super) marks: Marks<'a>,
+    /// Where the labels of the marks begin. The name of the upper axis is above it.
+    pub(super) head: f64,
+    frames: [Frame; 2],
+    x: Scale,
+}
+
+impl<'a> Stack<'a> {
+    /// Draws the legend. `sides` has the left and right edges of the panels. The `heights` are
+    /// those of the upper panel, of the name above the lower one, and of the lower one.
+    pub(super) fn new(
+        legend: &Legend,
+        sides: Frame,
+        heights: [f64; 3],
+        end_s: f64,
+        marks: &'a [Mark],
+    ) -> Self {
+        let x = Scale::seconds(end_s, 6);
+        let across = |at_s: f64| sides.left + x.place(at_s) * (sides.right - sides.left);
+        let marks = Marks::new(marks, across, x.high());
+        let head = legend.height + HEAD + 4.0;
+        let frame = |top: f64, height: f64| Frame {
+            top,
+            bottom: top + height,
+            ..sides
+        };
+        let upper = frame(head + marks.height, heights[0]);
+        let lower = frame(upper.bottom + FOOT + heights[1] + 8.0, heights[2]);
+        let canvas = Canvas::new(lower.bottom + NAMED_FOOT);
+        legend.draw(&canvas, 2.0);
+        Stack {
+            canvas,
+            marks,
+            head,
+            frames: [upper, lower],
+            x,
+        }
+    }
+
+    /// Returns the panels without drawing anything.
+    pub(super) fn panels(&self, [upper, lower]: [Scale; 2]) -> [Panel<'_>; 2] {
+        [(self.frames[0], upper), (self.frames[1], lower)]
+            .map(|(frame, y)| Panel::new(&self.canvas, frame, self.x.clone(), y))
+    }
+
+    /// Draws the axes of both panels with these names, and the marks.
+    pub(super) fn axes(&self, [upper, lower]: &[Panel<'_>; 2], names: [&str; 2]) {
+        upper.axes_below(self.head, None, names[0]);
+        lower.axes(Some(SECONDS), names[1]);
+        self.marks.draw(&self.canvas, &[upper, lower]);
+    }
+}

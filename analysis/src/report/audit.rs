@@ -1,0 +1,69 @@
+//! The result of a configuration's audits.
+
+use std::fmt;
+
+use serde::{Serialize, Serializer};
+
+use super::table::{Cell, MARK};
+use crate::groups::group::Group;
+
+/// The result of a configuration's audits, which compare what each replica holds with what was
+/// acknowledged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Audit {
+    /// All audits passed.
+    Ok,
+    /// An audit failed.
+    Failed,
+    /// Only some runs were audited, and their audits passed.
+    Partly {
+        /// The number of audited runs.
+        audited: usize,
+        /// The number of all runs.
+        of: usize,
+    },
+    /// There was no audit.
+    Skipped,
+}
+
+impl Audit {
+    /// Returns the result of all trials, valid or not.
+    pub(crate) fn of(group: &Group<'_>) -> Self {
+        let audited = group.runs.iter().filter(|run| run.audited()).count();
+        let of = group.runs.len();
+        if group.runs.iter().any(|run| !run.audit_fine()) {
+            Audit::Failed
+        } else if audited == 0 {
+            Audit::Skipped
+        } else if audited == of {
+            Audit::Ok
+        } else {
+            Audit::Partly { audited, of }
+        }
+    }
+
+    /// Returns a cell, with a mark if something is wrong or missing.
+    pub(crate) fn cell(self) -> Cell {
+        match self {
+            Audit::Ok | Audit::Skipped => Cell::text(self.to_string()),
+            Audit::Failed | Audit::Partly { .. } => Cell::text(format!("{MARK} {self}")),
+        }
+    }
+}
+
+impl fmt::Display for Audit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Audit::Ok => f.write_str("ok"),
+            Audit::Failed => f.write_str("failed"),
+            Audit::Partly { audited, of } => write!(f, "ok in {audited}/{of}"),
+            Audit::Skipped => f.write_str("skipped"),
+        }
+    }
+}
+
+impl Serialize for Audit {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
