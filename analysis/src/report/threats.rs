@@ -11,8 +11,8 @@ use crate::groups::pairing::{Pairs, pairs};
 use crate::input::run::{MUCH_STOLEN, Run};
 use crate::number::{count, plain, sig3};
 use crate::stats::MIN_TRIALS;
+use telegraft_loadgen::jobs::stress::FaultKind;
 use telegraft_loadgen::results::LogStorage;
-use telegraft_loadgen::stress::FaultKind;
 use telegraft_loadgen::suite::System;
 
 /// The duration from which on the load generator checks whether a run was steady.

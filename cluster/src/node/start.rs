@@ -18,6 +18,7 @@ use super::context::Context;
 use super::handle::{Inner, Node};
 use super::local::Local;
 use super::mailbox::mailbox;
+use super::metrics::LastingCounters;
 use super::peers::Peers;
 use super::state::{Applied, Roster, View};
 use super::transfers::{self, Transfers};
@@ -33,7 +34,8 @@ use crate::raft::{Config, NodeId, Raft, Restored, Role, SparePace};
 /// How long a follower waits for its leader before it starts an election, at least. A failover may take
 /// two seconds, even if the first election is split. A busy machine delays messages by far less than
 /// this.
-pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
+#[doc(hidden)]
+pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// How often a leader sends heartbeats. Five of them may be late before a follower starts an election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between the pre-votes of a replica that its launcher has chosen as the first leader. Its peers are still
@@ -80,7 +82,8 @@ pub async fn start(
     settings: Settings,
     listener: Box<dyn Listener>,
 ) -> Result<Running, NodeError> {
-    start_as(env, settings, listener, ClusterName::Certain, false).await
+    let (name, lasting) = (ClusterName::Certain, LastingCounters::default());
+    start_as(env, settings, listener, name, false, lasting).await
 }
 
 /// How sure the cluster id in the settings is.
@@ -99,6 +102,7 @@ pub(super) async fn start_as(
     listener: Box<dyn Listener>,
     name: ClusterName,
     leads_first: bool,
+    lasting: LastingCounters,
 ) -> Result<Running, NodeError> {
     let id = settings.id;
     let mut seeds = StdRng::seed_from_u64(env.seed);
@@ -143,7 +147,7 @@ pub(super) async fn start_as(
     let cluster_id = identity.cluster_id.clone();
 
     let (lanes, mailbox) = mailbox(settings.mailbox);
-    let context = Context::new(id, env, lanes);
+    let context = Context::new(id, env, lanes, lasting);
     context.shared.set_url(id, url.clone());
     let known_ids = known_peers.directories().keys();
     context.shared.note_ids(known_ids.chain([&id]));

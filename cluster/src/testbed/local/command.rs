@@ -1,6 +1,7 @@
 //! The command line of a replica.
 
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::Command;
 
 use super::layout::Known;
@@ -32,6 +33,19 @@ fn condition_arguments(conditions: &Conditions) -> Vec<String> {
 /// The name of a replica's process.
 pub(super) const NAME: &str = "telegraft";
 
+/// Returns a command without arguments that runs `binary`, in the replica's namespace if it has one.
+pub(super) fn telegraft(binary: &Path, id: NodeId, network: Option<&Network>) -> Command {
+    match network {
+        Some(network) => network.command_inside(id, binary),
+        None => {
+            let mut command = Command::new(binary);
+            // `ps` shows this name. The binary's path may be a number in `/proc`.
+            command.arg0(NAME);
+            command
+        }
+    }
+}
+
 /// Builds the command that starts `member`, one of `members`.
 pub(super) fn command(
     options: &LocalOptions,
@@ -41,16 +55,8 @@ pub(super) fn command(
     network: Option<&Network>,
 ) -> Command {
     let id = member.replica.id;
-    let mut command = match network {
-        Some(network) => network.command_inside(id, &options.binary),
-        None => {
-            let mut command = Command::new(&options.binary);
-            // `ps` shows this name. The binary's path may be a number in `/proc`.
-            command.arg0(NAME);
-            command
-        }
-    };
-    let listen = member.place.listen.to_string();
+    let mut command = telegraft(&options.binary, id, network);
+    let listen = member.reservation.listen.to_string();
     let http_threads = options
         .http_threads
         .unwrap_or_else(|| http_threads(members.len()));
@@ -62,7 +68,7 @@ pub(super) fn command(
             command
                 .args(["node", "--id", &id.to_string()])
                 .args(["--listen", &listen])
-                .args(["--peer-listen", &member.place.peer_listen.to_string()]);
+                .args(["--peer-listen", &member.reservation.peer_listen.to_string()]);
             if known.joined.contains_key(&id) {
                 let others = members.iter().filter(|other| other.replica.id != id);
                 let urls: Vec<&str> = others.map(|other| other.replica.url.as_str()).collect();

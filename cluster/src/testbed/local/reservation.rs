@@ -1,0 +1,196 @@
+//! Assigns addresses to the replicas.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use super::layout::{self, Addresses, Known};
+use super::links::Route;
+use super::namespaces::Network;
+use super::ports::{self, PortLease, PortPair};
+use super::{Links, LocalError, LocalOptions, System};
+use crate::raft::NodeId;
+
+/// The addresses of a replica. They are reserved as long as the cluster exists, even while the
+/// replica is down.
+#[derive(Debug)]
+pub(super) struct Reservation {
+    /// The address for clients.
+    pub(super) listen: SocketAddr,
+    /// The address that its peers use: its own, or that of its proxy.
+    pub(super) peer: SocketAddr,
+    /// The address on which the replica listens for its peers.
+    pub(super) peer_listen: SocketAddr,
+    _leases: Vec<PortLease>,
+}
+
+impl Reservation {
+    pub(super) fn of_pair(pair: PortPair, behind_proxy: Option<PortLease>) -> Self {
+        let peer = pair.peer_listen.address();
+        Reservation {
+            listen: pair.listen.address(),
+            peer,
+            peer_listen: behind_proxy.as_ref().map_or(peer, PortLease::address),
+            _leases: [pair.listen, pair.peer_listen]
+                .into_iter()
+                .chain(behind_proxy)
+                .collect(),
+        }
+    }
+
+    /// The route from the proxy to the replica.
+    pub(super) fn route(&self, id: NodeId) -> Route {
+        Route {
+            id,
+            proxy: self.peer,
+            replica: self.peer_listen,
+        }
+    }
+
+    pub(super) fn addresses(&self) -> Addresses {
+        Addresses {
+            listen: self.listen,
+            peer_listen: self.peer,
+        }
+    }
+}
+
+/// The addresses of a cluster.
+#[derive(Debug)]
+pub(super) struct Assigned {
+    /// Those of the replicas to start.
+    pub(super) reservations: Vec<(NodeId, Reservation)>,
+    pub(super) network: Option<Network>,
+    /// What `cluster.json` records.
+    pub(super) known: Known,
+}
+
+impl Assigned {
+    /// The addresses of a cluster without `cluster.json`.
+    fn fresh(options: &LocalOptions, replicas: usize) -> Result<Self, LocalError> {
+        let (reservations, network) = reserve(options, None, replicas)?;
+        Ok(Assigned {
+            reservations: (1..).zip(reservations).collect(),
+            network,
+            known: Known::default(),
+        })
+    }
+}
+
+/// Finds addresses for all replicas: those that `cluster.json` records, or new ones, which it then
+/// records. With [`Links::Namespaces`], also creates the network.
+pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
+    if options.program.is_some() {
+        return Assigned::fresh(options, options.replicas);
+    }
+    if options.system == System::Null {
+        if options.links != Links::Direct {
+            return Err(LocalError::invalid(
+                "the null system has no links between replicas",
+            ));
+        }
+        return Assigned::fresh(options, 1);
+    }
+    let dir = &options.data_dir;
+    let known = layout::load(dir, options.replicas)?;
+    if let Some(known) = &known {
+        let in_namespaces = options.links == Links::Namespaces;
+        let founders = &known.founders;
+        if founders
+            .iter()
+            .any(|founder| founder.peer_listen.ip().is_loopback() == in_namespaces)
+        {
+            return Err(LocalError::invalid(format!(
+                "{} belongs to a cluster {} network namespaces, and its logs hold the addresses: \
+                 start it that way again, or use another directory",
+                layout::path(dir).display(),
+                if in_namespaces { "without" } else { "in" },
+            )));
+        }
+    }
+    if options.links != Links::Direct
+        && known.as_ref().is_some_and(|known| !known.joined.is_empty())
+    {
+        return Err(LocalError::invalid(format!(
+            "replicas have joined the cluster of {}, and only direct links reach them",
+            layout::path(dir).display()
+        )));
+    }
+    let founders = known.as_ref().map(|known| known.founders.clone());
+    let (reservations, network) = reserve(options, founders, options.replicas)?;
+    let mut reservations: BTreeMap<NodeId, Reservation> = (1..).zip(reservations).collect();
+    let known = match known {
+        Some(known) => {
+            reservations.retain(|id, _| !known.removed.contains(id));
+            let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
+            let pairs = take_known(options, joined)?;
+            let joined = known.joined.keys().copied();
+            reservations.extend(joined.zip(on_loopback(pairs, Vec::new())));
+            known
+        }
+        None => {
+            let known = Known {
+                founders: reservations.values().map(Reservation::addresses).collect(),
+                ..Known::default()
+            };
+            layout::store(dir, &known)?;
+            known
+        }
+    };
+    Ok(Assigned {
+        reservations: reservations.into_iter().collect(),
+        network,
+        known,
+    })
+}
+
+/// Reserves the addresses of the `founders`, or new ones for so many `replicas`.
+fn reserve(
+    options: &LocalOptions,
+    founders: Option<Vec<Addresses>>,
+    replicas: usize,
+) -> Result<(Vec<Reservation>, Option<Network>), LocalError> {
+    if options.links == Links::Namespaces {
+        let (network, addresses) = Network::lease(founders, replicas)?;
+        let reservations = addresses.into_iter().map(|addresses| Reservation {
+            listen: addresses.listen,
+            peer: addresses.peer_listen,
+            peer_listen: addresses.peer_listen,
+            _leases: Vec::new(),
+        });
+        Ok((reservations.collect(), Some(network)))
+    } else {
+        let pairs = match founders {
+            Some(founders) => take_known(options, (1..).zip(&founders))?,
+            None => ports::take_pairs(options.base_port, replicas)?,
+        };
+        let behind_proxies = match options.links {
+            Links::Faulty { .. } => ports::take_inner(options.base_port, replicas)?,
+            Links::Direct | Links::Namespaces => Vec::new(),
+        };
+        Ok((on_loopback(pairs, behind_proxies), None))
+    }
+}
+
+fn on_loopback(pairs: Vec<PortPair>, behind_proxies: Vec<PortLease>) -> Vec<Reservation> {
+    let mut behind_proxies = behind_proxies.into_iter();
+    let reservations = pairs.into_iter();
+    reservations
+        .map(|pair| Reservation::of_pair(pair, behind_proxies.next()))
+        .collect()
+}
+
+fn take_known<'a>(
+    options: &LocalOptions,
+    known: impl Iterator<Item = (NodeId, &'a Addresses)>,
+) -> Result<Vec<PortPair>, LocalError> {
+    let take = |(id, known): (NodeId, &Addresses)| {
+        ports::take_exactly(known.listen, known.peer_listen).map_err(|taken| {
+            LocalError::unavailable(format!(
+                "replica {id} needs its address {taken} again (see {}), but that is taken: by this \
+                 cluster, which already runs, by another cluster or by another program",
+                layout::path(&options.data_dir).display()
+            ))
+        })
+    };
+    known.map(take).collect()
+}
