@@ -5,6 +5,9 @@ use std::fmt;
 /// The significant digits of a measurement without an interval.
 const DIGITS: i32 = 3;
 
+/// From here on, a value has more than [`DIGITS`] only if its interval is narrower than the last of them.
+const LARGE: f64 = 1_000.0;
+
 /// A number with its precision.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Number {
@@ -43,12 +46,21 @@ impl Number {
 
     /// Returns a value and the ends of its interval with equal precision: the second significant
     /// digit of half the interval's width. (JCGM 100:2008, 7.2.6: an uncertainty has at most two
-    /// significant digits, and the estimate is rounded to be consistent with it.) If the interval
+    /// significant digits, and the estimate is rounded to be consistent with it.) A [`LARGE`] value
+    /// drops that second digit if it would be its fourth, so that the rates in a column look alike. If the interval
     /// has no width, the value has three significant digits.
     pub(crate) fn with_interval(value: f64, low: f64, high: f64) -> [Self; 3] {
         let half = (high - low) / 2.0;
         let decimals = if half > 0.0 && half.is_finite() {
-            decimals(half, 2)
+            let (fine, coarse) = (
+                decimals(half, 2),
+                decimals(half, 1).max(decimals(value, DIGITS)),
+            );
+            if value.abs() < LARGE {
+                fine
+            } else {
+                fine.min(coarse)
+            }
         } else {
             decimals(value, DIGITS)
         };
@@ -180,7 +192,8 @@ mod tests {
     #[test]
     fn the_interval_determines_the_precision() {
         for (value, low, high, text) in [
-            (19_234.0, 18_310.0, 20_158.0, ["19,230", "18,310", "20,160"]),
+            (19_234.0, 18_310.0, 20_158.0, ["19,200", "18,300", "20,200"]),
+            (19_234.0, 19_190.0, 19_280.0, ["19,230", "19,190", "19,280"]),
             (0.7123, 0.6801, 0.7421, ["0.712", "0.680", "0.742"]),
             (3.3, 3.299, 3.301, ["3.3000", "3.2990", "3.3010"]),
             (

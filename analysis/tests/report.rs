@@ -12,6 +12,7 @@ mod fixtures;
 mod shards;
 mod stress;
 mod sweeps;
+mod systems;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -457,7 +458,7 @@ fn the_share_of_null_uses_trials_that_count_on_both_sides() {
     }
     let none = report::write(copy.path()).unwrap();
     assert_eq!(share(&none), "⚠ –");
-    let expected = "; ⚠ no trial counts for both it and null.";
+    let expected = "; ⚠ no trial counts for both it and the baseline.";
     assert!(none.terminal.contains(expected), "{}", none.terminal);
 }
 

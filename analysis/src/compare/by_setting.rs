@@ -1,7 +1,6 @@
 //! Pairs the configurations that differ in one setting.
 
 use telegraft_loadgen::results::RunRow;
-use telegraft_loadgen::suite::System;
 
 use super::disturbed::Disturbed;
 use super::pairs::{
@@ -10,8 +9,10 @@ use super::pairs::{
 use super::setting::Setting;
 use super::trial;
 use crate::groups::pairing::Pairs;
+use crate::groups::settings::NOTHING;
 use crate::input::data::Data;
 use crate::input::run::Run;
+use crate::input::system::{asked_for_same_reads, is_baseline};
 use crate::number::plain;
 
 /// The settings that have a column in `runs.csv`.
@@ -28,9 +29,6 @@ const COLUMNS: [Setting; 11] = [
     Setting::Rtt,
     Setting::SyncTime,
 ];
-
-/// The value in `runs.csv` of a setting that does not apply, such as the mailbox of `etcd`.
-const NOT_APPLICABLE: &str = "-";
 
 /// Pairs each configuration with every base that differs from it only in `setting`. Bases are the
 /// configurations that found no base before them, in the order of [`Setting::rank`]. Also returns
@@ -84,7 +82,10 @@ fn pair(
             format!("{}, {values}", system(from))
         }
     };
-    let distinction = distinction(from, all, Some(setting));
+    // One configuration of a system may be the partner of several of another system.
+    let [of_base, of_one] = [from, to].map(|row| distinction(row, all, Some(setting)));
+    let is_finer = setting == Setting::System && of_one.len() > of_base.len();
+    let distinction = if is_finer { of_one } else { of_base };
     let mut pair = Pair {
         system: system + &distinction,
         names: Some(names(from, to, setting, &distinction)),
@@ -138,7 +139,7 @@ fn names(from: &RunRow, to: &RunRow, setting: Setting, distinction: &str) -> Nam
 
 /// Whether two configurations differ in `setting`, in no other setting of `runs.csv`, and were
 /// measured with the same machine and build. When systems are compared, settings that apply to only one
-/// of them may differ.
+/// of them may differ, and so may the consistency that they give to the same reads.
 fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
     let (Some(a), Some(b)) = (&one.row, &other.row) else {
         return false;
@@ -150,13 +151,16 @@ fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bo
         return one.is_same(other);
     }
     let by_system = setting == Setting::System;
-    // Null has neither peers nor a disk.
-    let with_null = by_system && (a.system == System::Null || b.system == System::Null);
+    // The baseline has neither peers nor a disk.
+    let with_baseline = by_system && (is_baseline(a) || is_baseline(b));
     let same = |which: Setting| {
+        if which == Setting::Consistency && by_system && asked_for_same_reads(a, b) {
+            return true;
+        }
         let values = [a, b].map(|row| which.value(row));
         let is_none = |value: &String| match which {
-            Setting::Replicas | Setting::Rtt | Setting::SyncTime => with_null,
-            _ => by_system && value == NOT_APPLICABLE,
+            Setting::Replicas | Setting::Rtt | Setting::SyncTime => with_baseline,
+            _ => by_system && value == NOTHING,
         };
         which == setting || values[0] == values[1] || values.iter().any(is_none)
     };
@@ -166,7 +170,7 @@ fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bo
         // Measured durations differ in their last digits, so they are compared as printed.
         let times = (row.warmup_s, plain(row.duration_s));
         let network = [row.jitter_us, row.bandwidth_bytes_per_s];
-        let network = network.map(|condition| condition.filter(|_| !with_null).unwrap_or(0));
+        let network = network.map(|condition| condition.filter(|_| !with_baseline).unwrap_or(0));
         let client_rtt = row.client_rtt_us.unwrap_or(0);
         (load, connections, times, network, client_rtt)
     };

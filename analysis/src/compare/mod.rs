@@ -91,7 +91,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             let lettered = twins
                 .iter()
                 .map(|[a, b]| [(letters[0], *a), (letters[1], *b)]);
-            comparison.warnings.extend(pairs::length_warnings(lettered));
+            comparison.warnings.extend(pairs::twin_warnings(lettered));
             (twins.iter().map(|[a, b]| a.with(b)).collect(), unpaired)
         }
         (Side::Foreign(one), Side::Foreign(other)) if one.is_like(other) => {
@@ -145,6 +145,8 @@ pub fn by(
     if pairs.iter().any(|pair| pair.directories_differ) {
         comparison.warnings.push(differs::DIRECTORIES.to_owned());
     }
+    let mut delays = pairs.iter().filter_map(|pair| pair.delay_warning.clone());
+    comparison.warnings.extend(delays.next());
     comparison.take_notes(&pairs, unpaired, data);
     Ok(comparison)
 }

@@ -7,9 +7,9 @@ use crate::groups::group::counted;
 use crate::groups::settings::{Settings, WARM_UP, settings};
 use crate::input::data::Data;
 use crate::input::run::Run;
+use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
 use crate::number::plain;
 use telegraft_loadgen::results::RunRow;
-use telegraft_loadgen::suite::System;
 
 /// A configuration and its valid trials. Without any, it remains, so that the comparison can name it.
 #[derive(Clone, Debug)]
@@ -39,8 +39,8 @@ pub(super) struct Pair {
     pub(super) system: String,
     /// The names of the sides if they depend on the pair.
     pub(super) names: Option<Names>,
-    /// Whether both sides are `null`, which measures the machine and the load generator.
-    pub(super) is_null: bool,
+    /// Whether both sides are the baseline, which measures the machine and the load generator.
+    pub(super) is_baseline: bool,
     /// The trials of each side.
     pub(super) sides: [Vec<Trial>; 2],
     /// Whether trials with the same index are partners ([`crate::groups::pairing`]).
@@ -49,6 +49,8 @@ pub(super) struct Pair {
     pub(super) disturbed: Disturbed,
     /// Whether the trials of the two sides come from different directories.
     pub(super) directories_differ: bool,
+    /// See [`Configuration::delay_warning`].
+    pub(super) delay_warning: Option<String>,
 }
 
 /// The words for the sides of a pair in a sentence like "`subject` is faster `condition` than
@@ -89,15 +91,28 @@ impl Configuration {
         self.row.as_ref().map(|row| row.config_hash.as_str())
     }
 
-    fn is_null(&self) -> bool {
+    fn is_baseline(&self) -> bool {
         let row = self.row.as_ref();
-        row.is_some_and(|row| row.system == System::Null)
+        row.is_some_and(is_baseline)
     }
 
-    /// Whether two directories measured the same configuration: equal hash, workload, system and
-    /// replicas.
+    fn delay_by(&self) -> Option<&str> {
+        delay_by(self.row.as_ref()?)
+    }
+
+    /// Warns if the delays of two configurations come from different mechanisms.
+    pub(super) fn delay_warning(&self, other: &Configuration) -> Option<String> {
+        let (one, other) = (self.delay_by()?, other.delay_by()?);
+        (one != other).then(|| {
+            format!("delays by {one} are compared with delays by {other}, which may explain a difference")
+        })
+    }
+
+    /// Whether two directories measured the same configuration: equal hash, workload, system,
+    /// replicas and mechanism of delays.
     pub(super) fn is_same(&self, other: &Configuration) -> bool {
         other.hash() == self.hash()
+            && other.delay_by() == self.delay_by()
             && other.workload == self.workload
             && other.row.as_ref().map(system) == self.row.as_ref().map(system)
     }
@@ -108,11 +123,12 @@ impl Configuration {
             workload: self.workload.clone(),
             system: self.system.clone(),
             names: None,
-            is_null: self.is_null(),
+            is_baseline: self.is_baseline(),
             sides: [self.all(), other.all()],
             is_paired: false,
             disturbed: Disturbed::default(),
             directories_differ: true,
+            delay_warning: self.delay_warning(other),
         }
     }
 
@@ -123,27 +139,27 @@ impl Configuration {
         Some(format!("{duration} s after a warm-up of {warmup} s"))
     }
 
-    /// Whether `runs.csv` shows no difference but the length of the trials. The hash includes the
-    /// length, so it cannot tell whether the workloads' files are equal.
-    fn differs_only_in_length(&self, other: &Configuration) -> bool {
+    /// Whether `runs.csv` shows no difference but the length of the trials or the mechanism of delays.
+    /// The hash includes the length, so it cannot tell whether the workloads' files are equal.
+    fn differs_only_in_method(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
         };
         let same = |(one, other): (_, (&str, String))| one == other || other.0 == WARM_UP;
         (&a.workload, system(a)) == (&b.workload, system(b))
-            && self.length() != other.length()
+            && (self.length() != other.length() || delays_differ(a, b))
             && settings(a).into_iter().zip(settings(b)).all(same)
     }
 
     /// Returns the index of the same configuration in `others`. Without one, a configuration with
-    /// trials of another length will do, unless there is a choice among `others` or `own_side`.
+    /// trials of another length or delays of another mechanism will do, unless there is a choice among `others` or `own_side`.
     pub(super) fn twin(
         &self,
         own_side: &[Configuration],
         others: &[&Configuration],
     ) -> Option<usize> {
         let similar =
-            |a: &Configuration, b: &Configuration| a.is_same(b) || a.differs_only_in_length(b);
+            |a: &Configuration, b: &Configuration| a.is_same(b) || a.differs_only_in_method(b);
         let only_similar = || {
             let mut found = (0..others.len()).filter(|at| similar(self, others[*at]));
             let at = found.next()?;
@@ -155,19 +171,24 @@ impl Configuration {
     }
 }
 
-/// Warns about twins whose trials differ in length. Each configuration comes with its side's letter.
-pub(super) fn length_warnings<'a>(
+/// Warns about twins whose trials differ in length, or whose delays differ in their mechanism.
+/// Each configuration comes with its side's letter.
+pub(super) fn twin_warnings<'a>(
     twins: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
     for [(a, one), (b, other)] in twins.filter(|[(_, one), (_, other)]| !one.is_same(other)) {
         let [of_a, of_b] = [one, other].map(|side| side.length().unwrap_or_default());
-        let warning = format!(
-            "trials of different lengths are compared, which may explain a difference: {of_a} \
+        let lengths = (of_a != of_b).then(|| {
+            format!(
+                "trials of different lengths are compared, which may explain a difference: {of_a} \
              ({a}), {of_b} ({b}); a changed file of a workload goes unnoticed then"
-        );
-        if !warnings.contains(&warning) {
-            warnings.push(warning);
+            )
+        });
+        for warning in lengths.into_iter().chain(one.delay_warning(other)) {
+            if !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
         }
     }
     warnings
@@ -201,7 +222,7 @@ pub(super) fn configurations_by_machine_and_build(
 /// Groups runs with the same hash, workload, system, replicas, machine and build into configurations.
 ///
 /// The configurations are sorted by workload in order of appearance, then by system and replicas,
-/// with `null` last.
+/// with the baseline last.
 fn grouped(
     data: &Data,
     machine_and_build: impl Fn(&Run) -> usize,
@@ -217,6 +238,7 @@ fn grouped(
                         && other.workload == row.workload
                         && other.system == row.system
                         && other.replicas == row.replicas
+                        && delay_by(other) == delay_by(row)
                         && (!by_part || configuration_name(other) == configuration_name(row))
                 })
         };
@@ -270,7 +292,7 @@ fn grouped(
     found.sort_by_key(|one| {
         let workload = workloads.iter().position(|name| *name == one.workload);
         let row = one.row.as_ref();
-        let system = row.map(|row| (row.system == System::Null, row.system.clone(), row.replicas));
+        let system = row.map(|row| (is_baseline(row), row.system.clone(), row.replicas));
         (workload, system)
     });
     found
@@ -317,6 +339,7 @@ pub(super) fn distinction(
             text += &format!(", {name} {value}");
         }
     }
+    text += &delay_label(row, others.iter().map(|(other, _)| *other));
     let other_hash = |(other, _): &&RowWithSettings<'_>| other.config_hash != row.config_hash;
     if text.is_empty() && except.is_none() && others.iter().any(other_hash) {
         text = format!(", configuration {}", row.config_hash);
@@ -384,7 +407,7 @@ pub(super) fn each_with_each(a: &[Configuration], b: &[Configuration]) -> Vec<Pa
     let of = |one: &Configuration, other: &Configuration| Pair {
         workload: arrow(&one.workload, &other.workload),
         system: arrow(&one.system, &other.system),
-        is_null: false,
+        is_baseline: false,
         ..one.with(other)
     };
     a.iter()
@@ -417,11 +440,12 @@ pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String
         workload: one.workload.clone(),
         system: one.system.clone(),
         names: None,
-        is_null: false,
+        is_baseline: false,
         sides: [half(one, 1), half(one, 0)],
         is_paired: false,
         disturbed: one.disturbed.clone(),
         directories_differ: false,
+        delay_warning: None,
     };
     let names = alone.into_iter().map(Configuration::name).collect();
     (several.into_iter().map(pair).collect(), names)

@@ -13,8 +13,8 @@ pub(super) struct MetricRow {
     pub(super) pair: usize,
     /// [`Pair::names`].
     pub(super) names: Option<Names>,
-    /// [`Pair::is_null`].
-    pub(super) is_null: bool,
+    /// [`Pair::is_baseline`].
+    pub(super) is_baseline: bool,
     /// Whether the row covers all operations of its workload.
     pub(super) is_total: bool,
     pub(super) workload: String,
@@ -131,7 +131,7 @@ fn row(pair: &Pair, op: &str, metric: Metric, sides: [Sample; 2], noise: f64) ->
     MetricRow {
         pair: 0,
         names: pair.names.clone(),
-        is_null: pair.is_null,
+        is_baseline: pair.is_baseline,
         is_total: false,
         workload: pair.workload.clone(),
         system: pair.system.clone(),
@@ -305,10 +305,11 @@ mod tests {
             vec![vec![reading]; 5]
         };
         let pair = Pair {
+            delay_warning: None,
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,
-            is_null: false,
+            is_baseline: false,
             sides: [side(a_us), side(b_us)],
             is_paired: false,
             disturbed: Disturbed::default(),

@@ -15,8 +15,8 @@ pub enum Setting {
     Consistency,
     /// Whether writes are synced to disk.
     Durability,
-    /// The system under test. Every cluster is compared with `null`, which has no replicas and no
-    /// log.
+    /// The system under test. Every cluster is compared with the baseline, which has no
+    /// replicas and no log.
     System,
     /// The number of replicas.
     Replicas,

@@ -153,7 +153,7 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
         let members = || one.members().map(|(side, member)| (LETTERS[side], member));
         members().zip(members().skip(1)).map(<[_; 2]>::from)
     });
-    comparison.warnings.extend(pairs::length_warnings(steps));
+    comparison.warnings.extend(pairs::twin_warnings(steps));
 
     let mut pairs = Vec::new();
     let mut pair_of = Vec::new();

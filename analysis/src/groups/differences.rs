@@ -1,9 +1,12 @@
 //! Finds configurations that differ in few settings.
 
 use crate::groups::group::Group;
+use crate::groups::settings::NOTHING;
+use crate::input::system::{asked_for_same_reads, delays_differ};
 
 /// Returns the settings in which two groups differ, with both values. None if workload, system,
-/// number of replicas, machine or build differ, because such groups are not compared.
+/// number of replicas, machine or build differ, or the mechanisms of their
+/// delays, because such groups are not compared.
 pub(crate) fn differing(
     one: &Group<'_>,
     other: &Group<'_>,
@@ -12,7 +15,7 @@ pub(crate) fn differing(
     let (own, others) = (one.any(), other.any());
     let same_system = (&own.workload, &own.system, own.replicas)
         == (&others.workload, &others.system, others.replicas);
-    (same_place && same_system).then(|| changed(one, other))
+    (same_place && same_system && !delays_differ(own, others)).then(|| changed(one, other))
 }
 
 /// Whether two groups are equal except for the number of replicas.
@@ -21,6 +24,23 @@ pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
     one.runs[0].machine_and_build == other.runs[0].machine_and_build
         && (&own.workload, &own.system) == (&others.workload, &others.system)
         && one.settings == other.settings
+        && !delays_differ(own, others)
+}
+
+/// Whether two clusters did the same under the same conditions, on different systems.
+pub(crate) fn same_but_system(one: &Group<'_>, other: &Group<'_>) -> bool {
+    let (own, others) = (one.any(), other.any());
+    let follows_from_system = |(name, one, other): &(&str, String, String)| {
+        (*name == "consistency" && asked_for_same_reads(own, others))
+            || one == NOTHING
+            || other == NOTHING
+    };
+    own.system != others.system
+        && one.is_baseline() == other.is_baseline()
+        && one.runs[0].machine_and_build == other.runs[0].machine_and_build
+        && (&own.workload, own.replicas) == (&others.workload, others.replicas)
+        && !delays_differ(own, others)
+        && changed(one, other).iter().all(follows_from_system)
 }
 
 fn changed(one: &Group<'_>, other: &Group<'_>) -> Vec<(&'static str, String, String)> {

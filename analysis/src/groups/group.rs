@@ -16,6 +16,7 @@ use super::settings::{ARRIVAL, CLIENTS, CLOSED, Settings, setting_text, settings
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{ConfigurationKey, Run, missed};
+use crate::input::system::{delay_label, is_baseline};
 use crate::stats::MIN_TRIALS;
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
@@ -61,8 +62,8 @@ impl<'a> Group<'a> {
         self.runs[0].any()
     }
 
-    pub(crate) fn is_null(&self) -> bool {
-        self.any().system == System::Null
+    pub(crate) fn is_baseline(&self) -> bool {
+        is_baseline(self.any())
     }
 
     /// Whether operations are due at their own times, so that the rate is given.
@@ -299,7 +300,7 @@ impl Pooled {
 }
 
 /// Groups all runs by configuration. The workloads keep their order. Within a workload, the systems
-/// are sorted by name and replicas, with `null` last.
+/// are sorted by name and replicas, with the baseline last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let mut groups: Vec<Group<'_>> = Vec::new();
     let mut places: HashMap<ConfigurationKey<'_>, usize> = HashMap::new();
@@ -319,7 +320,7 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     groups.sort_by_key(|group| {
         let row = group.any();
         let workload = workloads.get(row.workload.as_str());
-        (workload, group.is_null(), &row.system, row.replicas)
+        (workload, group.is_baseline(), &row.system, row.replicas)
     });
     groups
 }
@@ -352,6 +353,8 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                     label += &format!(", {}", setting_text(name, value));
                 }
             }
+            let rows = similar.iter().map(|other| groups[*other].any());
+            label += &delay_label(groups[*at].any(), rows);
             if elsewhere {
                 let machine_and_build = groups[*at].runs[0].machine_and_build;
                 label += &format!(", in {}", data.sources[machine_and_build].name);
@@ -364,8 +367,11 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
     }
 }
 
-/// Returns the group of the null system under the same load.
-pub(crate) fn null_of<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Option<&'g Group<'a>> {
+/// Returns the group of the baseline under the same load.
+pub(crate) fn baseline_of<'g, 'a>(
+    group: &Group<'_>,
+    groups: &'g [Group<'a>],
+) -> Option<&'g Group<'a>> {
     type Load<'r> = (
         &'r str,
         &'r OrOther<ArrivalModel>,
@@ -386,15 +392,15 @@ pub(crate) fn null_of<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Opt
     }
     groups
         .iter()
-        .filter(|other| other.is_null() && !group.is_null())
+        .filter(|other| other.is_baseline() && !group.is_baseline())
         .filter(|other| other.runs[0].machine_and_build == group.runs[0].machine_and_build)
         .find(|other| load(other.any()) == load(group.any()))
 }
 
-/// Returns the null system's group whose throughput is the upper limit for a group. Only closed
+/// Returns the baseline's group whose throughput is the upper limit for a group. Only closed
 /// loops have one.
 pub(crate) fn ceiling<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Option<&'g Group<'a>> {
     (group.any().arrival == CLOSED)
-        .then(|| null_of(group, groups))
+        .then(|| baseline_of(group, groups))
         .flatten()
 }

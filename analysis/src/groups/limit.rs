@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::results::RunVerdict;
-use telegraft_loadgen::suite::System;
+use telegraft_loadgen::results::{Promise, RunVerdict};
 
 use crate::groups::settings::CLOSED;
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
+use crate::input::system::is_baseline;
 
 /// A resource that can limit a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +53,8 @@ pub(crate) enum Limit {
     Nothing,
 }
 
-/// Returns what limited a run. `None` if its files do not say how much was used, because an earlier version wrote them.
+/// Returns what limited a run. `None` if its files do not say how much was used, because an earlier version wrote them
+/// or because the system has no metrics of its disk.
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.any();
     let generator = row.generator_busy?;
@@ -71,10 +72,11 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let mut much = used
         .into_iter()
         .filter(|(resource, share)| *share >= resource.much());
-    Some(match much.next() {
-        Some((resource, share)) => Limit::By(resource, share.min(1.0)),
-        None => Limit::Nothing,
-    })
+    let knows_disk = is_baseline(row) || row.promises().has(Promise::Metrics);
+    match much.next() {
+        Some((resource, share)) => Some(Limit::By(resource, share.min(1.0))),
+        None => knows_disk.then_some(Limit::Nothing),
+    }
 }
 
 /// Returns the share of the time for which each disk of a majority synced the log, at least.
@@ -98,7 +100,7 @@ fn network(run: &Run) -> f64 {
     let Some(row) = run.row(SEND).or(run.row(ALL)) else {
         return 0.0;
     };
-    let has_peers = row.system == System::Telegraft && row.replicas > 1;
+    let has_peers = row.replicas > 1;
     let peers = row.rtt_us.filter(|_| has_peers).unwrap_or(0);
     let added_us = peers + row.client_rtt_us.unwrap_or(0);
     row.response_mean_us
@@ -107,7 +109,7 @@ fn network(run: &Run) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_loadgen::results::{ArrivalModel, RunRow};
+    use telegraft_loadgen::results::{ArrivalModel, Promises, RunRow};
 
     use super::*;
 
@@ -117,6 +119,7 @@ mod tests {
             verdict: RunVerdict::Valid.into(),
             duration_s: 10.0,
             replicas: 3,
+            promises: Some(Promises::of(&[Promise::Stores, Promise::Metrics])),
             response_mean_us: Some(100.0),
             generator_busy: Some(generator_busy),
             machine_busy: Some(machine_busy),
@@ -134,6 +137,13 @@ mod tests {
         let mut stolen = run(0.1, 0.4);
         stolen.rows[0].machine_stolen = Some(0.5);
         assert_eq!(limit(&stolen), by(Resource::Processor, 0.9));
+    }
+
+    #[test]
+    fn without_metrics_the_disk_may_have_been_the_limit() {
+        let mut idle = run(0.1, 0.4);
+        idle.rows[0].promises = Some(Promises::of(&[Promise::Stores]));
+        assert_eq!(limit(&idle), None);
     }
 
     #[test]

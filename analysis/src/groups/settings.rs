@@ -24,6 +24,9 @@ pub(crate) const ADDED_CLIENT_RTT: &str = "added client rtt";
 /// The value of such a setting without a condition.
 pub(crate) const NO_CONDITION: &str = "none";
 
+/// The value of a setting that the system does not have, such as the mailbox of the baseline.
+pub(crate) const NOTHING: &str = "-";
+
 /// The name of the setting for the time before measuring begins.
 pub(crate) const WARM_UP: &str = "warm-up (s)";
 

@@ -5,6 +5,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `op.rs`, `cluster.rs`, `timeline.rs` | what is kept of the large files |
+//! | `system.rs` | what a row says about its system |
 //! | `run.rs`, `stress.rs` | one run, and the verdict of a stress run |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
 //! | `read.rs` | reading one directory |
@@ -19,6 +20,7 @@ pub(crate) mod op;
 pub(crate) mod run;
 pub(crate) mod shards;
 pub(crate) mod stress;
+pub(crate) mod system;
 pub(crate) mod timeline;
 
 mod completeness;

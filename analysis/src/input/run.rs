@@ -10,6 +10,7 @@ use telegraft_loadgen::suite::System;
 
 use crate::input::cluster::Cluster;
 use crate::input::op::{ALL, Op};
+use crate::input::system::{delay_by, is_baseline};
 use crate::input::timeline::Timeline;
 
 /// Precedes the missing rows and shards in a verdict.
@@ -48,8 +49,15 @@ pub(crate) struct Run {
 }
 
 /// What is equal in all trials of a configuration: workload, system, replicas, the hash of all
-/// settings, and machine and build.
-pub(crate) type ConfigurationKey<'a> = (&'a str, &'a OrOther<System>, usize, &'a str, usize);
+/// settings, what made the delay, and machine and build.
+pub(crate) type ConfigurationKey<'a> = (
+    &'a str,
+    &'a OrOther<System>,
+    usize,
+    &'a str,
+    Option<&'a str>,
+    usize,
+);
 
 impl Run {
     /// Returns a run with these rows, at least one, and nothing else.
@@ -78,6 +86,7 @@ impl Run {
             &row.system,
             row.replicas,
             &row.config_hash,
+            delay_by(row),
             self.machine_and_build,
         )
     }
@@ -116,8 +125,7 @@ impl Run {
 
     /// Whether it measured a cluster whose replicas can be audited.
     pub(crate) fn has_replicas_to_audit(&self) -> bool {
-        let system = self.any().system.known();
-        !system.is_some_and(|system| system == System::Null || system.is_other())
+        !is_baseline(self.any())
     }
 
     /// Whether there was an audit and it found nothing wrong.

@@ -57,7 +57,7 @@ pub(super) fn percentiles_input() -> Percentiles {
             8e-4,
             true,
         ),
-        ("null", Colour::Null, 1.4, 0.8, 4e-6, false),
+        ("null", Colour::Baseline, 1.4, 0.8, 4e-6, false),
     ];
     Percentiles {
         heading: heading(

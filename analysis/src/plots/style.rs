@@ -15,8 +15,8 @@ pub(crate) enum Colour {
     Hue(usize),
     /// A system with replicas, by the rank of their number. More replicas have a stronger colour.
     Shade(usize),
-    /// The system `null`.
-    Null,
+    /// The baseline, which stores nothing.
+    Baseline,
 }
 
 /// The number of hues.
@@ -86,7 +86,7 @@ impl Role {
             Role::Paper => "paper".to_owned(),
             Role::Data(Colour::Hue(at)) => format!("s{}", at % HUES + 1),
             Role::Data(Colour::Shade(at)) => format!("r{}", at % SHADES + 1),
-            Role::Data(Colour::Null) => "null".to_owned(),
+            Role::Data(Colour::Baseline) => "null".to_owned(),
         }
     }
 
@@ -99,7 +99,7 @@ impl Role {
             Role::Paper => "#ffffff",
             Role::Data(Colour::Hue(at)) => LIGHT_HUES[at % HUES],
             Role::Data(Colour::Shade(at)) => LIGHT_SHADES[at % SHADES],
-            Role::Data(Colour::Null) => "#666666",
+            Role::Data(Colour::Baseline) => "#666666",
         }
     }
 
@@ -112,7 +112,7 @@ impl Role {
             Role::Paper => "#161616",
             Role::Data(Colour::Hue(at)) => DARK_HUES[at % HUES],
             Role::Data(Colour::Shade(at)) => DARK_SHADES[at % SHADES],
-            Role::Data(Colour::Null) => "#9a9a9a",
+            Role::Data(Colour::Baseline) => "#9a9a9a",
         }
     }
 
@@ -127,7 +127,7 @@ impl Colour {
     fn all() -> impl Iterator<Item = Colour> {
         let hues = (0..HUES).map(Colour::Hue);
         let shades = (0..SHADES).map(Colour::Shade);
-        hues.chain(shades).chain([Colour::Null])
+        hues.chain(shades).chain([Colour::Baseline])
     }
 
     /// Returns the same colour with the smallest index.
@@ -135,7 +135,7 @@ impl Colour {
         match self {
             Colour::Hue(at) => Colour::Hue(at % HUES),
             Colour::Shade(at) => Colour::Shade(at % SHADES),
-            Colour::Null => Colour::Null,
+            Colour::Baseline => Colour::Baseline,
         }
     }
 
@@ -143,7 +143,7 @@ impl Colour {
     fn marker(self) -> usize {
         match self.plain() {
             Colour::Hue(at) | Colour::Shade(at) => at,
-            Colour::Null => SHAPES.len() - 1,
+            Colour::Baseline => SHAPES.len() - 1,
         }
     }
 }
@@ -348,7 +348,7 @@ mod tests {
         let hues = [0, 1, 2].map(Colour::Hue);
         let shades = [0, 1, 2, 3].map(Colour::Shade);
         for colours in [&hues[..], &shades[..]] {
-            let colours = [colours, &[Colour::Null]].concat();
+            let colours = [colours, &[Colour::Baseline]].concat();
             for (at, one) in colours.iter().enumerate() {
                 for other in &colours[..at] {
                     for colour in [Role::light, Role::dark] {
@@ -368,7 +368,7 @@ mod tests {
     #[test]
     fn series_differ_without_colour() {
         let colours = [1, 1, 1, 2, 0, 1].map(Colour::Shade);
-        let looks = looks(colours.into_iter().chain([Colour::Null]));
+        let looks = looks(colours.into_iter().chain([Colour::Baseline]));
         for (at, one) in looks.iter().enumerate() {
             for other in &looks[..at] {
                 let differ = (one.line.dash, one.shape) != (other.line.dash, other.shape);

@@ -315,7 +315,7 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
         } else {
             End::Right
         };
-        let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
+        let paint = Paint::from(Role::Data(Colour::Baseline)).dashed(REFERENCE_DASH);
         panel.level(value, label, paint, end);
         above = y;
     }

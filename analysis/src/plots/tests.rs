@@ -335,7 +335,7 @@ fn colour() -> impl Strategy<Value = Colour> {
     prop_oneof![
         any::<usize>().prop_map(Colour::Hue),
         any::<usize>().prop_map(Colour::Shade),
-        Just(Colour::Null),
+        Just(Colour::Baseline),
     ]
 }
 

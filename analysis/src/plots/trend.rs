@@ -1,13 +1,13 @@
 //! Plots how throughput and response times change over several measurements, relative to the first.
 
-use super::canvas::{Canvas, line};
-use super::legend::{Legend, MOST_SERIES, of_series};
+use super::canvas::{Canvas, WIDTH, line};
+use super::legend::{Legend, of_series};
 use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
 use super::style::{Colour, Look, looks};
 use super::sweep::DrawnEstimate;
-use super::text::{SIZE, list, sane, three_digits, width};
-use super::{Heading, Plot};
+use super::text::{SIZE, float, list, sane, three_digits, width};
+use super::{Heading, MOST_LINES, Plot};
 
 /// The input.
 #[derive(Clone, Debug, Default)]
@@ -15,7 +15,7 @@ pub(crate) struct TrendPlot {
     pub(crate) heading: Heading,
     /// The measurements in order of time.
     pub(crate) measurements: Vec<Measurement>,
-    /// One line per configuration. Only the first ten are drawn.
+    /// One line per configuration. More than [`MOST_LINES`] get several rows of small panels.
     pub(crate) series: Vec<Series>,
 }
 
@@ -39,13 +39,20 @@ pub(crate) struct Series {
 /// Returns the changes that a panel shows.
 type Changes = fn(&Series) -> &[Option<DrawnEstimate>];
 
-/// The panels with the names of their vertical axes.
-const PANELS: [(&str, Changes); 2] = [
-    ("change in operations/s (%), more is better", |series| {
-        &series.throughput_percent
-    }),
+/// The panels with the names of their vertical axes: the whole one, and one for a small panel.
+const PANELS: [([&str; 2], Changes); 2] = [
     (
-        "change of p99 response time (%), less is better",
+        [
+            "change in operations/s (%), more is better",
+            "change in operations/s (%)",
+        ],
+        |series| &series.throughput_percent,
+    ),
+    (
+        [
+            "change of p99 response time (%), less is better",
+            "change of p99 (%)",
+        ],
         |series| &series.p99_percent,
     ),
 ];
@@ -53,62 +60,90 @@ const PANELS: [(&str, Changes); 2] = [
 /// The height of a panel.
 const HEIGHT: f64 = 190.0;
 
+/// The height of a panel if the series need several legends.
+const SMALL_HEIGHT: f64 = 130.0;
+
+/// The most series. More would not fit on a few screens.
+const MOST_SERIES: usize = 8 * MOST_LINES;
+
 /// Draws the plot. A panel without any change is left out.
 pub(crate) fn draw(input: &TrendPlot) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
     let known = |changes: &Changes| points(shown, *changes).next().is_some();
-    let mut panels: Vec<(&str, Changes)> = PANELS.into_iter().filter(|(_, of)| known(of)).collect();
+    let mut panels: Vec<_> = PANELS.into_iter().filter(|(_, of)| known(of)).collect();
     if panels.is_empty() {
         panels.push(PANELS[0]);
     }
-    let scales: Vec<Scale> = panels
-        .iter()
-        .map(|(_, of)| {
-            let ends = points(shown, *of).flat_map(|point| {
-                let (low, high) = interval(point).unwrap_or((point.value, point.value));
-                [low, point.value, high]
-            });
-            Scale::linear(ends, 5)
-        })
-        .collect();
-    let looks = looks((0..shown.len()).map(Colour::Hue));
-    let labels = input.series.iter().map(|series| &*series.label);
-    let legend = Legend::new(of_series(labels, &looks));
-    let every = Frame::beside(&scales.iter().collect::<Vec<_>>(), 0.0, 0.0);
-    let x = across(&input.measurements, every.right - every.left);
-
-    let mut top = legend.height + HEAD + 4.0;
-    let mut frames = Vec::new();
-    for _ in &panels {
-        frames.push(Frame {
-            top,
-            bottom: top + HEIGHT,
-            ..every
+    let scale = |(_, of): &(_, Changes)| {
+        let ends = points(shown, *of).flat_map(|point| {
+            let (low, high) = interval(point).unwrap_or((point.value, point.value));
+            [low, point.value, high]
         });
-        top += HEIGHT + FOOT + HEAD + 8.0;
-    }
-    let bottom = frames.last().map_or(top, |frame| frame.bottom);
-    let canvas = Canvas::new(bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
-    let last = panels.len() - 1;
-    for (nth, (((name, of), frame), y)) in panels.iter().zip(frames).zip(scales).enumerate() {
-        let panel = Panel::new(&canvas, frame, x.clone(), y);
-        panel.axes(
-            (nth == last).then_some("measurements in order of time"),
-            name,
-        );
-        for (at, (series, look)) in shown.iter().zip(&looks).enumerate() {
-            draw_series(&panel, of(series), *look, (at, shown.len()));
+        Scale::linear(ends, 5)
+    };
+    let scales: Vec<Scale> = panels.iter().map(scale).collect();
+
+    // Each part of the series has its own legend and panels. Small panels stand side by side.
+    let is_small = shown.len() > MOST_LINES;
+    let (columns, high) = if is_small {
+        (panels.len(), SMALL_HEIGHT)
+    } else {
+        (1, HEIGHT)
+    };
+    let parts = shown.len().div_ceil(MOST_LINES).max(1);
+    let mut parts: Vec<&[Series]> = shown.chunks(shown.len().div_ceil(parts).max(1)).collect();
+    parts.resize(parts.len().max(1), &[]);
+    let looks = looks((0..MOST_LINES).map(Colour::Hue));
+    let legend =
+        |part: &&[Series]| Legend::new(of_series(part.iter().map(|it| &*it.label), &looks));
+    let legends: Vec<Legend> = parts.iter().map(legend).collect();
+    let row_height = HEAD + high + FOOT + 8.0;
+    let rows = panels.len() / columns;
+    let part_height =
+        |legend: &Legend| legend.height + float(rows) * row_height - 4.0 + NAMED_FOOT - FOOT;
+    let canvas = Canvas::new(legends.iter().map(part_height).sum());
+    let mut part_top = 0.0;
+    for (part, legend) in parts.iter().zip(&legends) {
+        legend.draw(&canvas, part_top + 2.0);
+        for (nth, ((names, of), y)) in panels.iter().zip(&scales).enumerate() {
+            let top = part_top + legend.height + HEAD + 4.0 + float(nth / columns) * row_height;
+            let [edge, end] =
+                [0, 1].map(|side| float(nth % columns + side) * WIDTH / float(columns));
+            let frame = Frame::column(
+                &scales.iter().collect::<Vec<_>>(),
+                top,
+                top + high,
+                edge,
+                end,
+            );
+            let x = across(&input.measurements, frame.right - frame.left);
+            let panel = Panel::new(&canvas, frame, x, y.clone());
+            let x_name = (nth / columns + 1 == rows).then_some(if is_small {
+                "in order of time"
+            } else {
+                "measurements in order of time"
+            });
+            panel.axes(x_name, names[usize::from(is_small)]);
+            for (at, (series, look)) in part.iter().zip(&looks).enumerate() {
+                draw_series(&panel, of(series), *look, (at, part.len()));
+            }
+            if points(part, *of).next().is_none() {
+                panel.empty();
+            }
         }
-        if !known(of) {
-            panel.empty();
-        }
+        part_top += part_height(legend);
     }
     let any =
         |is: fn(DrawnEstimate) -> bool| PANELS.iter().any(|(_, of)| points(shown, *of).any(is));
     let mut caption = vec!["Changes are relative to the first measurement.".to_owned()];
     if any(|point| interval(point).is_some()) {
         caption.push("Bars are 95 % intervals.".to_owned());
+    }
+    if input.series.len() > MOST_SERIES {
+        caption.push(format!(
+            "The plot has the first {MOST_SERIES} of {} configurations.",
+            input.series.len()
+        ));
     }
     input.heading.plot(canvas, alt(input, shown), &caption)
 }
@@ -168,7 +203,7 @@ fn draw_series(
     let places = (0..u32::try_from(changes.len()).unwrap_or(u32::MAX)).map(f64::from);
     let changes = places.zip(changes.iter().map(|change| drawable(*change)));
     // Series are drawn next to each other, so that equal intervals do not overlap.
-    #[allow(clippy::cast_precision_loss, reason = "there are ten series at most")]
+    #[allow(clippy::cast_precision_loss, reason = "a panel has few series")]
     let aside = (nth as f64 - (of as f64 - 1.0) / 2.0) * 3.0;
     let at = |x: f64, y: f64| {
         let (x, y) = panel.at(x, y);
@@ -296,7 +331,16 @@ mod tests {
     #[test]
     fn every_input_can_be_drawn() {
         let many = draw(&input("", 12));
-        assert!(texts(&many).contains(&"… and 2 more".to_owned()));
+        let count = |start: &str| {
+            texts(&many)
+                .iter()
+                .filter(|it| it.starts_with(start))
+                .count()
+        };
+        assert_eq!(
+            [count("workload "), count("change"), count("…")],
+            [12, 4, 0]
+        );
         assert!(many.alt.contains("operations/s −11.0 %"), "{}", many.alt);
         let mut open = input("", 1);
         open.series[0].throughput_percent = vec![None; 4];
@@ -306,9 +350,9 @@ mod tests {
                 .filter(|text| text.starts_with("change"));
             names.collect::<Vec<String>>()
         };
-        assert_eq!(names(&draw(&open)), [PANELS[1].0]);
+        assert_eq!(names(&draw(&open)), [PANELS[1].0[0]]);
         let empty = draw(&TrendPlot::default());
-        assert_eq!(names(&empty), [PANELS[0].0]);
+        assert_eq!(names(&empty), [PANELS[0].0[0]]);
         assert!(texts(&empty).contains(&"no data".to_owned()));
     }
 }

@@ -4,8 +4,10 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
+use super::lists::{distinct, listed};
 use super::table::{Cell, MARK};
 use crate::groups::group::Group;
+use crate::input::run::Run;
 
 /// The result of a configuration's audits, which compare what each replica holds with what was
 /// acknowledged.
@@ -66,4 +68,14 @@ impl Serialize for Audit {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
+}
+
+/// Names the systems whose audits read only some replicas, if the runs have other systems too.
+pub(super) fn systems_audited_in_part<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
+    let audited: Vec<&Run> = runs.filter(|run| run.audited()).collect();
+    let name = |run: &&Run| run.any().system.to_string();
+    let in_part = audited.iter().filter(|run| run.audited_in_part().is_some());
+    let in_part = distinct(in_part.map(name));
+    let has_others = audited.iter().any(|run| !in_part.contains(&name(run)));
+    (has_others && !in_part.is_empty()).then(|| listed(&in_part, "and"))
 }

@@ -21,24 +21,26 @@ pub(super) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
     Colour::Hue(at.unwrap_or(workloads.len()))
 }
 
-/// Returns the colour of a group's system: that of its number of replicas, or that of `null`.
+/// Returns the colour of a group's system: that of its number of replicas, or that of the baseline.
 pub(super) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
-    if group.is_null() {
-        return Colour::Null;
+    if group.is_baseline() {
+        return Colour::Baseline;
     }
-    let systems = context.groups.iter().filter(|other| !other.is_null());
+    let systems = context.groups.iter().filter(|other| !other.is_baseline());
     let replicas: BTreeSet<usize> = systems.map(|other| other.any().replicas).collect();
     Colour::Shade(replicas.range(..group.any().replicas).count())
 }
 
 /// Gives the lines of a panel a hue each if some would share a colour, or if the plot `is_split` into panels,
-/// whose shades may be close. The first `null` stays grey.
+/// whose shades may be close. The first baseline stays grey.
 pub(super) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_split: bool) {
     let mut colours: Vec<&mut Colour> = colours.collect();
     if !is_split && distinct(&colours).len() == colours.len() {
         return;
     }
-    let null = colours.iter().position(|colour| **colour == Colour::Null);
+    let null = colours
+        .iter()
+        .position(|colour| **colour == Colour::Baseline);
     for (nth, colour) in colours.iter_mut().enumerate() {
         if Some(nth) != null {
             **colour = Colour::Hue(nth);

@@ -15,9 +15,9 @@ use super::varied::Varied;
 use super::{
     design, figures, not_counted, original, over_time, reproduce, runs, sweep_figures, threats,
 };
-use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::run::Run;
+use crate::input::system::has_proxies;
 
 /// Returns the main results as sentences.
 pub(super) fn findings(context: &Context<'_>, summary: &Summary) -> Vec<Text> {
@@ -73,14 +73,19 @@ fn title(data: &Data) -> String {
 /// The method of `telegraft bench`.
 const FRESH: &str = "\
 Each run starts a fresh cluster of real processes, creates the users and rooms of its workload, and puts \
-load on it: first for the warm-up, then for the measured time. An audit then compares what every replica \
-holds with what was acknowledged.";
+load on it: first for the warm-up, then for the measured time. An audit then compares what the replicas \
+hold with what was acknowledged.";
 
 /// The method of `telegraft load`.
 const STANDING: &str = "\
 These runs put load on a cluster that was already running: first for the warm-up, then for the measured \
 time. An audit then compared what the replicas hold with what was acknowledged, as far as it could reach \
 them. The result files do not say where the cluster ran and how it kept its logs.";
+
+/// How systems that are compared get their delays.
+const PROXIES: &str = "\
+In runs with an added round trip, proxies between the replicas hold the bytes back. They are the same for every \
+system, and they use the same processors as the replicas.";
 
 /// The method of `telegraft stress`.
 const STRESSED: &str = "\
@@ -93,7 +98,7 @@ every room is read from every replica, and the record is checked. Rates and late
 those of a cluster under faults.";
 
 /// How the numbers are computed.
-const METHOD: [&str; 4] = [
+const METHOD: [&str; 3] = [
     "*Response time* counts from the moment when an operation was due, *service time* from the moment when \
      a connection took it up. In a closed loop, a client's next operation is due as soon as its last one is \
      answered, so the two are equal. In an open loop, operations are due at their own times, however long \
@@ -109,10 +114,12 @@ const METHOD: [&str; 4] = [
      (throughput, p50, p99), so it asks for a little more than an interval without \"no difference\". A trial is \
      *disturbed* if the host of a virtual machine took more than a tenth of the processors' time. It is left out, in \
      ratios with its partner, as long as half of the trials and at least three remain.",
-    "`null` is the same HTTP server without consensus and log. It parses the same requests and sends answers \
-     of the same size, so its throughput is the ceiling that HTTP and the load generator set on this \
-     machine.",
 ];
+
+/// Follows the name of the baseline.
+const BASELINE: &str = "is the same HTTP server without consensus and log. It parses the same requests and sends answers \
+     of the same size, so its throughput is the ceiling that HTTP and the load generator set on this \
+     machine.";
 
 /// Composes the whole report: the summary, a section for each question, and how all was measured.
 pub(super) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
@@ -233,6 +240,7 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
     let mut failover = Section::new("failover", "How long do writes fail after a fault?");
     failover.answer(answer(Question::Failover));
     failover.list(failover::findings(context));
+    failover.figures(failover::figure(context).into_iter().collect());
     failover.table(failover::table(context));
 
     let mut growth = Section::new("growth", "What does a large log cost?");
@@ -279,11 +287,15 @@ fn experiments(context: &Context<'_>) -> Section {
     if stressed || !context.data.stress.is_empty() {
         section.paragraph(Text::parse(STRESSED));
     }
-    let null = context.groups.iter().any(Group::is_null);
     for text in METHOD {
-        if null || !text.starts_with("`null`") {
-            section.paragraph(Text::parse(text));
-        }
+        section.paragraph(Text::parse(text));
+    }
+    if let Some(baseline) = context.groups.iter().find(|group| group.is_baseline()) {
+        let name = &baseline.any().system;
+        section.paragraph(Text::parse(&format!("The baseline `{name}` {BASELINE}")));
+    }
+    if runs.iter().any(|run| has_proxies(run.any())) {
+        section.paragraph(Text::plain(PROXIES));
     }
     section.table(design::configurations(context));
     section.table(runs::directories(context.data));

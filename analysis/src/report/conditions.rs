@@ -4,13 +4,11 @@ use telegraft_loadgen::results::Environment;
 
 use super::lists::listed;
 use super::text::one_line;
-use crate::groups::settings::{CONDITIONS, NO_CONDITION, settings};
+use crate::groups::settings::{CONDITIONS, NO_CONDITION, NOTHING, settings};
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
+use crate::input::system::has_proxies;
 use crate::number::sig3;
-
-/// The value of a setting that does not apply, such as the mailbox of `null`.
-pub(super) const NOTHING: &str = "-";
 
 /// Returns the conditions under which `runs` were measured: the settings and the machine.
 pub(super) fn conditions(data: &Data, runs: &[&Run]) -> String {
@@ -38,6 +36,9 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
         if !value.is_empty() && (value != NO_CONDITION || !CONDITIONS.contains(&name)) {
             parts.push(format!("{name} {value}"));
         }
+    }
+    if runs.iter().any(|run| has_proxies(run.any())) {
+        parts.push("delays by proxies".to_owned());
     }
     // If the cluster was started elsewhere, the generator's disk does not matter.
     let fresh = |at: usize| runs.iter().any(|run| run.source == at && !run.standing());

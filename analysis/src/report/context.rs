@@ -1,6 +1,6 @@
 //! The data that all parts of a report are made from.
 
-use telegraft_loadgen::suite::{System, Workload};
+use telegraft_loadgen::suite::Workload;
 
 use super::cells::why_not;
 use super::conditions::conditions;
@@ -12,6 +12,7 @@ use super::varied::{Varied, varied};
 use crate::groups::group::{Group, groups};
 use crate::input::data::Data;
 use crate::input::run::Run;
+use crate::input::system::is_default;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -161,24 +162,21 @@ impl<'a> Context<'a> {
         self.groups.iter().map(Group::disturbed_left_out).sum()
     }
 
-    /// Returns the configuration of each workload that the findings describe: Telegraft with the
+    /// Returns the configuration of each workload that the findings describe: the default system with the
     /// usual number of replicas, if it was measured. Stress runs have none, because they do not
     /// measure what a workload can reach.
     pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
         let mut workloads: Vec<&str> = Vec::new();
         let mut found: Vec<&Group<'_>> = Vec::new();
-        let compared = |group: &&Group<'_>| !group.is_null() && !group.is_stress();
+        let compared = |group: &&Group<'_>| !group.is_baseline() && !group.is_stress();
         for group in self.groups.iter().filter(compared) {
             let workload = group.any().workload.as_str();
             if workloads.contains(&workload) {
                 continue;
             }
             workloads.push(workload);
-            let of_workload = |g: &&&Group<'_>| g.any().workload == workload && !g.is_null();
-            let rank = |g: &Group<'_>| {
-                let (row, ours) = (g.any(), g.any().system == System::Telegraft);
-                (!ours, row.replicas != USUAL_REPLICAS)
-            };
+            let of_workload = |g: &&&Group<'_>| g.any().workload == workload && !g.is_baseline();
+            let rank = |g: &Group<'_>| (!is_default(g.any()), g.any().replicas != USUAL_REPLICAS);
             // The first one of equal rank.
             let all: Vec<&Group<'_>> = self.groups.iter().collect();
             found.extend(

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use telegraft_loadgen::results::Environment;
 
-use super::conditions::{NOTHING, each_once, processor};
+use super::conditions::{each_once, processor};
 use super::context::Context;
-use super::lists::listed;
+use super::lists::{distinct, listed};
 use super::table::{Cell, Column, Table};
 use super::text::Text;
 use crate::groups::settings::{
-    ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CONDITIONS, NO_CONDITION, SYNC_TIME,
-    settings,
+    ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CONDITIONS, NO_CONDITION, NOTHING,
+    SYNC_TIME, settings,
 };
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
@@ -101,7 +101,7 @@ pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
     let runs = &context.data.runs;
     let of_trial = |trial| -> Vec<_> {
         let runs = runs.iter().filter(|run| run.any().trial == trial);
-        runs.map(Run::configuration).collect()
+        distinct(runs.map(Run::configuration))
     };
     let first = of_trial(1);
     let last_trial = runs.iter().map(|run| run.any().trial).max()?;

@@ -1,12 +1,11 @@
 //! Distributes the curves of a plot over panels, so that no panel has too many lines.
 
-use telegraft_loadgen::suite::System;
-
 use super::colours;
 use super::context::Context;
 use super::lists::distinct;
 use super::setting::Setting;
 use crate::groups::group::Group;
+use crate::input::system::is_default;
 use crate::plots::{Colour, MOST_LINES};
 
 /// The most lines that differ in several ways. Their legend takes longer to read.
@@ -31,7 +30,7 @@ impl Facet {
     fn needs_words(self, context: &Context<'_>, group: &Group<'_>) -> bool {
         match self {
             Facet::Workload | Facet::Of(Setting::Replicas) => true,
-            Facet::Of(Setting::System) => group.any().system != System::Telegraft,
+            Facet::Of(Setting::System) => !is_default(group.any()),
             Facet::Of(setting) => context.named(group).contains(&setting),
         }
     }
@@ -90,16 +89,16 @@ impl<'c, 'a> Facets<'c, 'a> {
         self.distinguishing(&self.of_lines, group)
     }
 
-    /// Returns the label of the null system's line.
-    pub(super) fn ceiling(&self, null: &Group<'_>) -> String {
+    /// Returns the label of the baseline's line.
+    pub(super) fn ceiling(&self, baseline: &Group<'_>) -> String {
         let mut facets = self.of_lines.clone();
         facets.retain(|facet| match facet {
             Facet::Workload => true,
             Facet::Of(setting) => setting.is_load() || *setting == Setting::ClientRtt,
         });
-        match self.needed(&facets, null).as_str() {
-            "" => System::Null.to_string(),
-            words => format!("{}, {words}", System::Null),
+        match self.needed(&facets, baseline).as_str() {
+            "" => baseline.any().system.to_string(),
+            words => format!("{}, {words}", baseline.any().system),
         }
     }
 

@@ -9,6 +9,7 @@ use super::text::Text;
 use crate::groups::group::{Group, pooled};
 use crate::input::op::ALL;
 use crate::input::run::{Run, missed, sum};
+use crate::input::system::is_default;
 use crate::number::{Number, spread};
 
 /// The published results, with their sources.
@@ -100,7 +101,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut table = Table::new("original", Text::parse(CAPTION), &columns);
     for target in TARGETS {
         let name = format!("{PREFIX}{target}");
-        let of_target = |g: &&Group<'_>| g.any().workload == name && !g.is_null();
+        let of_target = |g: &&Group<'_>| g.any().workload == name && !g.is_baseline();
         let mut shown_replicas: Option<usize> = None;
         for group in context.groups.iter().filter(of_target) {
             let replicas = group.any().replicas;
@@ -118,7 +119,11 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             }
             let runs: Vec<&Run> = group.valid().collect();
             let mark = if runs.is_empty() { "⚠ " } else { "" };
-            let who = format!("{mark}here{}", group.label);
+            let who = if is_default(group.any()) {
+                format!("{mark}here{}", group.label)
+            } else {
+                format!("{mark}here, {}{}", group.any().system, group.label)
+            };
             table.row(row(&name, replicas, &who, ours(group, &runs)));
             let left_out = group.runs.iter().filter(|run| !run.valid());
             let notes = left_out.map(|run| format!("{MARK} {}: {}", run.name, why_not(run)));

@@ -3,12 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::results::EventKind;
+use telegraft_loadgen::results::{EventKind, Promise};
 
 use super::cells::{count_f64, heading, latency_in_plot, marked};
 use super::colours;
 use super::context::Context;
 use super::document::Figure;
+use super::results::failover::election_timeout;
+use super::text::Text;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
@@ -114,9 +116,19 @@ pub(super) fn timelines(context: &Context<'_>) -> Vec<Figure> {
             series: series.collect(),
             marks: marks(run),
         };
-        let what = "Second by second, from when measuring began, with faults and changes of leader \
-                    (which are seen up to a second late).";
-        figures.push(Figure::from_plot(plots::timeline::draw(&input), what));
+        // Only a system with metrics tells who leads in each second.
+        let what = if run.any().promises().has(Promise::Metrics) {
+            "Second by second, from when measuring began, with faults and changes of leader \
+             (which are seen up to a second late)."
+        } else {
+            "Second by second, from when measuring began, with faults."
+        };
+        let mut figure = Figure::from_plot(plots::timeline::draw(&input), what);
+        if let Some(timeout) = election_timeout(run.any()).filter(|_| run.has_faults()) {
+            let text = format!(" {}: {timeout}.", run.any().system);
+            figure.caption = figure.caption.then(Text::plain(text));
+        }
+        figures.push(figure);
     }
     figures
 }

@@ -2,11 +2,12 @@
 
 use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::{Operation, OrOther};
-use telegraft_loadgen::suite::{System, Workload};
+use telegraft_loadgen::suite::Workload;
 
 use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
+use crate::input::system::is_default;
 use crate::number::plain;
 use crate::report::context::Context;
 use crate::report::lists::listed;
@@ -43,7 +44,7 @@ pub(crate) fn replicas(group: &Group<'_>) -> String {
         "replicas"
     };
     let replicas = format!("{} {noun}", number(row.replicas));
-    match (row.replicas, row.system == System::Telegraft) {
+    match (row.replicas, is_default(row)) {
         (0, _) => row.system.to_string(),
         (_, true) => replicas,
         (_, false) => format!("{replicas} of {}", row.system),

@@ -6,10 +6,10 @@ use serde::Serialize;
 use telegraft_loadgen::results::{LogStorage, RunRow};
 
 use super::cells::{count_f64, ms};
-use super::conditions::NOTHING;
 use crate::groups::settings::{
-    ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CLOSED, NO_CONDITION, SYNC_TIME,
+    ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CLOSED, NO_CONDITION, NOTHING, SYNC_TIME,
 };
+use crate::input::system::has_only_local_reads;
 use crate::number::plain;
 
 /// The clients of the built-in closed loops.
@@ -163,6 +163,7 @@ impl Setting {
             },
             Setting::SyncTime => time(row.sync_time_us),
             Setting::ClientRtt => time(row.client_rtt_us),
+            Setting::Consistency if has_only_local_reads(row) => None,
             Setting::Consistency => word(row.consistency.as_str()),
             Setting::Targets => word(row.targets.as_str()),
             Setting::Durability => word(row.durability.as_str()),

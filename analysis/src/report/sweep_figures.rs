@@ -32,9 +32,12 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
             .count()
             > 1
     });
-    // Faults would hide the effect of the number of replicas.
-    if varied.setting == Setting::Replicas {
-        curves.retain(|curve| !curve[0].runs.iter().any(|run| run.has_faults()));
+    // Faults would hide the effect of the number of replicas, and the usual response times of systems.
+    let is_calm = |curve: &Curve<'_, '_>| !curve[0].runs.iter().any(|run| run.has_faults());
+    if varied.setting == Setting::Replicas
+        || (varied.setting == Setting::System && curves.iter().any(is_calm))
+    {
+        curves.retain(is_calm);
     }
     // Short curves cross a sweep of another setting, whose plot shows their points.
     let longest = curves.iter().map(Vec::len).max().unwrap_or(0);
@@ -91,7 +94,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
         let mut quantities = Vec::new();
         for title in self.titles() {
             let mut quantity = self.quantity(&title, "successful operations/s", throughput);
-            // The ceiling is that of Telegraft's HTTP server, which other systems do not use.
+            // The ceiling is that of one HTTP server, which not all systems use.
             if self.setting != Setting::System {
                 self.add_ceilings(&mut quantity);
             }
@@ -155,40 +158,42 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
         }
     }
 
-    /// Adds the null system to a panel: as a series if the setting changes its load, and otherwise as a level.
+    /// Adds the baseline to a panel: as a series if the setting changes its load, and otherwise as a level.
     fn add_ceilings(&mut self, quantity: &mut Quantity) {
         let context = self.context;
         let mut lines: Vec<(String, Curve<'c, 'a>)> = Vec::new();
         for curve in self.curves_in(&quantity.title) {
-            let nulls = curve.iter().filter_map(|it| ceiling(it, &context.groups));
-            let mut nulls: Curve<'c, 'a> = nulls.collect();
-            nulls.dedup_by(|one, other| std::ptr::eq(*one, *other));
-            let label = nulls.first().map(|null| self.facets.ceiling(null));
+            let baselines = curve.iter().filter_map(|it| ceiling(it, &context.groups));
+            let mut baselines: Curve<'c, 'a> = baselines.collect();
+            baselines.dedup_by(|one, other| std::ptr::eq(*one, *other));
+            let label = baselines
+                .first()
+                .map(|baseline| self.facets.ceiling(baseline));
             let label = label.filter(|label| lines.iter().all(|(known, _)| known != label));
-            lines.extend(label.map(|label| (label, nulls)));
+            lines.extend(label.map(|label| (label, baselines)));
         }
         if lines.len() > MOST_CEILINGS {
             return;
         }
-        for (label, nulls) in lines {
+        for (label, baselines) in lines {
             if !self.setting.is_load() && self.setting != Setting::ClientRtt {
-                if let sweep::PointValue::Known(value) = throughput(nulls[0]).value {
+                if let sweep::PointValue::Known(value) = throughput(baselines[0]).value {
                     quantity.ceilings.push(Ceiling { label, value });
                 }
                 continue;
             }
             let known = self.series.iter().position(|(known, _)| *known == label);
             let at = known.unwrap_or_else(|| {
-                self.series.push((label, Colour::Null));
+                self.series.push((label, Colour::Baseline));
                 self.series.len() - 1
             });
-            let point = |null: &&Group<'_>| Point {
-                place: self.place(null),
-                value: throughput(null).value,
+            let point = |baseline: &&Group<'_>| Point {
+                place: self.place(baseline),
+                value: throughput(baseline).value,
                 trials: Vec::new(),
             };
             quantity.points.resize(self.series.len(), Vec::new());
-            quantity.points[at] = nulls.iter().map(point).collect();
+            quantity.points[at] = baselines.iter().map(point).collect();
         }
     }
 

@@ -3,17 +3,17 @@
 use super::cells::{has_many_invalid, warning};
 use super::context::Context;
 use super::design::turns;
-use super::lists::distinct;
+use super::lists::{distinct, listed};
 use super::results::slos;
 use super::text::Text;
 use crate::groups::group::Group;
 use crate::groups::pairing::{Pairs, pairs};
 use crate::input::run::{MUCH_STOLEN, Run};
+use crate::input::system::is_baseline;
 use crate::number::{count, plain, sig3};
 use crate::stats::MIN_TRIALS;
 use telegraft_loadgen::jobs::stress::FaultKind;
-use telegraft_loadgen::results::LogStorage;
-use telegraft_loadgen::suite::System;
+use telegraft_loadgen::results::{LogStorage, Promise};
 
 /// The duration from which on the load generator checks whether a run was steady.
 pub(super) const STEADY_FROM_S: f64 = 20.0;
@@ -152,13 +152,7 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
     found.extend(young(context));
     found.extend(machine_and_build(context));
     if !stress_alone(context) {
-        found.push(Text::plain(
-        "The audit compares what every replica holds after the load with what was acknowledged, and the \
-         digests of the replicas with each other. During the load, clients check that reads contain what \
-         was acknowledged before they began, except for local reads, which may be stale. The order of all \
-         operations in time is not checked, and a run without faults says nothing about faults. For both, \
-         use `telegraft stress`.",
-    ));
+        found.push(audit(context));
     }
     found.extend(stress(context));
     if context.data.runs.iter().any(|run| run.cluster.is_some()) {
@@ -181,6 +175,37 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
         ));
     }
     found
+}
+
+/// Says what the audit does not show.
+fn audit(context: &Context<'_>) -> Text {
+    let clusters = context
+        .data
+        .runs
+        .iter()
+        .map(Run::any)
+        .filter(|row| !is_baseline(row));
+    let (with, without): (Vec<_>, Vec<_>) =
+        clusters.partition(|row| row.promises().has(Promise::Metrics));
+    let compares = if without.is_empty() {
+        "what every replica holds after the load with what was acknowledged, and the digests of the replicas with each other".to_owned()
+    } else {
+        let names = distinct(with.iter().map(|row| row.system.to_string()));
+        let digests = match names.as_slice() {
+            [] => String::new(),
+            names => format!(
+                ". It compares the digests of replicas only for {}",
+                listed(names, "and")
+            ),
+        };
+        format!("what it reads back after the load with what was acknowledged{digests}")
+    };
+    Text::plain(format!(
+        "The audit compares {compares}. During the load, clients check that reads contain what \
+         was acknowledged before they began, except for local reads, which may be stale. The order of all \
+         operations in time is not checked, and a run without faults says nothing about faults. For both, \
+         use `telegraft stress`."
+    ))
 }
 
 /// Whether all runs are stress runs.
@@ -289,7 +314,7 @@ fn spread(context: &Context<'_>) -> Option<Text> {
 /// Reports the largest share of processor time that the generator used.
 fn generator(context: &Context<'_>) -> Option<Text> {
     let mut most: Option<(f64, &Run)> = None;
-    let ours = |run: &&Run| run.valid() && run.any().system != System::Null && !run.standing();
+    let ours = |run: &&Run| run.valid() && !is_baseline(run.any()) && !run.standing();
     for run in context.data.runs.iter().filter(ours) {
         let row = run.any();
         let all = row.generator_cpu_cores + row.cluster_cpu_cores;

@@ -92,7 +92,7 @@ fn names(rows: &[Row]) -> Vec<String> {
 
 fn name(row: &Row) -> String {
     let mut name = String::new();
-    if row.system != System::Telegraft.to_string() {
+    if row.system != System::default().to_string() {
         name += &letters(&row.system);
     }
     name += &match row.replicas {

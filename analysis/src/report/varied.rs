@@ -2,10 +2,10 @@
 
 use std::cmp::{Ordering, Reverse};
 
-use telegraft_loadgen::suite::System;
-
 use super::setting::{Setting, SettingValue};
+use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;
+use crate::input::system::{delays_differ, is_default};
 
 /// A setting counts as swept if it varies among at least one in so many configurations. Below that, it
 /// is a side question of a larger suite.
@@ -24,8 +24,9 @@ pub(crate) struct Varied {
 /// Returns the settings with several values. The swept ones come first: the systems, then the settings with
 /// the most values, and the replicas last, because nearly every suite varies them.
 pub(super) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
-    let only_null = groups.iter().all(Group::is_null);
-    let is_compared = |at: &usize| !groups[*at].is_stress() && groups[*at].is_null() == only_null;
+    let only_baseline = groups.iter().all(Group::is_baseline);
+    let is_compared =
+        |at: &usize| !groups[*at].is_stress() && groups[*at].is_baseline() == only_baseline;
     let compared: Vec<usize> = (0..groups.len()).filter(is_compared).collect();
     let values: Vec<Values> = groups.iter().map(values).collect();
     let mut found: Vec<Varied> = Vec::new();
@@ -74,17 +75,18 @@ fn curves(
         (run.machine_and_build, &row.workload, &row.arrival)
     };
     let similar = |one: usize, other: usize| {
+        if by_system {
+            return same_but_system(&groups[one], &groups[other]);
+        }
         let mut pairs = values[one].iter().zip(&values[other]).enumerate();
         frame(one) == frame(other)
-            && pairs.all(|(at, (one, other))| {
-                // Other systems lack some of Telegraft's settings.
-                at == nth || one == other || (by_system && (one.is_none() || other.is_none()))
-            })
+            && !delays_differ(groups[one].any(), groups[other].any())
+            && pairs.all(|(at, (one, other))| at == nth || one == other)
     };
     let mut compared = compared.to_vec();
     compared.retain(|at| values[*at][nth].is_some());
-    // The curves follow the order of Telegraft's configurations, and begin with them.
-    compared.sort_by_key(|at| groups[*at].any().system != System::Telegraft);
+    // The curves follow the order of the default system's configurations, and begin with them.
+    compared.sort_by_key(|at| !is_default(groups[*at].any()));
     let mut curves: Vec<Vec<usize>> = Vec::new();
     for at in compared {
         match curves.iter_mut().find(|curve| similar(curve[0], at)) {

@@ -84,14 +84,14 @@ impl Comparison {
         text + &self.others(&others) + "."
     }
 
-    /// Returns the rows of each configuration. `null` is left out, because it says something about the
+    /// Returns the rows of each configuration. The baseline is left out, because it says something about the
     /// machine only; unless there is nothing else.
     fn groups(&self) -> Vec<ConfigurationRows<'_>> {
-        let only_null = self.rows.iter().all(|row| row.is_null);
+        let only_baseline = self.rows.iter().all(|row| row.is_baseline);
         let rows: Vec<&MetricRow> = self
             .rows
             .iter()
-            .filter(|row| only_null || !row.is_null)
+            .filter(|row| only_baseline || !row.is_baseline)
             .collect();
         rows.chunk_by(|one, other| one.pair == other.pair)
             .map(|rows| ConfigurationRows {
@@ -329,7 +329,7 @@ impl Comparison {
 
     /// Whether the rows have different systems, so that a workload alone does not identify them.
     fn several_systems(&self) -> bool {
-        let mut systems = self.rows.iter().filter(|row| !row.is_null);
+        let mut systems = self.rows.iter().filter(|row| !row.is_baseline);
         let first = systems.next().map(|row| &row.system);
         systems.any(|row| Some(&row.system) != first)
     }

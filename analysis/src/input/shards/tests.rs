@@ -46,7 +46,7 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
         config_hash: "00ff".to_owned(),
         suite: "default".to_owned(),
         workload: "send".to_owned(),
-        system: System::Telegraft.into(),
+        system: System::default().into(),
         replicas: 3,
         durability: LogStorage::Fsync.into(),
         consistency: ReadConsistency::Linearizable.into(),

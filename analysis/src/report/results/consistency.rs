@@ -4,6 +4,7 @@ use crate::groups::group::Group;
 use crate::input::cluster::{OverSeconds, ReplicaTotals};
 use crate::input::op::SEND;
 use crate::input::run::Run;
+use crate::report::audit::{Audit, systems_audited_in_part};
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, MARK, Table};
@@ -37,8 +38,10 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         }));
     }
     if let Some((read, replicas)) = in_part.iter().min() {
+        let of =
+            systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         found.push(Text::plain(format!(
-            "{MARK} {} {} audited in part: every acknowledged message is on the replicas that the audit \
+            "{MARK} {} {}{of} audited in part: every acknowledged message is on the replicas that the audit \
              read, which were {read} of {replicas}.",
             in_part.len(),
             plural(in_part.len())
@@ -87,7 +90,7 @@ fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     context
         .groups
         .iter()
-        .filter(|group| !group.is_null() && !group.is_stress())
+        .filter(|group| !group.is_baseline() && !group.is_stress())
         .filter(is_sampled)
         .collect()
 }
@@ -125,7 +128,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(&group.any().workload),
             cells::system(group),
-            Cell::Of(audited as u64, group.runs.len() as u64),
+            match Audit::of(group) {
+                Audit::Skipped => Audit::Skipped.cell(),
+                _ => Cell::Of(audited as u64, group.runs.len() as u64),
+            },
             if clusters.is_empty() {
                 Cell::Unknown
             } else {

@@ -1,10 +1,19 @@
 //! The time without successful writes after a fault.
 
+use telegraft_loadgen::results::RunRow;
+
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::number::sig3;
-use crate::report::cells::{self, estimate, estimate_text};
-use crate::report::context::Context;
+use crate::number::{Number, count, sig3};
+use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
+use crate::report::cells::{self, estimate, estimate_text, heading, rounded};
+use crate::report::context::{Context, USUAL_REPLICAS};
+use crate::report::document::Figure;
+use crate::report::facets::Facets;
+use crate::report::lists::{distinct, listed};
+use crate::report::phrases::{ended, replicas, verb_ending};
+use crate::report::results::systems::side_by_side;
+use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
@@ -13,12 +22,19 @@ const CAPTION: &str = "\
 The longest time without a successful write after a fault, until the next fault or the end of \
 the run. If writes never succeeded again, the real time is longer.";
 
-const COLUMNS: [Column; 6] = [
+/// Follows the caption if the results have these columns.
+const TIMEOUTS: &str = " \
+*Election timeout*: how long a replica waits without a leader before it starts an election. *Attempt limit*: how \
+long a client waits for an answer before it tries again.";
+
+const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("failover_ms", "typical trial", "ms"),
     Column::interval("failover_95_ms", "95 % interval", "ms"),
     Column::interval("failover_trials_ms", "least–greatest", "ms"),
+    Column::interval("election_timeout_ms", "election timeout", "ms"),
+    Column::number("attempt_limit_ms", "attempt limit", "ms"),
     Column::text("trials", "trials"),
 ];
 
@@ -30,21 +46,31 @@ fn by_trial(group: &Group<'_>) -> Vec<f64> {
 }
 
 /// Returns the longest time without a successful write, in milliseconds, for the typical trial.
-pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
+fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     stats::typical(&by_trial(group))
 }
 
-/// The configurations with faults.
-fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+/// Returns the shortest and the longest election timeout, in milliseconds.
+fn election_ms(row: &RunRow) -> Option<[Number; 2]> {
+    Some([row.election_min_ms?, row.election_max_ms?].map(Number::count))
+}
+
+/// For example `election timeout 300–600 ms`.
+pub(crate) fn election_timeout(row: &RunRow) -> Option<String> {
+    let [least, most] = election_ms(row)?;
+    Some(format!("election timeout {least}–{most} ms"))
+}
+
+/// The configurations with faults. Those that differ only in the system form a set.
+fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let has_failover = |run: &&Run| run.rows.iter().any(|row| row.failover_ms.is_some());
     let groups = context.groups.iter();
-    groups
-        .filter(|group| group.runs.iter().any(has_failover))
-        .collect()
+    let groups = groups.filter(|group| group.runs.iter().any(has_failover));
+    side_by_side(&groups.collect::<Vec<_>>())
 }
 
 /// Describes the faults as far as the files name them, for example `kill of the leader`.
-pub(crate) fn faults(group: &Group<'_>) -> String {
+fn faults(group: &Group<'_>) -> String {
     let mut known: Vec<String> = Vec::new();
     for event in group.valid().flat_map(|run| &run.events) {
         // Events that end a fault have no detail.
@@ -58,14 +84,16 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
     }
     match known.as_slice() {
         [] => "a fault".to_owned(),
-        known => crate::report::lists::listed(known, "or"),
+        known => listed(known, "or"),
     }
 }
 
 /// Fail-over times of the configurations with faults.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let all = with_faults(context);
-    let mut table = context.table("failover", CAPTION, &all, &COLUMNS);
+    let all = with_faults(context).concat();
+    let has_timeouts = all.iter().any(|group| election_ms(group.any()).is_some());
+    let caption = [CAPTION, if has_timeouts { TIMEOUTS } else { "" }].concat();
+    let mut table = context.table("failover", &caption, &all, &COLUMNS);
     for group in all {
         let by_trial = by_trial(group);
         let [typical, interval] = estimate(stats::typical(&by_trial));
@@ -75,6 +103,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             typical,
             interval,
             cells::range(&by_trial),
+            election_ms(group.any())
+                .map_or(Cell::Unknown, |[least, most]| Cell::Interval(least, most)),
+            group
+                .any()
+                .attempt_limit_ms
+                .map_or(Cell::Unknown, Cell::count),
             cells::trials_of(by_trial.len(), group),
         ]);
     }
@@ -84,21 +118,120 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Returns a sentence for each configuration with faults.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let sentences = context.groups.iter().filter_map(|group| {
-        let by_trial = by_trial(group);
-        let typical = stats::typical(&by_trial)?;
-        let longest = by_trial.iter().copied().reduce(f64::max)?;
-        let trials = match by_trial.len() {
-            1 => "one trial".to_owned(),
-            n => format!("{n} trials, {} ms at most", sig3(longest)),
-        };
-        Some(Text::plain(format!(
-            "{}, after {}: {} had no successful write for {} ms ({trials}).",
-            group.any().workload,
-            faults(group),
-            group.system(),
-            estimate_text(typical)
-        )))
-    });
+    let sentences = with_faults(context)
+        .into_iter()
+        .flatten()
+        .filter_map(|group| {
+            let by_trial = by_trial(group);
+            let typical = stats::typical(&by_trial)?;
+            let longest = by_trial.iter().copied().reduce(f64::max)?;
+            let trials = match by_trial.len() {
+                1 => "one trial".to_owned(),
+                n => format!("{n} trials, {} ms at most", sig3(longest)),
+            };
+            let election =
+                election_timeout(group.any()).map_or(String::new(), |it| format!("; {it}"));
+            Some(Text::plain(format!(
+                "{}, after {}: {} had no successful write for {} ms ({trials}{election}).",
+                group.any().workload,
+                faults(group),
+                group.system(),
+                estimate_text(typical)
+            )))
+        });
     sentences.collect()
+}
+
+/// Returns the sets of [`with_faults`] without stress runs, and without configurations whose outage is unknown.
+fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+    let mut sets = with_faults(context);
+    for set in &mut sets {
+        set.retain(|group| !group.is_stress() && outage_ms(group).is_some());
+    }
+    sets.retain(|set| !set.is_empty());
+    sets
+}
+
+/// Says how long the usual cluster accepts no writes after a fault, or how long each system does.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let sets = measured(context).into_iter();
+    let set = sets.min_by_key(|set| (set.len() == 1, set[0].any().replicas != USUAL_REPLICAS))?;
+    let first = set[0];
+    let outage = |group: &&Group<'_>| {
+        let (row, ms) = (group.any(), rounded(outage_ms(group)?));
+        let election = election_timeout(row).map_or(String::new(), |it| format!(" ({it})"));
+        Some(match set.len() {
+            1 => format!("{ms} ms{election}"),
+            _ => format!("{ms} ms with {}{election}", row.system),
+        })
+    };
+    let stops = match set.len() {
+        1 => format!("{} accept{} no write", replicas(first), verb_ending(first)),
+        _ => "writes stop".to_owned(),
+    };
+    let text = format!(
+        "After a {}, {stops} for {}",
+        faults(first).trim_start_matches("a "),
+        listed(&set.iter().filter_map(outage).collect::<Vec<_>>(), "and")
+    );
+    Some(ended(context, &text, first, &[]))
+}
+
+/// Plots the outages of systems side by side; `None` unless several systems had the same faults.
+pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
+    let mut sets = measured(context);
+    sets.retain(|set| set.len() > 1);
+    let firsts: Vec<&Group<'_>> = sets.iter().map(|set| set[0]).collect();
+    let facets = Facets::new(context, Setting::System, &firsts);
+    let rows = || sets.iter().flatten().map(|group| group.any());
+    let places = distinct(rows().map(|row| row.system.to_string()));
+    let point = |group: &&Group<'_>| {
+        let outage = outage_ms(group)?;
+        Some(Point {
+            place: places
+                .iter()
+                .position(|name| name == group.any().system.as_str())?,
+            value: PointValue::Known(DrawnEstimate {
+                value: outage.value,
+                interval: outage.interval.map(|it| (it.low, it.high)),
+            }),
+            trials: by_trial(group),
+        })
+    };
+    let panel = |set: &Vec<&Group<'_>>| {
+        let title = [facets.panel(set[0]), facets.line(set[0]), faults(set[0])];
+        Quantity {
+            title: title
+                .into_iter()
+                .filter(|part| !part.is_empty())
+                .collect::<Vec<_>>()
+                .join(", "),
+            axis: "time without a write (ms)".to_owned(),
+            points: vec![set.iter().filter_map(point).collect()],
+            ..Quantity::default()
+        }
+    };
+    let timeouts = distinct(rows().filter_map(|row| {
+        let limit = row.attempt_limit_ms.map_or(String::new(), |ms| {
+            format!(", attempt limit {} ms", count(ms))
+        });
+        Some(format!(
+            " {}: {}{limit}.",
+            row.system,
+            election_timeout(row)?
+        ))
+    }));
+    let input = sweep::Sweep {
+        heading: heading("failover-system", "Time without writes by system"),
+        what: "Time without writes after a fault by system".to_owned(),
+        axis: "system".to_owned(),
+        bars: true,
+        series: vec![(String::new(), facets.colour(firsts.first()?, 0))],
+        quantities: sets.iter().map(panel).collect(),
+        places,
+    };
+    let what = "The longest time without a successful write in the typical trial.";
+    let mut figure = Figure::from_plot(sweep::draw(&input), what);
+    figure.caption = figure.caption.then(Text::plain(timeouts.concat()));
+    Some(figure)
 }

@@ -1,7 +1,6 @@
 //! Writes beside the time that network and disk take at least.
 
-use telegraft_loadgen::results::{LatencyUs, LogStorage};
-use telegraft_loadgen::suite::System;
+use telegraft_loadgen::results::{LatencyUs, LogStorage, Promise};
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;
@@ -34,7 +33,7 @@ const MIN_POINTS: usize = 3;
 /// Returns the time that network and disk take at least for a write, in milliseconds. `None` if it is unknown.
 fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
     let row = group.any();
-    if row.system != System::Telegraft || row.durability != LogStorage::Fsync {
+    if !row.promises().has(Promise::Metrics) || row.durability != LogStorage::Fsync {
         return None;
     }
     let source = &context.data.sources[group.runs[0].source];

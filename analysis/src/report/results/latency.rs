@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use telegraft_loadgen::results::{LatencyUs, SERVICE_SUFFIX};
 
-use crate::groups::group::{Group, Pooled, null_of};
+use crate::groups::group::{Group, Pooled, baseline_of};
 use crate::input::op::{ALL, Op};
 use crate::number::{Number, plain, sig3};
 use crate::report::cells::{self, estimate, ms};
@@ -202,13 +202,13 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
     table
 }
 
-/// Compares response times of the usual cluster with those of the null system, for each open loop.
+/// Compares response times of the usual cluster with those of the baseline, for each open loop.
 pub(crate) fn open_findings(context: &Context<'_>) -> Vec<Text> {
     let open = context.usual_groups().into_iter().filter(|g| g.is_open());
     open.filter_map(|group| answers(group, context)).collect()
 }
 
-/// Compares response times of the usual cluster with those of the null system, for each workload.
+/// Compares response times of the usual cluster with those of the baseline, for each workload.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let usual = context.usual_groups().into_iter();
     usual.filter_map(|group| answers(group, context)).collect()
@@ -227,10 +227,11 @@ fn answers(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
         Some([text(latencies.at(500)), text(latencies.at(990))])
     };
     let [p50, p99] = at(group)?;
-    let null = null_of(group, &context.groups).and_then(at);
-    let null = null.map_or_else(String::new, |[p50, p99]| {
-        format!("; null has {p50} and {p99}")
+    let baseline = baseline_of(group, &context.groups).and_then(|baseline| {
+        let [p50, p99] = at(baseline)?;
+        Some(format!("; {} has {p50} and {p99}", baseline.any().system))
     });
+    let baseline = baseline.unwrap_or_default();
     let valid = group.valid().count();
     let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {
         0 => String::new(),
@@ -246,7 +247,7 @@ fn answers(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
         None => format!("{} clients in a closed loop", row.clients),
     };
     Some(Text::plain(format!(
-        "{}, {load}: {} has a p50 of {p50} and a p99 of {p99}{null}{partly}.",
+        "{}, {load}: {} has a p50 of {p50} and a p99 of {p99}{baseline}{partly}.",
         row.workload,
         group.system(),
     )))

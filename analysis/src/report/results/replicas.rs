@@ -82,7 +82,7 @@ pub(crate) fn differences(group: &Group<'_>, base: &Group<'_>) -> Option<String>
 /// number, or else the smallest one.
 fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)> {
     let mut found = Vec::new();
-    let compared = |group: &&Group<'_>| !group.is_null() && !group.is_stress();
+    let compared = |group: &&Group<'_>| !group.is_baseline() && !group.is_stress();
     for group in context.groups.iter().filter(compared) {
         let similar: Vec<&Group<'_>> = context
             .groups

@@ -61,7 +61,7 @@ struct SettingChange<'c, 'a> {
 fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
     let mut found = Vec::new();
     for (at, group) in context.groups.iter().enumerate() {
-        if group.is_null() {
+        if group.is_baseline() {
             continue;
         }
         let candidates = context.groups[..at].iter().filter_map(|base| {
@@ -126,7 +126,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// The groups from which others differ only in the consistency and targets of reads.
 fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let groups = context.groups.iter().filter(|group| !group.is_null());
+    let groups = context.groups.iter().filter(|group| !group.is_baseline());
     let several = groups.filter(|group| {
         context.groups.iter().any(|other| {
             let changed = differing(group, other).unwrap_or_default();

@@ -15,7 +15,7 @@ use crate::stats::{self, Estimate};
 
 const CAPTION: &str = "\
 Successful operations per second. *Pooled*: over all valid trials together. *Typical trial*: the \
-geometric mean of the trials, with its 95 % interval. *Of ceiling*: the share of what `null` \
+geometric mean of the trials, with its 95 % interval. *Of ceiling*: the share of what the baseline \
 handles under the same load. Open loops have a given rate and so no ceiling.";
 
 const COLUMNS: [Column; 11] = [
@@ -42,20 +42,20 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
             let typical = stats::typical(&by_trial);
             let trials = typical.map_or(0, |typical| typical.trials);
             let [typical, interval] = estimate(typical);
-            let share = of_null(group, op, context);
+            let share = of_ceiling(group, op, context);
             let numbers = share
                 .and_then(|share| share.estimate)
                 .map(cells::share_with_ends);
-            let of_null = numbers.map_or(Cell::Unknown, |(share, _)| Cell::Number(share));
+            let of_ceiling = numbers.map_or(Cell::Unknown, |(share, _)| Cell::Number(share));
             let ends = numbers.and_then(|(_, ends)| ends);
-            let of_null_interval =
+            let of_ceiling_interval =
                 ends.map_or(Cell::Unknown, |[low, high]| Cell::Interval(low, high));
-            let of_null = match share {
+            let of_ceiling = match share {
                 Some(share) if share.left_out > 0 && trials > 0 => {
                     partly = true;
-                    of_null.marked()
+                    of_ceiling.marked()
                 }
-                _ => of_null,
+                _ => of_ceiling,
             };
             table.row(vec![
                 Cell::text(&group.any().workload),
@@ -65,8 +65,8 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
                 typical,
                 interval,
                 cells::range(&by_trial),
-                of_null,
-                of_null_interval,
+                of_ceiling,
+                of_ceiling_interval,
                 match trials {
                     0 => cells::trials(group),
                     trials => cells::trials_of(trials, group),
@@ -84,7 +84,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
-/// A group's throughput as a fraction of that of the null system under the same load.
+/// A group's throughput as a fraction of that of the baseline under the same load.
 #[derive(Clone, Copy, Debug)]
 struct Share {
     /// `None` if no trial number counts for both systems.
@@ -93,17 +93,21 @@ struct Share {
     left_out: usize,
 }
 
-/// Returns a group's throughput as a fraction of that of the null system under the same load. `None`
+/// Returns a group's throughput as a fraction of that of the baseline under the same load. `None`
 /// for open loops, and if no trial number counts for both systems.
-pub(crate) fn share_of_null(group: &Group<'_>, op: &Op, context: &Context<'_>) -> Option<Estimate> {
-    of_null(group, op, context)?.estimate
+pub(crate) fn share_of_ceiling(
+    group: &Group<'_>,
+    op: &Op,
+    context: &Context<'_>,
+) -> Option<Estimate> {
+    of_ceiling(group, op, context)?.estimate
 }
 
-fn of_null(group: &Group<'_>, op: &Op, context: &Context<'_>) -> Option<Share> {
-    let null = ceiling(group, &context.groups)?;
-    let left_out = pairs(group, null).left_out;
+fn of_ceiling(group: &Group<'_>, op: &Op, context: &Context<'_>) -> Option<Share> {
+    let baseline = ceiling(group, &context.groups)?;
+    let left_out = pairs(group, baseline).left_out;
     Some(Share {
-        estimate: difference(group, null, op, Metric::OkPerS).map(|found| found.ratio),
+        estimate: difference(group, baseline, op, Metric::OkPerS).map(|found| found.ratio),
         left_out: if is_many(left_out, group) {
             left_out
         } else {
@@ -122,7 +126,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let op = *group.operations().last()?;
     let typical = stats::typical(&group.ok_per_s_by_trial(op))?;
-    let share = of_null(group, op, context).map_or(String::new(), share_text);
+    let share = of_ceiling(group, op, context).map_or(String::new(), share_text);
     Some(Text::plain(format!(
         "{}: {} handles {} {} a second{share}.",
         group.any().workload,
@@ -136,7 +140,7 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
 fn share_text(share: Share) -> String {
     match (share.estimate, share.left_out) {
         (None, 0) => String::new(),
-        (None, _) => format!("; {MARK} no trial counts for both it and null"),
+        (None, _) => format!("; {MARK} no trial counts for both it and the baseline"),
         (Some(estimate), left_out) => {
             let text = match cells::share_with_ends(estimate) {
                 (share, Some([low, high])) => format!(", {share} [{low}, {high}] of the ceiling"),

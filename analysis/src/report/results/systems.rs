@@ -1,15 +1,16 @@
-//! Telegraft beside other systems.
+//! Several systems side by side.
 
-use telegraft_loadgen::results::LatencyUs;
-use telegraft_loadgen::suite::System;
+use telegraft_loadgen::plan::Kind;
+use telegraft_loadgen::results::{LatencyUs, Operation, Promise, ReadConsistency};
 
+use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;
-use crate::groups::settings::CLOSED;
-use crate::input::op::ALL;
+use crate::input::system::is_default;
+use crate::number::spread;
 use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
 use crate::report::lists::listed;
-use crate::report::phrases::{ended, mix};
+use crate::report::phrases::{ended, mix, whole};
 use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
@@ -17,83 +18,81 @@ use crate::stats;
 
 const CAPTION: &str = "\
 *Synced*: whether a write is on the disks before the client is told of it. One client wrote, and the disk's flushes were \
-counted; *unknown* if the disk counts none. *Lacks*: what Telegraft promises and this system, as it is used here, does not: an \
-*order* of a room's messages, *fresh reads* that see every acknowledged message, or that a message is there only *once* if it is \
-sent again after an error. Each client has a connection of its own to Telegraft. Those of a thread of the load generator share \
-one to etcd or NATS, which are faster that way.";
+counted; *unknown* if the counts do not tell. *Not used here*: what these runs do without, although the system may offer it: an \
+*order* of a room's messages, that a message is there only *once* if it is sent again after an error, or *fresh reads* that see \
+every acknowledged message.";
 
 /// The fewest flushes for each write of a system that syncs first.
 const SYNCED: f64 = 0.9;
 /// The most flushes for each write of a system that does not. Other programs sync sometimes, too.
 const NOT_SYNCED: f64 = 0.5;
 
-fn is_other(group: &Group<'_>) -> bool {
-    let system = group.any().system.known();
-    system.is_some_and(System::is_other)
-}
-
-/// Whether two groups did the same under the same conditions, on different systems.
-pub(crate) fn differ_in_system(one: &Group<'_>, other: &Group<'_>) -> bool {
-    let of = |group: &Group<'_>| {
-        let row = group.any();
-        (
-            group.runs[0].machine_and_build,
-            row.workload.clone(),
-            row.replicas,
-            row.durability.clone(),
-            row.clients,
-            row.client_rtt_us,
-            (row.message_bytes, row.target_rate_per_s),
-        )
-    };
-    one.any().system != other.any().system && of(one) == of(other)
-}
-
-/// Returns the other systems that did the same as a configuration of Telegraft.
+/// Returns the other systems that did the same as a configuration.
 pub(crate) fn beside<'c, 'a>(
     context: &'c Context<'a>,
-    ours: &'c Group<'a>,
+    one: &'c Group<'a>,
 ) -> impl Iterator<Item = &'c Group<'a>> {
     let groups = context.groups.iter();
-    groups.filter(move |group| is_other(group) && differ_in_system(group, ours))
+    groups.filter(move |other| same_but_system(one, other))
 }
 
-/// Returns whether a system syncs a write before it acknowledges it.
+/// Sorts by workload, and puts configurations that differ only in the system next to each other.
+/// The default system comes first.
+pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Group<'a>>> {
+    let mut sets: Vec<Vec<&Group<'_>>> = Vec::new();
+    for of_workload in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
+        let mut of_workload = of_workload.to_vec();
+        of_workload.sort_by_key(|group| !is_default(group.any()));
+        for group in of_workload {
+            let fits = |set: &&mut Vec<&Group<'_>>| set.iter().all(|it| same_but_system(it, group));
+            match sets.iter_mut().find(fits) {
+                Some(set) => set.push(group),
+                None => sets.push(vec![group]),
+            }
+        }
+    }
+    sets
+}
+
+/// Returns whether a system syncs a write before it acknowledges it. Other programs disturb single counts.
 fn synced(group: &Group<'_>) -> &'static str {
     let runs = group.runs.iter();
-    let counts = runs.filter_map(|run| run.any().flushes_per_write);
-    let counts: Vec<f64> = counts.collect();
-    if counts.is_empty() {
-        "unknown"
-    } else if counts.iter().all(|count| *count >= SYNCED) {
-        "yes"
-    } else if counts.iter().all(|count| *count <= NOT_SYNCED) {
-        "no"
-    } else {
-        "unknown"
+    match spread(runs.filter_map(|run| run.any().flushes_per_write)) {
+        Some(counts) if counts.median >= SYNCED => "yes",
+        Some(counts) if counts.median <= NOT_SYNCED => "no",
+        _ => "unknown",
     }
 }
 
-/// Returns what a system does not promise.
-fn lacks(system: System) -> &'static str {
-    match system {
-        System::Telegraft => "–",
-        System::Null => "all of it",
-        System::Etcd => "order",
-        System::Nats => "fresh reads, once",
+/// Lists the promises that a configuration does without.
+fn not_used(group: &Group<'_>) -> String {
+    let (row, promises) = (group.any(), group.any().promises());
+    let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
+    let has_reads = group
+        .operations()
+        .into_iter()
+        .any(|op| reads.iter().any(|read| op == read));
+    let is_fresh = promises.has(Promise::FreshReads) && row.consistency != ReadConsistency::Local;
+    let all = [
+        ("order", promises.has(Promise::Order)),
+        ("once", promises.has(Promise::Once)),
+        ("fresh reads", is_fresh || !has_reads),
+    ];
+    let missing = all.iter().filter(|(_, has)| !has).map(|(name, _)| *name);
+    match missing.collect::<Vec<&str>>().as_slice() {
+        [] => "–".to_owned(),
+        names => names.join(", "),
     }
 }
 
 /// Compares the systems in one sentence.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let rate = |group: &Group<'_>| {
-        let op = group.operations().last().copied().unwrap_or(ALL);
-        stats::typical(&group.ok_per_s_by_trial(op)).map(rounded)
-    };
+    let rate =
+        |group: &Group<'_>| stats::typical(&group.ok_per_s_by_trial(whole(group))).map(rounded);
     let usual = context.usual_groups().into_iter();
-    let closed = usual.filter(|group| group.any().arrival == CLOSED && !is_other(group));
-    for ours in closed {
-        let all = std::iter::once(ours).chain(beside(context, ours));
+    let closed = usual.filter(|group| !group.is_open());
+    for usual in closed {
+        let all = std::iter::once(usual).chain(beside(context, usual));
         let mut rates: Vec<(String, _)> = all
             .filter_map(|group| Some((group.any().system.to_string(), rate(group)?)))
             .collect();
@@ -107,11 +106,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             .collect();
         let text = format!(
             "Operations a second with {} each ({}): {}",
-            Setting::Replicas.phrase(ours.any()),
-            mix(context, ours),
+            Setting::Replicas.phrase(usual.any()),
+            mix(context, usual),
             listed(&rates, "and")
         );
-        return Some(ended(context, &text, ours, &[]));
+        return Some(ended(context, &text, usual, &[]));
     }
     None
 }
@@ -126,26 +125,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
         Column::text("synced", "synced"),
-        Column::text("lacks", "lacks"),
+        Column::text("not_used_here", "not used here"),
     ];
+    // Only a run with a system from elsewhere has a version.
     let is_compared = |group: &&Group<'_>| {
-        let others = || context.groups.iter().filter(|other| is_other(other));
-        !group.is_null()
-            && (is_other(group) || others().any(|other| differ_in_system(other, group)))
+        !group.is_baseline()
+            && (group.any().system_version.is_some() || beside(context, group).next().is_some())
     };
-    let mut groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
-    // Telegraft comes first in each workload.
-    let mut workloads: Vec<&str> = Vec::new();
-    for group in &groups {
-        let workload = group.any().workload.as_str();
-        if !workloads.contains(&workload) {
-            workloads.push(workload);
-        }
-    }
-    groups.sort_by_key(|group| {
-        let of_workload = |name: &&str| **name == group.any().workload;
-        (workloads.iter().position(of_workload), is_other(group))
-    });
+    let groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
+    let groups = side_by_side(&groups).concat();
     let mut table = context.table("systems", CAPTION, &groups, &columns);
     let mut versions: Vec<String> = Vec::new();
     for group in groups {
@@ -156,7 +144,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 versions.push(version);
             }
         }
-        let op = group.operations().last().copied().unwrap_or(ALL);
+        let op = whole(group);
         let [rate, interval] = estimate(stats::typical(&group.ok_per_s_by_trial(op)));
         let latencies = group.latencies(op, "");
         let at = |per_mille| {
@@ -171,9 +159,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             at(500),
             at(990),
             Cell::text(synced(group)),
-            row.system
-                .known()
-                .map_or(Cell::Unknown, |system| Cell::text(lacks(system))),
+            Cell::text(not_used(group)),
         ]);
     }
     if !versions.is_empty() {

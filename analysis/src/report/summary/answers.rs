@@ -74,7 +74,7 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
             Question::Disk,
             disk(context).filter(|_| !is_swept(Setting::Durability)),
         ),
-        (Question::Failover, outage(context)),
+        (Question::Failover, failover::answer(context)),
         (Question::Conditions, floor::answer(context)),
         (Question::Systems, systems::answer(context)),
     ];
@@ -145,8 +145,12 @@ fn speed(context: &Context<'_>) -> Option<String> {
 
 fn latency(context: &Context<'_>) -> Option<String> {
     let usual = context.usual_groups();
-    // The rate of an open loop does not fall when the cluster is slow, so its latencies say more.
-    let open = usual.iter().find(|group| group.is_open());
+    // The rate of an open loop does not fall when the cluster is slow, so its latencies say more,
+    // unless a fault decides them.
+    let has_faults = |group: &Group<'_>| group.runs.iter().any(|run| run.has_faults());
+    let open = usual
+        .iter()
+        .find(|group| group.is_open() && !has_faults(group));
     let group = *open.or_else(|| usual.first())?;
     let operations = group.operations();
     let op = if operations.contains(&SEND) {
@@ -310,25 +314,6 @@ fn disk(context: &Context<'_>) -> Option<String> {
         replicas(usual)
     );
     Some(ended_after(found.ratio.trials, context, &text, usual, &[]))
-}
-
-/// Returns how long the usual cluster accepts no writes after a fault.
-fn outage(context: &Context<'_>) -> Option<String> {
-    let groups = || context.groups.iter().filter(|group| !group.is_stress());
-    let is_usual = |group: &&Group<'_>| group.any().replicas == USUAL_REPLICAS;
-    let of = |group: &Group<'_>| {
-        let outage = failover::outage_ms(group)?;
-        let text = format!(
-            "After a {}, {} accept{} no write for {} ms",
-            failover::faults(group).trim_start_matches("a "),
-            replicas(group),
-            verb_ending(group),
-            rounded(outage)
-        );
-        Some(ended(context, &text, group, &[]))
-    };
-    let usual = groups().filter(is_usual).find_map(of);
-    usual.or_else(|| groups().find_map(of))
 }
 
 /// Names the highest rate of a search that met the service level.

@@ -12,7 +12,7 @@ use crate::report::audit::Audit;
 use crate::report::cells::{self, estimate, ms};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::whole;
-use crate::report::results::speed::share_of_null;
+use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems;
 use crate::report::setting::{Setting, SettingValue};
 use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, Table};
@@ -24,16 +24,16 @@ use crate::stats::{self, Estimate};
 pub struct Row {
     /// The name of the workload.
     pub workload: String,
-    /// The system: `telegraft`, or `null` for the same HTTP server without consensus and log.
+    /// The system's name.
     pub system: String,
-    /// The number of replicas; 0 for `null`.
+    /// The number of replicas; 0 for the baseline, which stores nothing.
     pub replicas: usize,
     /// Whether operations are due at their own times (an open loop). Then the rate is given, and
     /// only the latencies depend on the system.
     pub open_loop: bool,
     /// Successful operations per second in the typical trial.
     pub ops_per_s: Option<Estimate>,
-    /// `ops_per_s` as a fraction of what `null` reaches under the same load.
+    /// `ops_per_s` as a fraction of what the baseline reaches under the same load.
     pub of_ceiling: Option<Estimate>,
     /// The median response time over all valid trials. In JSON, it is in milliseconds.
     #[serde(rename = "p50_ms", serialize_with = "milliseconds")]
@@ -83,11 +83,11 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
 }
 
 /// Returns for each workload the usual configuration, and those that differ only in the number of replicas or in
-/// the system. If only the null system was measured, returns its groups.
+/// the system. If only the baseline was measured, returns its groups.
 fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let usual = context.usual_groups();
     if usual.is_empty() {
-        return vec![context.groups.iter().filter(|g| g.is_null()).collect()];
+        return vec![context.groups.iter().filter(|g| g.is_baseline()).collect()];
     }
     let curve = |usual: &&'c Group<'a>| {
         let groups = context.groups.iter();
@@ -147,7 +147,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             replicas: group.any().replicas,
             open_loop: group.any().arrival != CLOSED,
             ops_per_s: stats::typical(&group.ok_per_s_by_trial(op)),
-            of_ceiling: share_of_null(group, op, context),
+            of_ceiling: share_of_ceiling(group, op, context),
             p50: at(500),
             p99: at(990),
             trials: group.valid().count(),
@@ -160,7 +160,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     groups.iter().map(row).collect()
 }
 
-/// Returns the rows as a table. It names the system only if there are others than Telegraft.
+/// Returns the rows as a table. It names the system only if there are others than the default.
 pub(super) fn table(rows: &[Row]) -> Table {
     let mut columns = vec![
         Column::text("workload", "workload"),
@@ -181,7 +181,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new("summary", Text::default(), &columns);
     let others = rows
         .iter()
-        .any(|row| row.system != System::Telegraft.to_string());
+        .any(|row| row.system != System::default().to_string());
     for row in rows {
         let [rate, interval] = estimate(row.ops_per_s);
         let mut cells = vec![

@@ -190,7 +190,7 @@ fn names(rows: &[&Row]) -> Vec<TextColumn> {
     let mut columns = vec![workloads];
     let by_system = rows
         .iter()
-        .any(|row| row.system != System::Telegraft.to_string());
+        .any(|row| row.system != System::default().to_string());
     // Systems of the same size need no number.
     let same_size = rows.iter().all(|row| row.replicas == rows[0].replicas);
     let head = if by_system { "system" } else { "replicas" };
@@ -296,7 +296,7 @@ mod tests {
     fn summary(workloads: usize, rate: Estimate) -> Summary {
         let row = |nth: usize| Row {
             workload: format!("a-workload-with-a-long-name-{}", nth / 3),
-            system: System::Telegraft.to_string(),
+            system: System::default().to_string(),
             replicas: 1 + nth % 3 * 2,
             open_loop: false,
             ops_per_s: Some(rate),

@@ -1,6 +1,7 @@
 //! Whether the replicas kept what was acknowledged.
 
 use crate::input::run::Run;
+use crate::report::audit::systems_audited_in_part;
 use crate::report::context::Context;
 use crate::report::results::stress;
 use crate::report::table::MARK;
@@ -47,7 +48,10 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
     }
     let replicas = match clusters().filter_map(Run::audited_in_part).min() {
         None => "every replica".to_owned(),
-        Some((read, all)) => format!("each audited replica ({read} of {all})"),
+        Some((read, all)) => match systems_audited_in_part(clusters()) {
+            Some(names) => format!("each audited replica ({read} of {all} for {names})"),
+            None => format!("each audited replica ({read} of {all})"),
+        },
     };
     let runs = match audited {
         1 => "1 audited run".to_owned(),

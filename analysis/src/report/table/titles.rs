@@ -32,7 +32,7 @@ pub(crate) const TITLES: [(&str, &str); 31] = [
     ("stress-staleness", "Age of local reads"),
     ("stress-violations", "Broken promises"),
     ("summary", "Results in short"),
-    ("systems", "Telegraft beside other systems"),
+    ("systems", "The systems side by side"),
     ("throughput", "Throughput"),
     ("validity", "Measurements that decide whether a run counts"),
 ];

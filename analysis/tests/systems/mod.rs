@@ -1,0 +1,206 @@
+//! Reports and comparisons of several systems, which decide by promises.
+
+use std::fs;
+use std::path::PathBuf;
+
+use telegraft_analysis::compare::{self, Setting};
+use telegraft_analysis::report::{self, Draft, Question};
+use telegraft_analysis::stats::NOISE;
+use telegraft_loadgen::results::{DelayBy, Promise, RunRow};
+use tempfile::TempDir;
+
+use crate::fixtures::{self, SYSTEMS, SystemFixture, Variant};
+
+fn results(write: impl Fn(&std::path::Path)) -> (TempDir, [PathBuf; 1]) {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("results");
+    write(&path);
+    (dir, [path])
+}
+
+fn measured(systems: &[SystemFixture]) -> (TempDir, [PathBuf; 1]) {
+    results(|path| fixtures::systems(path, systems))
+}
+
+fn reported(paths: &[PathBuf]) -> Draft {
+    let draft = report::draft(paths).unwrap();
+    draft.write(&paths[0]).unwrap();
+    draft
+}
+
+/// Returns some columns of each row of a table.
+fn table(paths: &[PathBuf], name: &str, columns: &[&str]) -> Vec<String> {
+    let json = report::draft(paths).unwrap().json().unwrap();
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    let rows = json["tables"][name]["rows"].as_array().unwrap().iter();
+    let cells = |row: &serde_json::Value| {
+        let cells = columns
+            .iter()
+            .map(|key| row[key].to_string().replace('"', ""));
+        cells.collect::<Vec<_>>().join(" | ")
+    };
+    rows.map(cells).collect()
+}
+
+fn answer(draft: &Draft, question: Question) -> &str {
+    let mut answers = draft.summary().answers.iter();
+    &answers.find(|it| it.question == question).unwrap().text
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains(part), "{part:?} is not in: {text}");
+}
+
+#[test]
+fn the_table_of_systems_follows_from_promises_and_settings() {
+    let (_dir, paths) = measured(&SYSTEMS);
+    let rows = table(&paths, "systems", &["system", "synced", "not_used_here"]);
+    assert_eq!(rows.len(), 18);
+    assert_eq!(
+        rows[6..15],
+        [
+            "telegraft ×3, 64 clients, durability none | no | –",
+            "etcd ×3, 64 clients, durability none | no | order",
+            "nats ×3, 64 clients, durability none | no | –",
+            "telegraft ×3, 64 clients, added rtt 10 ms | yes | –",
+            "etcd ×3, 64 clients, added rtt 10 ms | yes | order",
+            "nats ×3, 64 clients, added rtt 10 ms | yes | –",
+            "telegraft ×3 | yes | –",
+            "etcd ×3 | yes | order",
+            "nats ×3 | yes | fresh reads",
+        ]
+    );
+}
+
+#[test]
+fn local_reads_are_not_fresh_on_any_system() {
+    let local = |name: &'static str| -> Variant {
+        Box::new(move |row| (row.system, row.consistency) = (name.into(), "local".into()))
+    };
+    let (_dir, paths) =
+        results(|path| fixtures::sweep(path, 1, &[local("telegraft"), local("etcd")]));
+    assert_eq!(
+        table(&paths, "systems", &["not_used_here"]),
+        ["fresh reads", "order, fresh reads"]
+    );
+}
+
+#[test]
+fn the_report_compares_throughput_and_fail_over_of_all_systems() {
+    let (_dir, paths) = measured(&SYSTEMS);
+    let draft = reported(&paths);
+    let (summary, markdown) = (draft.summary(), &draft.report().markdown);
+    assert_eq!(summary.rows.len(), 18);
+    assert_has(&summary.verdict, "each audited replica (1 of 3 for nats)");
+    assert_has(
+        answer(&draft, Question::Systems),
+        "telegraft 6,530, nats 3,260 and etcd 2,180",
+    );
+    assert_eq!(
+        answer(&draft, Question::Failover),
+        "After a kill of the leader, writes stop for 389 ms with telegraft (election timeout 300–600 ms), 1,300 ms with etcd \
+         (election timeout 1,000–2,000 ms) and 5,200 ms with nats (election timeout 4,000–9,000 ms)."
+    );
+    assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
+    assert_has(markdown, "delays by proxies");
+    assert!(!markdown.contains("nats ×3, local"), "{markdown}");
+    for plot in ["throughput-system", "failover-system"] {
+        let svg = fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();
+        for system in SYSTEMS {
+            assert_has(&svg, &format!(">{}<", system.name));
+        }
+    }
+}
+
+#[test]
+fn systems_are_paired_only_with_equal_delays() {
+    let (_dir, paths) = measured(&SYSTEMS);
+    let comparison = compare::by(&paths, Setting::System, NOISE).unwrap();
+    let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
+    let rows = json["rows"].as_array().unwrap().iter();
+    let mut pairs: Vec<_> = rows.map(|row| (&row["workload"], &row["system"])).collect();
+    pairs.dedup();
+    // Two systems are compared with the third, in each of six parts.
+    assert_eq!(pairs.len(), 12, "{pairs:?}");
+    assert!(!comparison.terminal().contains("delays by"));
+}
+
+#[test]
+fn delays_of_different_mechanisms_are_kept_apart_or_warned_of() {
+    let by_replicas = SystemFixture {
+        delay_by: DelayBy::Replicas,
+        ..SYSTEMS[0]
+    };
+    let (_one, replicas) = measured(&[by_replicas]);
+    let (_other, proxies) = measured(&SYSTEMS[..1]);
+    // With the same nonce, the runs would be copies of each other.
+    fs::write(proxies[0].join("suite.toml"), "nonce = \"7b1c\"\n").unwrap();
+    let sides = compare::sides(&replicas, &proxies, NOISE).unwrap();
+    assert_has(
+        &sides.terminal(),
+        "delays by replicas are compared with delays by proxies",
+    );
+
+    let both = report::draft(&[replicas, proxies].concat()).unwrap();
+    for mechanism in ["replicas", "proxies"] {
+        assert_has(
+            &both.report().markdown,
+            &format!("added rtt 10 ms, delayed by {mechanism} |"),
+        );
+    }
+
+    let (_dir, mixed) = measured(&[by_replicas, SYSTEMS[1]]);
+    let by_system = compare::by(&mixed, Setting::System, NOISE).unwrap();
+    assert_has(
+        &by_system.terminal(),
+        "delays by proxies are compared with delays by replicas",
+    );
+}
+
+#[test]
+fn systems_with_unknown_names_get_a_whole_report() {
+    let own = SystemFixture {
+        name: "mine",
+        promises: &[Promise::Stores, Promise::FreshReads],
+        ..SYSTEMS[1]
+    };
+    let other = SystemFixture {
+        name: "yours",
+        ..SYSTEMS[2]
+    };
+    let (_dir, paths) = measured(&[own, other]);
+    let draft = reported(&paths);
+    assert_eq!(draft.summary().consistent, Some(true));
+    assert_has(
+        answer(&draft, Question::Systems),
+        "yours 3,260 and mine 2,180",
+    );
+    assert_has(answer(&draft, Question::Failover), "1,300 ms with mine");
+    assert_eq!(
+        table(&paths, "systems", &["not_used_here"])[0],
+        "order, once"
+    );
+    for name in ["etcd", "nats", "NATS", "null", "telegraft ×"] {
+        assert!(!draft.report().markdown.contains(name), "{name}");
+    }
+}
+
+#[test]
+fn a_skipped_audit_is_called_so() {
+    let skipped: Variant =
+        Box::new(|row: &mut RunRow| (row.audit, row.duration_s) = ("skipped".into(), 2.0));
+    let (_dir, paths) = results(|path| fixtures::sweep(path, 3, std::slice::from_ref(&skipped)));
+    assert_has(
+        &reported(&paths).report().markdown,
+        "| telegraft ×3 | skipped |",
+    );
+}
+
+#[test]
+fn one_configuration_takes_no_turns_with_itself() {
+    let same = || -> Variant { Box::new(|row| row.config_hash = "same".to_owned()) };
+    let (_dir, paths) = results(|path| fixtures::sweep(path, 3, &[same(), same()]));
+    assert!(!reported(&paths).report().markdown.contains("take turns"));
+}
