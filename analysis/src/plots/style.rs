@@ -1,14 +1,11 @@
 //! The style of plots: roles instead of colours, palettes for light and dark pages, dashes and
 //! markers.
 //!
-//! Plotters only knows colours, so a role is encoded as a colour ([`Paint`]). The backend decodes
-//! it, and writes a class and the light colour. Viewers with style sheets use the class, whose
+//! The SVG has a class and the light colour for each role.
+//! Viewers with style sheets use the class, whose
 //! colour depends on the reader's colour scheme. Others, and printers, use the light colour.
 
 use std::fmt::Write as _;
-
-use plotters::style::Color;
-use plotters_backend::BackendColor;
 
 /// What a series stands for, which decides its colour. Equal things have the same colour in all
 /// plots of a report.
@@ -18,8 +15,8 @@ pub(crate) enum Colour {
     Hue(usize),
     /// A system with replicas, by the rank of their number. More replicas have a stronger colour.
     Shade(usize),
-    /// The system `null`.
-    Null,
+    /// The baseline, which stores nothing.
+    Baseline,
 }
 
 /// The number of hues.
@@ -89,7 +86,7 @@ impl Role {
             Role::Paper => "paper".to_owned(),
             Role::Data(Colour::Hue(at)) => format!("s{}", at % HUES + 1),
             Role::Data(Colour::Shade(at)) => format!("r{}", at % SHADES + 1),
-            Role::Data(Colour::Null) => "null".to_owned(),
+            Role::Data(Colour::Baseline) => "null".to_owned(),
         }
     }
 
@@ -102,7 +99,7 @@ impl Role {
             Role::Paper => "#ffffff",
             Role::Data(Colour::Hue(at)) => LIGHT_HUES[at % HUES],
             Role::Data(Colour::Shade(at)) => LIGHT_SHADES[at % SHADES],
-            Role::Data(Colour::Null) => "#666666",
+            Role::Data(Colour::Baseline) => "#666666",
         }
     }
 
@@ -115,7 +112,7 @@ impl Role {
             Role::Paper => "#161616",
             Role::Data(Colour::Hue(at)) => DARK_HUES[at % HUES],
             Role::Data(Colour::Shade(at)) => DARK_SHADES[at % SHADES],
-            Role::Data(Colour::Null) => "#9a9a9a",
+            Role::Data(Colour::Baseline) => "#9a9a9a",
         }
     }
 
@@ -130,7 +127,7 @@ impl Colour {
     fn all() -> impl Iterator<Item = Colour> {
         let hues = (0..HUES).map(Colour::Hue);
         let shades = (0..SHADES).map(Colour::Shade);
-        hues.chain(shades).chain([Colour::Null])
+        hues.chain(shades).chain([Colour::Baseline])
     }
 
     /// Returns the same colour with the smallest index.
@@ -138,7 +135,7 @@ impl Colour {
         match self {
             Colour::Hue(at) => Colour::Hue(at % HUES),
             Colour::Shade(at) => Colour::Shade(at % SHADES),
-            Colour::Null => Colour::Null,
+            Colour::Baseline => Colour::Baseline,
         }
     }
 
@@ -146,7 +143,7 @@ impl Colour {
     fn marker(self) -> usize {
         match self.plain() {
             Colour::Hue(at) | Colour::Shade(at) => at,
-            Colour::Null => SHAPES.len() - 1,
+            Colour::Baseline => SHAPES.len() - 1,
         }
     }
 }
@@ -155,7 +152,7 @@ impl Colour {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Look {
     pub(super) line: Paint,
-    pub(super) shape: Shape,
+    pub(super) shape: Marker,
 }
 
 /// Returns the looks of a plot's series. Series with the same colour differ in dashes and markers.
@@ -173,7 +170,7 @@ pub(super) fn looks(colours: impl Iterator<Item = Colour>) -> Vec<Look> {
     colours.map(look).collect()
 }
 
-/// A role with a dash and an opacity, which replaces colours in plotters.
+/// A role with a dash and an opacity.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Paint {
     pub(super) role: Role,
@@ -202,53 +199,15 @@ impl Paint {
         Paint { opacity, ..self }
     }
 
-    /// Decodes a colour that plotters received.
-    pub(super) fn of(colour: BackendColor) -> Paint {
-        let (role, at, dash) = colour.rgb;
-        let role = match role {
-            0 => Role::Ink,
-            1 => Role::Axis,
-            2 => Role::Grid,
-            3 => Role::Paper,
-            4 => Role::Data(Colour::Hue(usize::from(at))),
-            5 => Role::Data(Colour::Shade(usize::from(at))),
-            _ => Role::Data(Colour::Null),
-        };
-        Paint {
-            role,
-            dash,
-            opacity: colour.alpha,
-        }
-    }
-
     /// Returns the lengths of dashes and gaps, in pixels; none for solid lines.
     pub(super) fn dashes(self) -> &'static [u8] {
         DASHES.get(usize::from(self.dash)).copied().unwrap_or(&[])
     }
 }
 
-impl Color for Paint {
-    fn to_backend_color(&self) -> BackendColor {
-        let index = |at: usize| u8::try_from(at).unwrap_or(0);
-        let (role, at) = match self.role {
-            Role::Ink => (0, 0),
-            Role::Axis => (1, 0),
-            Role::Grid => (2, 0),
-            Role::Paper => (3, 0),
-            Role::Data(Colour::Hue(at)) => (4, index(at % HUES)),
-            Role::Data(Colour::Shade(at)) => (5, index(at % SHADES)),
-            Role::Data(Colour::Null) => (6, 0),
-        };
-        BackendColor {
-            alpha: self.opacity,
-            rgb: (role, at, self.dash),
-        }
-    }
-}
-
 /// The shapes of markers, which distinguish series without colour.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Shape {
+pub(super) enum Marker {
     Circle,
     Square,
     Up,
@@ -257,13 +216,13 @@ pub(super) enum Shape {
     Cross,
 }
 
-const SHAPES: [Shape; 6] = [
-    Shape::Circle,
-    Shape::Square,
-    Shape::Up,
-    Shape::Diamond,
-    Shape::Down,
-    Shape::Cross,
+const SHAPES: [Marker; 6] = [
+    Marker::Circle,
+    Marker::Square,
+    Marker::Up,
+    Marker::Diamond,
+    Marker::Down,
+    Marker::Cross,
 ];
 
 /// Returns the style sheet of a plot. All rules are limited to the class `telegraft-plot`, because
@@ -389,7 +348,7 @@ mod tests {
         let hues = [0, 1, 2].map(Colour::Hue);
         let shades = [0, 1, 2, 3].map(Colour::Shade);
         for colours in [&hues[..], &shades[..]] {
-            let colours = [colours, &[Colour::Null]].concat();
+            let colours = [colours, &[Colour::Baseline]].concat();
             for (at, one) in colours.iter().enumerate() {
                 for other in &colours[..at] {
                     for colour in [Role::light, Role::dark] {
@@ -407,17 +366,9 @@ mod tests {
     }
 
     #[test]
-    fn paints_survive_the_conversion_to_colours() {
-        for role in Role::all() {
-            let paint = Paint::from(role).dashed(3).faint(0.25);
-            assert_eq!(Paint::of(paint.to_backend_color()), paint);
-        }
-    }
-
-    #[test]
     fn series_differ_without_colour() {
         let colours = [1, 1, 1, 2, 0, 1].map(Colour::Shade);
-        let looks = looks(colours.into_iter().chain([Colour::Null]));
+        let looks = looks(colours.into_iter().chain([Colour::Baseline]));
         for (at, one) in looks.iter().enumerate() {
             for other in &looks[..at] {
                 let differ = (one.line.dash, one.shape) != (other.line.dash, other.shape);

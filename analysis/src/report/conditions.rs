@@ -2,13 +2,13 @@
 
 use telegraft_loadgen::results::Environment;
 
+use super::lists::listed;
 use super::text::one_line;
-use crate::data::{Data, Run, Source};
+use crate::groups::settings::{CONDITIONS, NO_CONDITION, NOTHING, settings};
+use crate::input::data::{Data, Source};
+use crate::input::run::Run;
+use crate::input::system::has_proxies;
 use crate::number::sig3;
-use crate::summary::{CONDITIONS, NO_CONDITION, settings};
-
-/// The value of a setting that does not apply, such as the mailbox of `null`.
-pub(super) const NOTHING: &str = "-";
 
 /// Returns the conditions under which `runs` were measured: the settings and the machine.
 pub(super) fn conditions(data: &Data, runs: &[&Run]) -> String {
@@ -36,6 +36,9 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
         if !value.is_empty() && (value != NO_CONDITION || !CONDITIONS.contains(&name)) {
             parts.push(format!("{name} {value}"));
         }
+    }
+    if runs.iter().any(|run| has_proxies(run.any())) {
+        parts.push("delays by proxies".to_owned());
     }
     // If the cluster was started elsewhere, the generator's disk does not matter.
     let fresh = |at: usize| runs.iter().any(|run| run.source == at && !run.standing());
@@ -79,14 +82,14 @@ fn of_runs(runs: &[&Run], value: impl Fn(&Run) -> String) -> String {
 }
 
 /// Returns a value that all have in common. If there are several values, returns each with its
-/// owners.
+/// directories.
 pub(super) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
     let mut found: Vec<(String, Vec<&str>)> = Vec::new();
-    for (value, owner) in values {
+    for (value, directory) in values {
         match found.iter_mut().find(|(other, _)| *other == value) {
-            Some((_, owners)) if owners.contains(&owner) => {}
-            Some((_, owners)) => owners.push(owner),
-            None => found.push((value, vec![owner])),
+            Some((_, directories)) if directories.contains(&directory) => {}
+            Some((_, directories)) => directories.push(directory),
+            None => found.push((value, vec![directory])),
         }
     }
     match found.as_slice() {
@@ -94,18 +97,9 @@ pub(super) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> 
         several => {
             let each = several
                 .iter()
-                .map(|(value, owners)| format!("{value} ({})", owners.join(", ")));
+                .map(|(value, directories)| format!("{value} ({})", directories.join(", ")));
             each.collect::<Vec<String>>().join(", ")
         }
-    }
-}
-
-/// For example `a, b and c`.
-pub(super) fn listed(items: &[String], and: &str) -> String {
-    match items {
-        [] => String::new(),
-        [one] => one.clone(),
-        [head @ .., last] => format!("{} {and} {last}", head.join(", ")),
     }
 }
 

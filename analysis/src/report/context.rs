@@ -1,16 +1,18 @@
 //! The data that all parts of a report are made from.
 
-use telegraft_loadgen::suite::{System, Workload};
+use telegraft_loadgen::suite::Workload;
 
 use super::cells::why_not;
 use super::conditions::conditions;
-use super::facets::distinct;
+use super::lists::distinct;
 use super::setting::Setting;
 use super::table::{Column, MARK, Table};
 use super::text::Text;
 use super::varied::{Varied, varied};
-use crate::data::{Data, Run};
-use crate::summary::{Group, groups};
+use crate::groups::group::{Group, groups};
+use crate::input::data::Data;
+use crate::input::run::Run;
+use crate::input::system::is_default;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -34,9 +36,9 @@ impl<'a> Context<'a> {
     pub(crate) fn new(data: &'a Data) -> Self {
         let groups = groups(data);
         let mut varied_loads = Vec::new();
-        for alike in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
-            let varies = |it: &Setting| it.is_load() && it.varies(alike.iter().map(Group::any));
-            let workload = alike[0].any().workload.as_str();
+        for similar in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
+            let varies = |it: &Setting| it.is_load() && it.varies(similar.iter().map(Group::any));
+            let workload = similar[0].any().workload.as_str();
             varied_loads.extend(Setting::further().filter(varies).map(|it| (workload, it)));
         }
         let mut context = Context {
@@ -54,7 +56,7 @@ impl<'a> Context<'a> {
         context
     }
 
-    /// Returns a group's label with all settings that need a name, also those of the first of several alike groups.
+    /// Returns a group's label with all settings that need a name, also those of the first of several similar groups.
     fn whole_label(&self, group: &Group<'_>) -> String {
         let labels = self.named_in_label(group).into_iter();
         let labels = labels.map(|setting| setting.label(group.any()));
@@ -160,24 +162,21 @@ impl<'a> Context<'a> {
         self.groups.iter().map(Group::disturbed_left_out).sum()
     }
 
-    /// Returns the configuration of each workload that the findings describe: Telegraft with the
+    /// Returns the configuration of each workload that the findings describe: the default system with the
     /// usual number of replicas, if it was measured. Stress runs have none, because they do not
     /// measure what a workload can reach.
     pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
         let mut workloads: Vec<&str> = Vec::new();
         let mut found: Vec<&Group<'_>> = Vec::new();
-        let compared = |group: &&Group<'_>| !group.is_null() && !group.is_stress();
+        let compared = |group: &&Group<'_>| !group.is_baseline() && !group.is_stress();
         for group in self.groups.iter().filter(compared) {
             let workload = group.any().workload.as_str();
             if workloads.contains(&workload) {
                 continue;
             }
             workloads.push(workload);
-            let of_workload = |g: &&&Group<'_>| g.any().workload == workload && !g.is_null();
-            let rank = |g: &Group<'_>| {
-                let (row, ours) = (g.any(), g.any().system == System::Telegraft);
-                (!ours, row.replicas != USUAL_REPLICAS)
-            };
+            let of_workload = |g: &&&Group<'_>| g.any().workload == workload && !g.is_baseline();
+            let rank = |g: &Group<'_>| (!is_default(g.any()), g.any().replicas != USUAL_REPLICAS);
             // The first one of equal rank.
             let all: Vec<&Group<'_>> = self.groups.iter().collect();
             found.extend(

@@ -1,12 +1,12 @@
 //! Distributes the curves of a plot over panels, so that no panel has too many lines.
 
-use telegraft_loadgen::suite::System;
-
 use super::colours;
 use super::context::Context;
+use super::lists::distinct;
 use super::setting::Setting;
+use crate::groups::group::Group;
+use crate::input::system::is_default;
 use crate::plots::{Colour, MOST_LINES};
-use crate::summary::Group;
 
 /// The most lines that differ in several ways. Their legend takes longer to read.
 const MOST_MIXED_LINES: usize = 4;
@@ -30,7 +30,7 @@ impl Facet {
     fn needs_words(self, context: &Context<'_>, group: &Group<'_>) -> bool {
         match self {
             Facet::Workload | Facet::Of(Setting::Replicas) => true,
-            Facet::Of(Setting::System) => group.any().system != System::Telegraft,
+            Facet::Of(Setting::System) => !is_default(group.any()),
             Facet::Of(setting) => context.named(group).contains(&setting),
         }
     }
@@ -89,16 +89,16 @@ impl<'c, 'a> Facets<'c, 'a> {
         self.distinguishing(&self.of_lines, group)
     }
 
-    /// Returns the label of the null system's line.
-    pub(super) fn ceiling(&self, null: &Group<'_>) -> String {
+    /// Returns the label of the baseline's line.
+    pub(super) fn ceiling(&self, baseline: &Group<'_>) -> String {
         let mut facets = self.of_lines.clone();
         facets.retain(|facet| match facet {
             Facet::Workload => true,
             Facet::Of(setting) => setting.is_load() || *setting == Setting::ClientRtt,
         });
-        match self.needed(&facets, null).as_str() {
-            "" => System::Null.to_string(),
-            words => format!("{}, {words}", System::Null),
+        match self.needed(&facets, baseline).as_str() {
+            "" => baseline.any().system.to_string(),
+            words => format!("{}, {words}", baseline.any().system),
         }
     }
 
@@ -132,15 +132,4 @@ fn joined<'f>(facets: impl Iterator<Item = &'f Facet>, group: &Group<'_>) -> Str
     let texts = facets.map(|facet| facet.text(group));
     let texts: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
     texts.join(", ")
-}
-
-/// Returns each item once, in the order of their first appearance.
-pub(super) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
-    let mut found = Vec::new();
-    for item in items {
-        if !found.contains(&item) {
-            found.push(item);
-        }
-    }
-    found
 }

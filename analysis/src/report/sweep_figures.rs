@@ -5,16 +5,17 @@ use telegraft_loadgen::results::LatencyUs;
 use super::cells::heading;
 use super::context::Context;
 use super::document::Figure;
-use super::facets::{Facets, distinct};
+use super::facets::Facets;
+use super::lists::distinct;
 use super::phrases::whole;
 use super::results::latency;
-use super::setting::{Setting, Value};
+use super::setting::{Setting, SettingValue};
 use super::text::Text;
 use super::varied::{Varied, by_value};
+use crate::groups::group::{Group, ceiling};
 use crate::plots::Colour;
-use crate::plots::sweep::{self, Ceiling, Estimate, Point, Quantity};
+use crate::plots::sweep::{self, Ceiling, DrawnEstimate, Point, Quantity};
 use crate::stats;
-use crate::summary::{Group, ceiling};
 
 /// The most ceilings in a panel. With more, none is drawn, because they would hide the results.
 const MOST_CEILINGS: usize = 2;
@@ -31,36 +32,39 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
             .count()
             > 1
     });
-    // Faults would hide the effect of the number of replicas.
-    if varied.setting == Setting::Replicas {
-        curves.retain(|curve| !curve[0].runs.iter().any(|run| run.has_faults()));
+    // Faults would hide the effect of the number of replicas, and the usual response times of systems.
+    let is_calm = |curve: &Curve<'_, '_>| !curve[0].runs.iter().any(|run| run.has_faults());
+    if varied.setting == Setting::Replicas
+        || (varied.setting == Setting::System && curves.iter().any(is_calm))
+    {
+        curves.retain(is_calm);
     }
     // Short curves cross a sweep of another setting, whose plot shows their points.
     let longest = curves.iter().map(Vec::len).max().unwrap_or(0);
     curves.retain(|curve| curve.len() * 2 > longest);
     // The throughput of open loops is given.
     let mut closed = curves.clone();
-    closed.retain(|curve| !latency::is_open(curve[0]));
-    let layout = |curves| Layout::new(context, varied.setting, curves);
+    closed.retain(|curve| !curve[0].is_open());
+    let layout = |curves| SweepLayout::new(context, varied.setting, curves);
     let figures = [
-        layout(closed).map(Layout::throughput),
-        layout(curves).map(Layout::latency),
+        layout(closed).map(SweepLayout::throughput),
+        layout(curves).map(SweepLayout::latency),
     ];
     figures.into_iter().flatten().collect()
 }
 
 /// The curves of a plot, with their panels and labels.
-struct Layout<'c, 'a> {
+struct SweepLayout<'c, 'a> {
     context: &'c Context<'a>,
     setting: Setting,
     curves: Vec<Curve<'c, 'a>>,
     facets: Facets<'c, 'a>,
     /// The values of the setting, in the order of the axis.
-    values: Vec<Value>,
+    values: Vec<SettingValue>,
     series: Vec<(String, Colour)>,
 }
 
-impl<'c, 'a> Layout<'c, 'a> {
+impl<'c, 'a> SweepLayout<'c, 'a> {
     /// Returns `None` without curves.
     fn new(context: &'c Context<'a>, setting: Setting, curves: Vec<Curve<'c, 'a>>) -> Option<Self> {
         curves.first()?;
@@ -76,7 +80,7 @@ impl<'c, 'a> Layout<'c, 'a> {
                 series.push((label, facets.colour(group, series.len())));
             }
         }
-        Some(Layout {
+        Some(SweepLayout {
             context,
             setting,
             curves,
@@ -90,7 +94,7 @@ impl<'c, 'a> Layout<'c, 'a> {
         let mut quantities = Vec::new();
         for title in self.titles() {
             let mut quantity = self.quantity(&title, "successful operations/s", throughput);
-            // The ceiling is that of Telegraft's HTTP server, which other systems do not use.
+            // The ceiling is that of one HTTP server, which not all systems use.
             if self.setting != Setting::System {
                 self.add_ceilings(&mut quantity);
             }
@@ -154,55 +158,60 @@ impl<'c, 'a> Layout<'c, 'a> {
         }
     }
 
-    /// Adds the null system to a panel: as a series if the setting changes its load, and otherwise as a level.
+    /// Adds the baseline to a panel: as a series if the setting changes its load, and otherwise as a level.
     fn add_ceilings(&mut self, quantity: &mut Quantity) {
         let context = self.context;
         let mut lines: Vec<(String, Curve<'c, 'a>)> = Vec::new();
         for curve in self.curves_in(&quantity.title) {
-            let nulls = curve.iter().filter_map(|it| ceiling(it, &context.groups));
-            let mut nulls: Curve<'c, 'a> = nulls.collect();
-            nulls.dedup_by(|one, other| std::ptr::eq(*one, *other));
-            let label = nulls.first().map(|null| self.facets.ceiling(null));
+            let baselines = curve.iter().filter_map(|it| ceiling(it, &context.groups));
+            let mut baselines: Curve<'c, 'a> = baselines.collect();
+            baselines.dedup_by(|one, other| std::ptr::eq(*one, *other));
+            let label = baselines
+                .first()
+                .map(|baseline| self.facets.ceiling(baseline));
             let label = label.filter(|label| lines.iter().all(|(known, _)| known != label));
-            lines.extend(label.map(|label| (label, nulls)));
+            lines.extend(label.map(|label| (label, baselines)));
         }
         if lines.len() > MOST_CEILINGS {
             return;
         }
-        for (label, nulls) in lines {
+        for (label, baselines) in lines {
             if !self.setting.is_load() && self.setting != Setting::ClientRtt {
-                if let sweep::Value::Known(value) = throughput(nulls[0]).value {
+                if let sweep::PointValue::Known(value) = throughput(baselines[0]).value {
                     quantity.ceilings.push(Ceiling { label, value });
                 }
                 continue;
             }
             let known = self.series.iter().position(|(known, _)| *known == label);
             let at = known.unwrap_or_else(|| {
-                self.series.push((label, Colour::Null));
+                self.series.push((label, Colour::Baseline));
                 self.series.len() - 1
             });
-            let point = |null: &&Group<'_>| Point {
-                place: self.place(null),
-                value: throughput(null).value,
+            let point = |baseline: &&Group<'_>| Point {
+                place: self.place(baseline),
+                value: throughput(baseline).value,
                 trials: Vec::new(),
             };
             quantity.points.resize(self.series.len(), Vec::new());
-            quantity.points[at] = nulls.iter().map(point).collect();
+            quantity.points[at] = baselines.iter().map(point).collect();
         }
     }
 
     /// The texts are the start of the file's name, of the title, of the alternative text and of the caption.
     fn figure(self, [name, title, alt, what]: [&str; 4], quantities: Vec<Quantity>) -> Figure {
-        let words = self.setting.words();
+        let names = self.setting.names();
         let input = sweep::Sweep {
             heading: heading(
                 format!("{name}-{}", self.setting.file_name()),
-                format!("{title} by {}", words.title),
+                format!("{title} by {}", names.title),
             ),
-            what: format!("{alt} by {}", words.title),
-            axis: words.head.to_owned(),
-            places: self.values.iter().map(Value::to_string).collect(),
-            bars: self.values.iter().all(|it| matches!(it, Value::Word(_))),
+            what: format!("{alt} by {}", names.title),
+            axis: names.head.to_owned(),
+            places: self.values.iter().map(SettingValue::to_string).collect(),
+            bars: self
+                .values
+                .iter()
+                .all(|it| matches!(it, SettingValue::Word(_))),
             series: self.series,
             quantities,
         };
@@ -229,7 +238,7 @@ fn throughput(group: &Group<'_>) -> Point {
 fn percentile(group: &Group<'_>, per_mille: u64) -> Point {
     let trials = group.percentile_by_trial(whole(group), "", per_mille);
     let value = if trials.contains(&LatencyUs::BeyondTimeout) {
-        sweep::Value::BeyondTimeout
+        sweep::PointValue::BeyondTimeout
     } else {
         value(latency::typical_ms(group, whole(group), per_mille))
     };
@@ -239,9 +248,9 @@ fn percentile(group: &Group<'_>, per_mille: u64) -> Point {
     }
 }
 
-fn value(typical: Option<stats::Estimate>) -> sweep::Value {
-    typical.map_or(sweep::Value::Unknown, |typical| {
-        sweep::Value::Known(Estimate {
+fn value(typical: Option<stats::Estimate>) -> sweep::PointValue {
+    typical.map_or(sweep::PointValue::Unknown, |typical| {
+        sweep::PointValue::Known(DrawnEstimate {
             value: typical.value,
             interval: typical.interval.map(|it| (it.low, it.high)),
         })

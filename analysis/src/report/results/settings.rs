@@ -3,15 +3,16 @@
 use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::Operation;
 
-use crate::alike::differing;
-use crate::data::Op;
+use crate::groups::differences::differing;
+use crate::groups::group::Group;
+use crate::groups::settings::CONDITIONS;
+use crate::input::op::Op;
 use crate::report::cells::{self, estimate};
 use crate::report::context::Context;
 use crate::report::results::replicas::{differences, ratio_cells};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats;
-use crate::summary::{CONDITIONS, Group};
 
 const CAPTION: &str = "\
 The results with the changed setting divided by those without the change. Ratios of paired \
@@ -47,7 +48,7 @@ const CONNECTIONS: &str = "connections";
 const MAX_CHANGES: usize = 2;
 
 /// Two groups, and the difference between their settings.
-struct Pair<'c, 'a> {
+struct SettingChange<'c, 'a> {
     group: &'c Group<'a>,
     base: &'c Group<'a>,
     change: String,
@@ -57,10 +58,10 @@ struct Pair<'c, 'a> {
 
 /// Pairs each configuration with the earlier one that differs in the fewest settings, at most two. The
 /// suite's own configurations come first.
-fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<Pair<'c, 'a>> {
+fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
     let mut found = Vec::new();
     for (at, group) in context.groups.iter().enumerate() {
-        if group.is_null() {
+        if group.is_baseline() {
             continue;
         }
         let candidates = context.groups[..at].iter().filter_map(|base| {
@@ -74,7 +75,7 @@ fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<Pair<'c, 'a>> {
                 .map(|(name, own, other)| format!("{name} {own} instead of {other}"))
                 .collect();
             (1..=MAX_CHANGES).contains(&named.len()).then(|| {
-                let pair = Pair {
+                let pair = SettingChange {
                     group,
                     base,
                     change: named.join(", "),
@@ -125,7 +126,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// The groups from which others differ only in the consistency and targets of reads.
 fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let groups = context.groups.iter().filter(|group| !group.is_null());
+    let groups = context.groups.iter().filter(|group| !group.is_baseline());
     let several = groups.filter(|group| {
         context.groups.iter().any(|other| {
             let changed = differing(group, other).unwrap_or_default();

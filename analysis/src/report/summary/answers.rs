@@ -4,23 +4,21 @@ use serde::Serialize;
 use strum::Display;
 use telegraft_loadgen::results::LatencyUs;
 
-use crate::alike::{differing, same_but_replicas};
-use crate::data::{ALL, SEND};
-use crate::metric::Metric;
+use crate::groups::differences::{differing, same_but_replicas};
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::input::op::{ALL, SEND};
 use crate::number::{plain, sig3};
-use crate::pairing::difference;
 use crate::report::cells::{ms, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::{
-    self, Change, change, ended, ended_after, mix, number, operations, replicas, settings,
+    self, Change, change, ended, ended_after, mix, number, operations, replicas, settings, several,
     share_of_sends, verb_ending, whole,
 };
-use crate::report::results::latency::is_open;
-use crate::report::results::speed::several;
 use crate::report::results::{failover, floor, growth, sweep, systems};
 use crate::report::setting::Setting;
 use crate::stats::{self, Estimate};
-use crate::summary::Group;
 
 /// The maximum number of workloads in one sentence.
 const MAX_WORKLOADS: usize = 2;
@@ -76,7 +74,7 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
             Question::Disk,
             disk(context).filter(|_| !is_swept(Setting::Durability)),
         ),
-        (Question::Failover, outage(context)),
+        (Question::Failover, failover::answer(context)),
         (Question::Conditions, floor::answer(context)),
         (Question::Systems, systems::answer(context)),
     ];
@@ -109,7 +107,7 @@ fn throughput(group: &Group<'_>) -> Option<Estimate> {
 fn closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let usual = context.usual_groups().into_iter();
     usual
-        .filter(|group| !is_open(group) && throughput(group).is_some())
+        .filter(|group| !group.is_open() && throughput(group).is_some())
         .collect()
 }
 
@@ -140,15 +138,19 @@ fn speed(context: &Context<'_>) -> Option<String> {
         "{} handle{} {}",
         replicas(first),
         verb_ending(first),
-        crate::report::conditions::listed(&parts, "and")
+        crate::report::lists::listed(&parts, "and")
     );
     Some(ended(context, &text, first, &[]))
 }
 
 fn latency(context: &Context<'_>) -> Option<String> {
     let usual = context.usual_groups();
-    // The rate of an open loop does not fall when the cluster is slow, so its latencies say more.
-    let open = usual.iter().find(|group| is_open(group));
+    // The rate of an open loop does not fall when the cluster is slow, so its latencies say more,
+    // unless a fault decides them.
+    let has_faults = |group: &Group<'_>| group.runs.iter().any(|run| run.has_faults());
+    let open = usual
+        .iter()
+        .find(|group| group.is_open() && !has_faults(group));
     let group = *open.or_else(|| usual.first())?;
     let operations = group.operations();
     let op = if operations.contains(&SEND) {
@@ -157,7 +159,7 @@ fn latency(context: &Context<'_>) -> Option<String> {
         whole(group)
     };
     let pooled = group.latencies(op, "")?;
-    let (load, said) = if is_open(group) {
+    let (load, said) = if group.is_open() {
         let rate = rounded(throughput(group)?);
         (format!("At {rate} operations a second"), Setting::Rate)
     } else {
@@ -190,7 +192,7 @@ fn latency(context: &Context<'_>) -> Option<String> {
 }
 
 fn by_replicas(context: &Context<'_>) -> Option<String> {
-    let alike = |usual: &Group<'_>| -> Vec<&Group<'_>> {
+    let similar = |usual: &Group<'_>| -> Vec<&Group<'_>> {
         let groups = context.groups.iter();
         let mut groups: Vec<_> = groups
             .filter(|group| same_but_replicas(group, usual) && group.valid().next().is_some())
@@ -198,9 +200,9 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
         groups.sort_by_key(|group| group.any().replicas);
         groups
     };
-    let several = closed(context).into_iter().map(alike);
+    let several = closed(context).into_iter().map(similar);
     let Some(groups) = several.clone().find(|groups| groups.len() > 1) else {
-        let usual = context.usual_groups().into_iter().map(alike);
+        let usual = context.usual_groups().into_iter().map(similar);
         return latency_by_replicas(context, &usual.clone().find(|groups| groups.len() > 1)?);
     };
     let (first, last) = (groups[0], groups[groups.len() - 1]);
@@ -268,9 +270,9 @@ fn workload(context: &Context<'_>) -> Option<String> {
         groups.iter().min_by(by_sends)?,
         groups.iter().max_by(by_sends)?,
     );
-    let is_alike = reads.any().replicas == sends.any().replicas
+    let is_similar = reads.any().replicas == sends.any().replicas
         && settings(context, reads, &[]) == settings(context, sends, &[]);
-    if mix(context, reads) == mix(context, sends) || !is_alike {
+    if mix(context, reads) == mix(context, sends) || !is_similar {
         return None;
     }
     let found = difference(reads, sends, ALL, Metric::OkPerS)?;
@@ -312,25 +314,6 @@ fn disk(context: &Context<'_>) -> Option<String> {
         replicas(usual)
     );
     Some(ended_after(found.ratio.trials, context, &text, usual, &[]))
-}
-
-/// Returns how long the usual cluster accepts no writes after a fault.
-fn outage(context: &Context<'_>) -> Option<String> {
-    let groups = || context.groups.iter().filter(|group| !group.is_stress());
-    let is_usual = |group: &&Group<'_>| group.any().replicas == USUAL_REPLICAS;
-    let of = |group: &Group<'_>| {
-        let outage = failover::outage_ms(group)?;
-        let text = format!(
-            "After a {}, {} accept{} no write for {} ms",
-            failover::faults(group).trim_start_matches("a "),
-            replicas(group),
-            verb_ending(group),
-            rounded(outage)
-        );
-        Some(ended(context, &text, group, &[]))
-    };
-    let usual = groups().filter(is_usual).find_map(of);
-    usual.or_else(|| groups().find_map(of))
 }
 
 /// Names the highest rate of a search that met the service level.

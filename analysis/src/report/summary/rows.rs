@@ -1,39 +1,39 @@
 //! The table of a summary.
 
-use std::fmt;
-
 use serde::{Serialize, Serializer};
 use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 
-use crate::alike::same_but_replicas;
+use crate::groups::differences::same_but_replicas;
+use crate::groups::group::Group;
+use crate::groups::settings::CLOSED;
 use crate::number::Number;
+use crate::report::audit::Audit;
 use crate::report::cells::{self, estimate, ms};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::whole;
-use crate::report::results::speed::share_of_null;
+use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems;
-use crate::report::setting::{Setting, Value};
-use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, MARK, Table};
+use crate::report::setting::{Setting, SettingValue};
+use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
-use crate::summary::{CLOSED, Group};
 
 /// A row of a summary: one configuration with all its operations.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Row {
     /// The name of the workload.
     pub workload: String,
-    /// The system: `telegraft`, or `null` for the same HTTP server without consensus and log.
+    /// The system's name.
     pub system: String,
-    /// The number of replicas; 0 for `null`.
+    /// The number of replicas; 0 for the baseline, which stores nothing.
     pub replicas: usize,
     /// Whether operations are due at their own times (an open loop). Then the rate is given, and
     /// only the latencies depend on the system.
     pub open_loop: bool,
     /// Successful operations per second in the typical trial.
     pub ops_per_s: Option<Estimate>,
-    /// `ops_per_s` as a fraction of what `null` reaches under the same load.
+    /// `ops_per_s` as a fraction of what the baseline reaches under the same load.
     pub of_ceiling: Option<Estimate>,
     /// The median response time over all valid trials. In JSON, it is in milliseconds.
     #[serde(rename = "p50_ms", serialize_with = "milliseconds")]
@@ -61,7 +61,7 @@ pub(crate) struct RowSetting {
     #[serde(rename = "name", serialize_with = "key")]
     pub(crate) setting: Setting,
     /// `None` if the row's system has no such setting.
-    pub(crate) value: Option<Value>,
+    pub(crate) value: Option<SettingValue>,
     /// The name and the value: `8 clients`.
     #[serde(skip)]
     pub(crate) phrase: String,
@@ -71,68 +71,7 @@ pub(crate) struct RowSetting {
 }
 
 fn key<S: Serializer>(setting: &Setting, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(setting.words().key)
-}
-
-/// The result of a configuration's audits, which compare what each replica holds with what was
-/// acknowledged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Audit {
-    /// All audits passed.
-    Ok,
-    /// An audit failed.
-    Failed,
-    /// Only some runs were audited, and their audits passed.
-    Partly {
-        /// The number of audited runs.
-        audited: usize,
-        /// The number of all runs.
-        of: usize,
-    },
-    /// There was no audit.
-    Skipped,
-}
-
-impl Audit {
-    /// Returns the result of all trials, valid or not.
-    pub(crate) fn of(group: &Group<'_>) -> Self {
-        let audited = group.runs.iter().filter(|run| run.audited()).count();
-        let of = group.runs.len();
-        if group.runs.iter().any(|run| !run.audit_fine()) {
-            Audit::Failed
-        } else if audited == 0 {
-            Audit::Skipped
-        } else if audited == of {
-            Audit::Ok
-        } else {
-            Audit::Partly { audited, of }
-        }
-    }
-
-    /// Returns a cell, with a mark if something is wrong or missing.
-    pub(crate) fn cell(self) -> Cell {
-        match self {
-            Audit::Ok | Audit::Skipped => Cell::text(self.to_string()),
-            Audit::Failed | Audit::Partly { .. } => Cell::text(format!("{MARK} {self}")),
-        }
-    }
-}
-
-impl fmt::Display for Audit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Audit::Ok => f.write_str("ok"),
-            Audit::Failed => f.write_str("failed"),
-            Audit::Partly { audited, of } => write!(f, "ok in {audited}/{of}"),
-            Audit::Skipped => f.write_str("skipped"),
-        }
-    }
-}
-
-impl Serialize for Audit {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
+    serializer.serialize_str(setting.names().key)
 }
 
 fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::Ok, S::Error> {
@@ -144,16 +83,16 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
 }
 
 /// Returns for each workload the usual configuration, and those that differ only in the number of replicas or in
-/// the system. If only the null system was measured, returns its groups.
+/// the system. If only the baseline was measured, returns its groups.
 fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let usual = context.usual_groups();
     if usual.is_empty() {
-        return vec![context.groups.iter().filter(|g| g.is_null()).collect()];
+        return vec![context.groups.iter().filter(|g| g.is_baseline()).collect()];
     }
     let curve = |usual: &&'c Group<'a>| {
         let groups = context.groups.iter();
-        let alike = groups.filter(|group| same_but_replicas(group, usual));
-        alike.chain(systems::beside(context, usual)).collect()
+        let similar = groups.filter(|group| same_but_replicas(group, usual));
+        similar.chain(systems::beside(context, usual)).collect()
     };
     usual.iter().map(curve).collect()
 }
@@ -208,7 +147,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             replicas: group.any().replicas,
             open_loop: group.any().arrival != CLOSED,
             ops_per_s: stats::typical(&group.ok_per_s_by_trial(op)),
-            of_ceiling: share_of_null(group, op, context),
+            of_ceiling: share_of_ceiling(group, op, context),
             p50: at(500),
             p99: at(990),
             trials: group.valid().count(),
@@ -221,7 +160,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     groups.iter().map(row).collect()
 }
 
-/// Returns the rows as a table. It names the system only if there are others than Telegraft.
+/// Returns the rows as a table. It names the system only if there are others than the default.
 pub(super) fn table(rows: &[Row]) -> Table {
     let mut columns = vec![
         Column::text("workload", "workload"),
@@ -229,8 +168,8 @@ pub(super) fn table(rows: &[Row]) -> Table {
         Column::text("replicas", "replicas"),
     ];
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
-    let words = settings.map(|it| it.setting.words());
-    columns.extend(words.map(|words| Column::text(words.key, words.head)));
+    let names = settings.map(|it| it.setting.names());
+    columns.extend(names.map(|names| Column::text(names.key, names.head)));
     columns.extend([
         Column::number("ops_per_s", "operations/s", ""),
         Column::interval("ops_per_s_95", "95 % interval", ""),
@@ -242,7 +181,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new("summary", Text::default(), &columns);
     let others = rows
         .iter()
-        .any(|row| row.system != System::Telegraft.to_string());
+        .any(|row| row.system != System::default().to_string());
     for row in rows {
         let [rate, interval] = estimate(row.ops_per_s);
         let mut cells = vec![
