@@ -17,7 +17,7 @@ use telegraft_loadgen::results::{
     ClusterRow, Environment, EventRow, IntervalRow, LaterEnvironment, ProbeRow, Row, RunRow,
     StageRow,
 };
-use telegraft_loadgen::trace::Recording;
+use telegraft_loadgen::workload::trace::Recording;
 
 /// A file of the project.
 fn read(path: &str) -> String {

@@ -53,7 +53,14 @@ impl<'c, 'a> Facets<'c, 'a> {
             let texts = |group: &&Group<'_>| facets.iter().map(|it| it.text(group)).collect();
             distinct::<Vec<String>>(curves.iter().map(texts)).len()
         };
-        let (mut of_lines, common): (Vec<Facet>, _) = all.partition(|it| kinds(&[*it]) > 1);
+        // A usual value needs no words just because another system lacks the setting.
+        let varies = |facet: &Facet| match facet {
+            Facet::Of(setting) if !curves.iter().any(|it| facet.needs_words(context, it)) => {
+                setting.varies(curves.iter().map(|group| group.any()))
+            }
+            _ => kinds(&[*facet]) > 1,
+        };
+        let (mut of_lines, common): (Vec<Facet>, _) = all.partition(varies);
         // The workload's name stands for the settings that differ only between workloads.
         let workloads = kinds(&[Facet::Workload]);
         of_lines.retain(|facet| {
@@ -116,10 +123,14 @@ impl<'c, 'a> Facets<'c, 'a> {
     }
 
     fn distinguishing(&self, facets: &[Facet], group: &Group<'_>) -> String {
-        match self.needed(facets, group) {
-            words if words.is_empty() => joined(facets.iter(), group),
-            words => words,
-        }
+        // The load tells a usual curve from the others, also in a workload that has only this one.
+        let is_load = |facet: &&Facet| matches!(facet, Facet::Of(setting) if setting.is_load());
+        let labels = [
+            self.needed(facets, group),
+            joined(facets.iter().filter(is_load), group),
+        ];
+        let label = labels.into_iter().find(|label| !label.is_empty());
+        label.unwrap_or_else(|| joined(facets.iter(), group))
     }
 
     fn needed(&self, facets: &[Facet], group: &Group<'_>) -> String {

@@ -106,8 +106,11 @@ fn the_report_compares_throughput_and_fail_over_of_all_systems() {
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
     assert_has(markdown, "delays by proxies");
     assert!(!markdown.contains("nats ×3, local"), "{markdown}");
+    let drawn = |plot| fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();
+    assert_has(&drawn("throughput-rtt"), ">telegraft<");
+    assert!(!drawn("throughput-system").contains("no added rtt"));
     for plot in ["throughput-system", "failover-system"] {
-        let svg = fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();
+        let svg = drawn(plot);
         for system in SYSTEMS {
             assert_has(&svg, &format!(">{}<", system.name));
         }
