@@ -101,9 +101,13 @@ fn the_report_compares_throughput_and_fail_over_of_all_systems() {
     assert_eq!(
         answer(&draft, Question::Failover),
         "After a kill of the leader, writes stop for 389 ms with telegraft (election timeout 300–600 ms), 1,300 ms with etcd \
-         (election timeout 1,000–2,000 ms) and 5,200 ms with nats (election timeout 4,000–9,000 ms)."
+         (1,000–2,000 ms) and 5,200 ms with nats (4,000–9,000 ms)."
     );
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
+    assert_has(
+        &summary.terminal("More: details\nPage: report.html"),
+        "5,200 ms with nats",
+    );
     assert_has(markdown, "delays by proxies");
     assert!(!markdown.contains("nats ×3, local"), "{markdown}");
     let drawn = |plot| fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();

@@ -159,7 +159,12 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let first = set[0];
     let outage = |group: &&Group<'_>| {
         let (row, ms) = (group.any(), rounded(outage_ms(group)?));
-        let election = election_timeout(row).map_or(String::new(), |it| format!(" ({it})"));
+        // Only the first range is named, so that the sentence fits into a terminal.
+        let is_first = std::ptr::eq(*group, first);
+        let name = if is_first { "election timeout " } else { "" };
+        let election = election_ms(row).map_or(String::new(), |[least, most]| {
+            format!(" ({name}{least}–{most} ms)")
+        });
         Some(match set.len() {
             1 => format!("{ms} ms{election}"),
             _ => format!("{ms} ms with {}{election}", row.system),

@@ -90,6 +90,10 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
             Some(at) => others.remove(at),
             None => (question, sweep::answer(context, varied)),
         });
+        // The answer on fail-over compares the systems too.
+        if question == Question::Systems {
+            all.extend(others.extract_if(.., |(it, _)| *it == Question::Failover));
+        }
     }
     all.append(&mut others);
     let answered = all.into_iter().filter_map(|(question, text)| {
