@@ -311,6 +311,31 @@ async fn a_leader_that_is_cut_off_is_replaced_and_catches_up() {
 }
 
 #[tokio::test]
+async fn a_fault_that_waits_for_a_leader_says_when_it_began() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let faults = "action = \"kill\"\nto = \"leader\"\nfor = \"200ms\"\n\n[[workload.sends.faults]]\n\
+                  at = \"2050ms\"\naction = \"pause\"\nto = \"leader\"\nfor = \"500ms\"";
+    let (output, results) = bench(dir.path(), &suite(OPEN, faults)).await;
+    assert!(
+        output.stderr.contains("s instead of 2.05s"),
+        "{}",
+        output.stderr
+    );
+    let events = events(&results);
+    let at = |kind: EventKind| {
+        let found = events.iter().find(|(_, event, ..)| *event == kind);
+        found.unwrap_or_else(|| panic!("no {kind:?}: {events:?}")).0
+    };
+    // An election takes longer than the killed replica stays down.
+    assert!(at(EventKind::Start) < at(EventKind::Pause), "{events:?}");
+    assert!(
+        at(EventKind::Resume) >= (at(EventKind::Pause) + 0.49).min(5.0),
+        "{events:?}"
+    );
+}
+
+#[tokio::test]
 async fn restarting_a_follower_fails_no_operation() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

@@ -71,6 +71,41 @@ async fn a_cluster_of_another_program_is_stopped_with_ours() -> Result<(), Box<d
     Ok(())
 }
 
+/// A script that starts its server as a child, and writes the child's process id into its directory.
+#[derive(Debug)]
+struct Wrapper;
+
+impl Program for Wrapper {
+    fn command(&self, _: &[Replica], member: &Replica) -> io::Result<Command> {
+        let script = "sleep 1000 & echo $! >\"$0/new\"; mv \"$0/new\" \"$0/started\"; wait";
+        let mut command = Command::new("/bin/sh");
+        command.args(["-c", script]).arg(&member.data_dir);
+        Ok(command)
+    }
+
+    fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
+        Sleeper.ready(members)
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_kill_reaches_the_server_behind_a_script() -> Result<(), Box<dyn Error>> {
+    let dir = tempfile::tempdir()?;
+    let options = LocalOptions {
+        program: Some(Arc::new(Wrapper)),
+        ..options(dir.path(), 1)
+    };
+    let mut cluster = LocalCluster::start(options).await?;
+    let server = fs::read_to_string(cluster.replicas()[0].data_dir.join("started"))?;
+    cluster.kill(1).await?;
+    // Whoever adopts it may not have reaped it yet.
+    wait_until("the server ends", || {
+        let stat = fs::read_to_string(format!("/proc/{}/stat", server.trim()));
+        stat.map_or(true, |stat| stat.contains(") Z "))
+    });
+    Ok(())
+}
+
 #[test]
 fn a_companion_ends_with_its_launcher() -> Result<(), Box<dyn Error>> {
     let script = "\"$0\" companion --of $$ -- sleep 1000 >&2 & echo $!; exec >&-; wait";

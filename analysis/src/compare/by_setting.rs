@@ -84,7 +84,8 @@ fn pair(
     };
     // One configuration of a system may be the partner of several of another system.
     let [of_base, of_one] = [from, to].map(|row| distinction(row, all, Some(setting)));
-    let is_finer = setting == Setting::System && of_one.len() > of_base.len();
+    let is_finer =
+        setting == Setting::System && of_one.matches(", ").count() > of_base.matches(", ").count();
     let distinction = if is_finer { of_one } else { of_base };
     let mut pair = Pair {
         system: system + &distinction,

@@ -10,8 +10,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_loadgen::results::{
-    ClusterRow, Environment, EventRow, IntervalRow, ProbeRow, Problem, ResultDir, ResultsError,
-    Row, RunRow, Shard, StageRow,
+    ClusterRow, Environment, EventRow, IntervalRow, ProbeRow, Problem, ReadConsistency, ResultDir,
+    ResultsError, Row, RunRow, Shard, StageRow,
 };
 use telegraft_loadgen::suite::{self, Overrides, Workload};
 
@@ -231,8 +231,12 @@ impl Directory {
         let mut suites: Vec<String> = Vec::new();
         let (mut skipped, mut rows) = (SkippedRows::new(RunRow::FILE), 0_u64);
         let runs = &mut self.runs;
-        let read = self.dir.for_each(|line, row: RunRow| {
+        let read = self.dir.for_each(|line, mut row: RunRow| {
             rows += 1;
+            // Older results have the consistency that the reads asked for.
+            if super::system::has_only_local_reads(&row) {
+                row.consistency = ReadConsistency::Local.into();
+            }
             if !suites.contains(&row.suite) && suites.len() < MAX_PROBLEMS {
                 if let Some(first) = suites.first() {
                     skipped.add(line, || {

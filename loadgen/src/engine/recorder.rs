@@ -267,8 +267,8 @@ impl Writes {
         }
     }
 
-    /// Returns the longest time without a successful write between `lost` and `until`. All times are in
-    /// milliseconds.
+    /// Returns the longest time without a successful write that begins between `lost` and `until`. It lasts until the next
+    /// write, or until `until` if none follows. All times are in milliseconds.
     pub fn longest_gap(&self, lost: u64, until: u64) -> u64 {
         let written = |at: &u64| {
             let word = usize::try_from(at / 64).expect("runs are bounded");
@@ -277,7 +277,8 @@ impl Writes {
                 .is_some_and(|bits| bits >> (at % 64) & 1 == 1)
         };
         let (mut last, mut longest) = (lost, 0);
-        for at in (lost..until).filter(written).chain([until]) {
+        let next = (until..self.0.len() as u64 * 64).find(written);
+        for at in (lost..until).filter(written).chain([next.unwrap_or(until)]) {
             longest = longest.max(at.saturating_sub(last));
             last = at;
         }
@@ -636,6 +637,11 @@ mod tests {
         }
         one.add(&other);
         assert_eq!(one.longest_gap(1_000, 4_000), 740);
+        assert_eq!(
+            one.longest_gap(1_000, 1_100),
+            740,
+            "the window ends before the next write"
+        );
         assert_eq!(one.longest_gap(3_000, 4_000), 1);
         assert_eq!(one.longest_gap(3_000, 9_000), 5_001);
         assert_eq!(Writes::default().longest_gap(1_000, 4_000), 3_000);

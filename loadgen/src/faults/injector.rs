@@ -1,6 +1,7 @@
 //! Carries faults out, knows which ones go on, and records them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use telegraft_cluster::local::{LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
@@ -30,9 +31,11 @@ pub enum FaultError {
     /// The links cannot be changed or counted.
     #[error("cannot control the links: {0}")]
     Links(#[source] LocalError),
-    /// A fault needs to know the leader.
-    #[error("a fault is due, and no replica leads")]
-    NoLeader,
+    /// The fault that was due at this time needs to know the leader.
+    #[error(
+        "no replica led from {0:?} until the end, so the fault at that time had none to hit: take a longer --duration"
+    )]
+    NoLeader(Duration),
     /// A fault is for a follower.
     #[error("a fault is due for a follower, and none runs")]
     NoFollower,

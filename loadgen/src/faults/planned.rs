@@ -6,7 +6,7 @@ use std::time::Duration;
 use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::{FaultError, Injector, Turn};
 use crate::driver::Driver;
@@ -16,9 +16,10 @@ use crate::launch::Launcher;
 use crate::results::{EventKind, EventRow};
 use crate::workload::{Fault, FaultAction, FaultTarget};
 
-/// How long a fault waits until a leader is known, beyond the longest election timeout. There is one at once, unless the
-/// last fault has just hit it.
-const FIND_LEADER: Duration = Duration::from_secs(5);
+/// How long a fault near the end of the window may take to find the leader.
+const FIND_LEADER: Duration = Duration::from_secs(1);
+/// A fault that begins this much after its time is reported as late.
+const LATE: Duration = Duration::from_millis(100);
 /// How often to ask who leads, or whether a replica that was started again serves.
 const POLL: Duration = Duration::from_millis(10);
 
@@ -42,19 +43,6 @@ pub(crate) struct Steered {
 /// Waits until `moment`. Returns false if the load is stopped first.
 async fn reached(moment: Instant, stop: &Stop) -> bool {
     stop.unless_stopped(sleep_until(moment)).await.is_some()
-}
-
-/// Returns the beginnings and ends of all faults in order, each with its time in the window.
-fn turns(faults: &[Fault]) -> Vec<(Duration, Turn)> {
-    let mut turns = Vec::new();
-    for (nth, fault) in faults.iter().enumerate() {
-        turns.push((fault.at, Turn::Begins(nth)));
-        if let Some(lasts) = fault.lasts {
-            turns.push((fault.at + lasts, Turn::Ends(nth)));
-        }
-    }
-    turns.sort_by_key(|(at, _)| *at);
-    turns
 }
 
 /// Carries the faults out at their times in the window, and measures the processor time until the
@@ -82,27 +70,40 @@ pub(crate) async fn steer(
     let (mut moments, mut notes) = (Vec::new(), Vec::new());
     // With a new replica, the events are about response times, and not about the time without a write.
     let changes_members = faults.iter().any(|fault| fault.action.changes_members());
-    for (at, turn) in turns(faults) {
+    let begins = (0..faults.len()).map(|nth| (window.from + faults[nth].at, Turn::Begins(nth)));
+    let mut turns: BTreeSet<(Instant, Turn)> = begins.collect();
+    while let Some((moment, turn)) = turns.pop_first() {
         // A fault that would end after the window ends with it.
-        let moment = (window.from + at).min(window.to);
-        running = running && reached(moment, stop).await;
-        if !running {
-            break;
-        }
-        match turn {
-            Turn::Begins(nth) => {
-                let fault = &faults[nth];
-                if !changes_members {
-                    moments.push(Instant::now());
-                }
-                let Some(target) = stop.unless_stopped(steering.target(fault.to)).await else {
-                    break;
-                };
-                let id = steering.begin(nth, fault, target?).await?;
-                notes.push(format!("{} replica {id} at {at:?}", verb(fault.action)));
+        running = running && reached(moment.min(window.to), stop).await;
+        let nth = match turn {
+            _ if !running => break,
+            Turn::Begins(nth) => nth,
+            Turn::Ends(nth) => {
+                steering.end(nth).await?;
+                continue;
             }
-            Turn::Ends(nth) => steering.end(nth).await?,
-        }
+        };
+        let fault = &faults[nth];
+        // While no replica leads, the fault waits, and earlier ones end on time.
+        let last_chance = window.to.max(Instant::now() + FIND_LEADER);
+        let ends = turns.iter().find(|(_, turn)| matches!(turn, Turn::Ends(_)));
+        let next_end = ends.map(|(at, _)| *at).filter(|at| *at < window.to);
+        let finding = timeout_at(next_end.unwrap_or(last_chance), steering.target(fault.to));
+        let target = match (stop.unless_stopped(finding).await, next_end) {
+            (None, _) => break,
+            (Some(Ok(target)), _) => target?,
+            (Some(Err(_)), Some(next_end)) => {
+                turns.insert((next_end, turn));
+                continue;
+            }
+            (Some(Err(_)), None) => return Err(FaultError::NoLeader(fault.at)),
+        };
+        let began = Instant::now();
+        moments.extend((!changes_members).then_some(began));
+        turns.extend(fault.lasts.map(|lasts| (began + lasts, Turn::Ends(nth))));
+        let id = steering.begin(nth, fault, target).await?;
+        let at = time_text(fault.at, began - window.from);
+        notes.push(format!("{} replica {id} at {at}", verb(fault.action)));
     }
     if running {
         reached(window.to, stop).await;
@@ -141,18 +142,15 @@ struct Steering<'a> {
 }
 
 impl Steering<'_> {
-    /// Finds the replica that has a role now.
+    /// Waits until there is a leader, and finds the replica that has a role then.
     async fn target(&self, role: FaultTarget) -> Result<NodeId, FaultError> {
         let mut candidates = self.injector.running();
         let is_cut_off = |id| self.cut_off().any(|cut_off| cut_off == id);
         candidates.retain(|each| !is_cut_off(each.id));
         let urls: Vec<String> = candidates.iter().map(|each| each.url.clone()).collect();
-        let election = self.driver.election_timeout().map(|range| *range.end());
-        let deadline = Instant::now() + FIND_LEADER + election.unwrap_or_default();
         let leader = loop {
             match self.driver.leader(&urls).await {
                 Some(nth) => break candidates[nth].id,
-                None if Instant::now() >= deadline => return Err(FaultError::NoLeader),
                 None => sleep(POLL).await,
             }
         };
@@ -281,6 +279,14 @@ impl Steering<'_> {
         members.retain(|each| !self.outsiders.contains(&each.id));
         members
     }
+}
+
+/// Says when a fault began.
+fn time_text(planned: Duration, actual: Duration) -> String {
+    if actual < planned + LATE {
+        return format!("{planned:?}");
+    }
+    format!("{:.1}s instead of {planned:?}", actual.as_secs_f64())
 }
 
 fn verb(action: FaultAction) -> &'static str {

@@ -409,6 +409,11 @@ impl RunVerdict {
     }
 }
 
+impl AuditResult {
+    /// What precedes the reason why an audit could not be made.
+    pub const IMPOSSIBLE: &str = "not possible: ";
+}
+
 impl SloResult {
     /// What precedes the misses.
     pub const MISSED: &str = "missed: ";

@@ -19,13 +19,14 @@ use crate::report::text::Text;
 use crate::stats::{self, Estimate};
 
 const CAPTION: &str = "\
-The longest time without a successful write after a fault, until the next fault or the end of \
-the run. If writes never succeeded again, the real time is longer.";
+The longest time without a successful write after a fault. If writes never succeeded again, \
+the real time is longer.";
 
 /// Follows the caption if the results have these columns.
 const TIMEOUTS: &str = " \
 *Election timeout*: how long a replica waits without a leader before it starts an election. *Attempt limit*: how \
-long a client waits for an answer before it tries again.";
+long a client waits for an answer before it tries again. A leader that hangs or is cut off can stop writes for that long, \
+however soon another is elected.";
 
 const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),

@@ -107,10 +107,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     });
     let above = alone.filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
     let above = spread(above)?;
+    let mut ends = vec![sig3(above.min), sig3(above.max)];
+    ends.dedup();
     Some(format!(
-        "A single client waits {} to {} ms longer for a send than a round trip and a sync take alone.",
-        sig3(above.min),
-        sig3(above.max)
+        "A single client waits {} ms longer for a send than a round trip and a sync take alone.",
+        ends.join(" to ")
     ))
 }
 

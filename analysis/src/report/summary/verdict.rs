@@ -1,5 +1,7 @@
 //! Whether the replicas kept what was acknowledged.
 
+use telegraft_loadgen::results::AuditResult;
+
 use crate::input::run::Run;
 use crate::report::audit::systems_audited_in_part;
 use crate::report::context::Context;
@@ -8,11 +10,12 @@ use crate::report::table::MARK;
 
 /// Returns whether the replicas kept what was acknowledged, and the same as a sentence.
 pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
-    let audits = audits(context);
+    let mut runs = context.data.runs.iter();
+    let has_failed = runs.any(|run| !run.is_stress() && !run.audit_fine());
     match stress::verdict(context) {
         // The history of a stress run shows more than an audit after the load.
-        Some(stress) if audits.0 != Some(false) => stress,
-        _ => audits,
+        Some(stress) if !has_failed => stress,
+        _ => audits(context),
     }
 }
 
@@ -28,19 +31,26 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
     }
     let wrong: Vec<&Run> = clusters().filter(|run| !run.audit_fine()).collect();
     let audited = clusters().filter(|run| run.audited()).count();
-    if let Some(first) = wrong.first() {
-        let mut audits = first.rows.iter().map(|row| &row.audit);
+    let mut failures: Vec<(bool, &Run, &str)> = Vec::new();
+    for run in &wrong {
+        let mut audits = run.rows.iter().map(|row| &row.audit);
         let found = audits.find(|audit| !audit.is_known());
-        return (
-            Some(false),
-            format!(
-                "{MARK} Inconsistent: {} of {} audits failed. {}: {}",
-                wrong.len(),
-                wrong.len() + audited,
-                first.name,
-                found.map_or("", |audit| audit.as_str())
-            ),
+        let found = found.map_or("", |audit| audit.as_str());
+        failures.push((found.starts_with(AuditResult::IMPOSSIBLE), run, found));
+    }
+    // What an audit has found matters more than that another could not be made.
+    if let Some((is_impossible, run, found)) = failures.iter().min_by_key(|failure| failure.0) {
+        let (answer, word) = if *is_impossible {
+            (None, "Unknown")
+        } else {
+            (Some(false), "Inconsistent")
+        };
+        let (failed, all) = (wrong.len(), wrong.len() + audited);
+        let text = format!(
+            "{MARK} {word}: {failed} of {all} audits failed. {}: {found}",
+            run.name
         );
+        return (answer, text);
     }
     if audited == 0 {
         let text = "No run was audited, so it is unknown what the replicas hold.";

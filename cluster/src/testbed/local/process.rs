@@ -8,7 +8,7 @@ use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::lifeline;
 
@@ -76,7 +76,7 @@ impl Process {
         child.try_wait().ok().flatten()
     }
 
-    /// Sends `signal` if the process still exists.
+    /// Sends `signal` if the process still exists. Its children get it too: the program may be a script that starts the server.
     pub(super) fn signal(&self, signal: Signal) -> io::Result<()> {
         // While the lock is held, nothing else can reap the process, so its id cannot pass to
         // another process.
@@ -86,7 +86,7 @@ impl Process {
                 .ok()
                 .and_then(Pid::from_raw)
                 .expect("the kernel's process numbers are positive");
-            kill_process(pid, signal)?;
+            kill_process_group(pid, signal)?;
         }
         Ok(())
     }

@@ -48,7 +48,7 @@ impl Verdict {
             Verdict::Skipped => AuditResult::Skipped.into(),
             Verdict::Impossible(why) => {
                 let first_line = why.lines().next().unwrap_or_default();
-                OrOther::Other(format!("not possible: {first_line}"))
+                OrOther::Other(format!("{}{first_line}", AuditResult::IMPOSSIBLE))
             }
             Verdict::Violated(findings) => {
                 let first = findings.examples().first().map_or("", String::as_str);
