@@ -243,7 +243,9 @@ impl<C: Connection> MultiplexedSession<C> {
     async fn handle(&mut self, to: Destination) -> Result<&mut C, Trouble> {
         if !self.handles.contains_key(&to) {
             let slot = Arc::clone(locked(&self.slots.0).entry(to).or_default());
-            let connection = slot.get_or_try_init(|| self.cluster.connect(to)).await?;
+            // This future is large. Without the box, every operation would copy it.
+            let connecting = Box::pin(slot.get_or_try_init(|| self.cluster.connect(to)));
+            let connection = connecting.await?;
             let handle = connection.share();
             self.handles.insert(to, (slot, handle));
         }
