@@ -1,6 +1,6 @@
 //! Arguments that several subcommands share, and how they are parsed.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -10,7 +10,7 @@ use telegraft_cluster::local;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_loadgen::results::BuildInfo;
-use telegraft_loadgen::suite::{ConditionOverrides, Overrides, System, Targets};
+use telegraft_loadgen::suite::{ConditionOverrides, Overrides, System, Targets, load_system};
 use telegraft_loadgen::workload::trace::Columns;
 use telegraft_loadgen::workload::units::{
     ValueError, parse_count, parse_duration, parse_number, parse_size,
@@ -185,6 +185,11 @@ pub(crate) fn replicas(text: &str) -> Result<usize, String> {
 /// The path of this program, which also runs the replicas.
 pub(crate) fn binary() -> Result<PathBuf, Failure> {
     local::this_program().map_err(Failure::io("find the file of this program"))
+}
+
+/// Reads a system file.
+pub(crate) fn system_file(path: &Path) -> Result<System, Failure> {
+    load_system(path).map_err(Failure::usage)
 }
 
 /// The version, revision and compiler of this build.

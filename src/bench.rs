@@ -36,6 +36,9 @@ Examples:
   Compare Telegraft with etcd and NATS, if these are installed:
     telegraft bench peers
 
+  Compare your own program with Telegraft:
+    telegraft bench write-heavy --system-file my-raft.toml --systems telegraft
+
   Record the operations of one run, and replay them on other clusters:
     telegraft bench chat --record day.csv
     telegraft bench --replay day.csv --replicas 1,3,5
@@ -56,7 +59,7 @@ Examples:
 /// Options with ",…" take a list, and the suite runs each value. Several lists multiply.
 ///
 /// A suite can list further runs in its `also` tables. They are left out if you choose your own with
-/// --systems, --replicas, --workload, --replay or a list.
+/// --systems, --system-file, --replicas, --workload, --replay or a list.
 ///
 /// Most built-in suites run closed loops in many short trials. With --duration or --warmup, all
 /// workloads get a few trials of that length.
@@ -129,6 +132,12 @@ struct SuiteArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = heading::CLUSTER)]
 struct ProgramArgs {
+    /// Measure a program of your own, which this TOML file describes.
+    ///
+    /// Repeat the option for several programs. Other systems run only if --systems names them. --resume needs the option
+    /// again. docs/your-system.md describes the file and the three HTTP routes.
+    #[arg(long, value_name = "FILE", conflicts_with = "mailbox")]
+    system_file: Vec<PathBuf>,
     /// Program of etcd. By default, it is looked up in PATH.
     #[arg(long, value_name = "FILE")]
     etcd_bin: Option<PathBuf>,
@@ -146,12 +155,15 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         output::print(&text)?;
         return Ok(Exit::Done);
     }
+    let systems = job.overrides.systems.iter().flatten();
+    let files = systems.filter_map(|system| Some(format!(" {}", system.file()?.option())));
+    let files: String = files.collect();
     let runtime = runtime::launcher()?;
     let outcome = runtime.block_on(async {
         let interrupt = runtime::interrupt()?;
         bench::run(job, interrupt).await.map_err(Failure::from)
     })?;
-    let notes = notes(&outcome, quiet);
+    let notes = notes(&outcome, &files, quiet);
     publish::finish(
         exit(&outcome),
         &outcome.directory,
@@ -161,8 +173,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     )
 }
 
-/// Returns what the user should know beside the report.
-fn notes(outcome: &Outcome, quiet: bool) -> Vec<String> {
+/// Returns what the user should know beside the report. `files` are the options that name system files.
+fn notes(outcome: &Outcome, files: &str, quiet: bool) -> Vec<String> {
     let mut notes = outcome.notes.clone();
     if quiet {
         return notes;
@@ -183,13 +195,13 @@ fn notes(outcome: &Outcome, quiet: bool) -> Vec<String> {
     for system in &outcome.missing {
         let place = output::shell_word(&outcome.directory);
         notes.push(format!(
-            "{system} is missing in the results. Once it is installed: telegraft bench --resume {place}"
+            "{system} is missing in the results. Once it is installed: telegraft bench --resume {place}{files}"
         ));
     }
     if outcome.interrupted {
         let place = output::shell_word(&outcome.directory);
         notes.push(format!(
-            "To run what is missing: telegraft bench --resume {place}"
+            "To run what is missing: telegraft bench --resume {place}{files}"
         ));
     }
     notes
@@ -213,10 +225,15 @@ fn exit(outcome: &Outcome) -> Exit {
 impl Args {
     fn job(mut self) -> Result<Job, Failure> {
         let record = self.load.record.take();
+        let mut systems = self.runs.systems;
+        for path in &self.programs.system_file {
+            let system = args::system_file(path)?;
+            systems.get_or_insert_default().push(system);
+        }
         Ok(Job {
             suite: self.suite,
             overrides: self.lists.added_to(Overrides {
-                systems: self.runs.systems,
+                systems,
                 replicas: self.runs.replicas,
                 workloads: self.runs.workload,
                 trials: self.runs.trials,

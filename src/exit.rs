@@ -116,6 +116,11 @@ impl Failure {
                 | JobError::Search(_)
                 | JobError::Record { .. },
             ) => Exit::Usage,
+            Failure::Job(error) | Failure::Stress(StressError::Job(error))
+                if error.is_interruption() =>
+            {
+                Exit::Interrupted
+            }
             Failure::Interrupted(_)
             | Failure::Stress(StressError::Interrupted | StressError::Unchecked(_)) => {
                 Exit::Interrupted

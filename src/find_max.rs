@@ -1,5 +1,6 @@
 //! `telegraft find-max`: searches the highest rate that meets the SLO.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use telegraft_analysis::report::Draft;
@@ -73,6 +74,12 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER)]
     #[arg(default_value = "telegraft", value_parser = args::system())]
     system: System,
+    /// Load a program of your own, which this TOML file describes.
+    ///
+    /// docs/your-system.md describes the file and the three HTTP routes.
+    #[arg(long, value_name = "FILE", help_heading = heading::CLUSTER)]
+    #[arg(conflicts_with_all = ["system", "target", "mailbox"])]
+    system_file: Option<PathBuf>,
     /// Addresses of all replicas of a running cluster, instead of new ones.
     #[arg(long, value_name = "URL,…", help_heading = heading::CLUSTER)]
     #[arg(value_delimiter = ',', value_parser = parse_target)]
@@ -166,7 +173,10 @@ impl Args {
             max_per_s: self.search.max_rate,
             precision: self.search.precision,
             repeats: self.search.repeats,
-            system: self.system,
+            system: match &self.system_file {
+                Some(path) => args::system_file(path)?,
+                None => self.system,
+            },
             targets: self.target,
             replicas: self.replicas,
             binary: args::binary()?,

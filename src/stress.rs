@@ -1,5 +1,6 @@
 //! `telegraft stress`: checks a cluster of real processes under faults.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -25,6 +26,9 @@ Examples:
 
   Let the cluster drop old messages, so that replicas need checkpoints:
     telegraft stress --retain-messages 200
+
+  Test your own program, first as a single replica:
+    telegraft stress --system-file my-raft.toml --replicas 1
 
   See when which fault will happen:
     telegraft stress --seed 7 --explain
@@ -82,6 +86,13 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(default_value = "5", value_parser = args::replicas)]
     replicas: usize,
+    /// Test a program of your own, which this TOML file describes.
+    ///
+    /// It can get the faults kill, pause, restart, partition, delay and throttle. docs/your-system.md describes the file and
+    /// the three HTTP routes.
+    #[arg(long, value_name = "FILE", help_heading = heading::CLUSTER)]
+    #[arg(conflicts_with_all = ["mailbox", "retain_messages"])]
+    system_file: Option<PathBuf>,
     /// Order in which a replica handles its messages.
     #[arg(long, value_name = "ORDER", help_heading = heading::CLUSTER)]
     #[arg(value_parser = args::mailbox(), default_value_t)]
@@ -132,6 +143,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let (format, explain) = (args.format, args.explain);
     let mut more = MoreOptions::default();
     more.retain_messages = args.retain_messages;
+    if let Some(path) = &args.system_file {
+        more.system = args::system_file(path)?;
+    }
     let job = args.job()?;
     if explain {
         output::print(&stress::explain_with(job, more)?)?;

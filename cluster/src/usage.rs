@@ -1,5 +1,6 @@
 //! What `/proc` says about a process: its processor time, memory, reads and signals.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 
@@ -8,6 +9,14 @@ use rustix::process::Signal;
 /// Clock ticks per second in `/proc/<pid>/stat`. This is a part of the kernel's interface and does not
 /// depend on the kernel's own tick. It is 100 on all architectures that Telegraft supports.
 const TICKS_PER_SECOND: f64 = 100.0;
+/// `utime` and `stime` in `/proc/<pid>/stat`. Index 0 is `state`, the third field of the file.
+const OWN_TIMES: [usize; 2] = [11, 12];
+/// The same, with `cutime` and `cstime`.
+const ALL_TIMES: [usize; 4] = [11, 12, 13, 14];
+/// `pgrp`.
+const GROUP: usize = 2;
+/// `num_threads`.
+const THREADS: usize = 17;
 
 /// Returns the processor time that all threads of a process have used since its start, in seconds. It
 /// includes user and system time, in steps of 10 ms.
@@ -15,16 +24,46 @@ const TICKS_PER_SECOND: f64 = 100.0;
 /// # Errors
 /// There is no such process, or no `/proc`.
 pub fn cpu_seconds(pid: u32) -> io::Result<f64> {
-    let fields = stat_fields(pid)?;
-    // `utime` and `stime`. Index 0 is `state`, the third field of the file.
-    let mut ticks = 0;
-    for index in [11, 12] {
-        ticks += fields
-            .get(index)
-            .and_then(|field| field.parse::<u32>().ok())
-            .ok_or_else(|| unreadable(pid, "stat"))?;
+    seconds_in(&stat_fields(pid)?, &OWN_TIMES).ok_or_else(|| unreadable(pid, "stat"))
+}
+
+/// Returns the processor time of each process group, in seconds. It includes children that have ended.
+pub(crate) fn cpu_seconds_by_group() -> BTreeMap<u32, f64> {
+    let mut groups = BTreeMap::new();
+    for (_, group, fields) in processes() {
+        *groups.entry(group).or_default() += seconds_in(&fields, &ALL_TIMES).unwrap_or(0.0);
     }
-    Ok(f64::from(ticks) / TICKS_PER_SECOND)
+    groups
+}
+
+/// Adds up fields of `/proc/<pid>/stat` that count clock ticks.
+fn seconds_in(fields: &[String], indexes: &[usize]) -> Option<f64> {
+    let ticks = |index: &usize| fields.get(*index)?.parse::<u32>().ok().map(f64::from);
+    Some(indexes.iter().map(ticks).sum::<Option<f64>>()? / TICKS_PER_SECOND)
+}
+
+/// Returns the ids of the processes in a group.
+pub(crate) fn group(id: u32) -> impl Iterator<Item = u32> {
+    processes().filter_map(move |(pid, group, _)| (group == id).then_some(pid))
+}
+
+/// Returns all processes, each with its id, its group and its [`stat_fields`].
+fn processes() -> impl Iterator<Item = (u32, u32, Vec<String>)> {
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    entries.filter_map(|entry| {
+        let pid = entry.file_name().to_str()?.parse().ok()?;
+        let fields = stat_fields(pid).ok()?;
+        Some((pid, fields.get(GROUP)?.parse().ok()?, fields))
+    })
+}
+
+/// Whether all threads of a process have ended, so that its files and ports are free.
+pub(crate) fn has_ended(pid: u32) -> bool {
+    let Ok(fields) = stat_fields(pid) else {
+        return true;
+    };
+    let is = |index: usize, value: &str| fields.get(index).is_some_and(|field| field == value);
+    is(0, "Z") && is(THREADS, "1")
 }
 
 /// Returns the resident anonymous memory of a process, in bytes. This is its heap and stacks, without

@@ -30,14 +30,29 @@ pub(crate) fn explain(
             let event = read_line(store, source, line)?;
             excerpt.push(describe(store, line, event));
         }
+        let mut text = with_excerpt(&raw.why, &excerpt);
+        if let Some(line) = fault_before(store, &raw.lines) {
+            let fault = describe(store, line, read_line(store, source, line)?);
+            let at = milliseconds(fault.at_ns);
+            text += &format!("\n  The last fault before: at {at} ms, {}", fault.text);
+        }
+        text += &format!("\n  The rule: {}", raw.rule.sentence());
         violations.push(Violation {
             rule: raw.rule.name().to_owned(),
-            text: with_excerpt(&raw.why, &excerpt),
+            text,
             lines: raw.lines.iter().map(|&line| line as usize).collect(),
             excerpt,
         });
     }
     Ok(violations)
+}
+
+/// Returns the line of the last fault that began before the first of `lines`.
+fn fault_before(store: &Store, lines: &[u32]) -> Option<u32> {
+    let first = *lines.first()?;
+    let begun = store.faults.iter().filter(|(_, fault)| !fault.is_end());
+    let mut lines = begun.map(|&(line, _)| line);
+    lines.rfind(|&line| store.clock.before(line, first))
 }
 
 /// Returns the lines of the faults between the first and the last of `lines`, which are in order.

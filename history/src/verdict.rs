@@ -118,7 +118,7 @@ pub struct Percentiles {
 pub struct Violation {
     /// The name of the broken [`Rule`](crate::Rule).
     pub rule: String,
-    /// An explanation, followed by the operations in order.
+    /// An explanation, followed by the operations in order, the last fault before them, and the rule.
     pub text: String,
     /// The numbers of the contradicting lines, in order, from 1.
     pub lines: Vec<usize>,

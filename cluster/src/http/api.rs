@@ -96,7 +96,8 @@ pub struct MessageSent {
     pub seq: u64,
     /// The index of its log entry.
     pub index: u64,
-    /// The term of its log entry.
+    /// The term of its log entry; 0 if another program does not say it.
+    #[serde(default)]
     pub term: u64,
 }
 
@@ -110,7 +111,8 @@ pub struct Message<'a> {
     /// The text.
     #[serde(borrow)]
     pub body: Cow<'a, str>,
-    /// When the leader received the message, in milliseconds since the epoch.
+    /// When the leader received the message, in milliseconds since the epoch; 0 if another program does not say it.
+    #[serde(default)]
     pub sent_at: u64,
 }
 
@@ -136,7 +138,8 @@ pub struct InboxMessage<'a> {
     /// The text.
     #[serde(borrow)]
     pub body: Cow<'a, str>,
-    /// When the leader received the message, in milliseconds since the epoch.
+    /// When the leader received the message, in milliseconds since the epoch; 0 if another program does not say it.
+    #[serde(default)]
     pub sent_at: u64,
 }
 

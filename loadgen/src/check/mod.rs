@@ -2,6 +2,7 @@
 //!
 //! | file | question |
 //! |---|---|
+//! | `interface/` | Does the program of a system file answer as it should, before any load? |
 //! | `audit/` | Does every replica have every acknowledged message, once? |
 //! | `flushes.rs` | Does the system sync a write before it acknowledges it? |
 //! | `steady.rs` | Was the throughput steady? |
@@ -9,5 +10,6 @@
 
 pub mod audit;
 pub(crate) mod flushes;
+pub mod interface;
 pub mod slo;
 pub mod steady;

@@ -149,7 +149,13 @@ impl Driver for Etcd {
     }
 
     fn promises(&self) -> Promises {
-        Promises::of(&[Promise::Stores, Promise::Once, Promise::FreshReads])
+        Promises::of(&[
+            Promise::Stores,
+            Promise::Once,
+            Promise::FreshReads,
+            Promise::LocalReads,
+            Promise::AnyReplica,
+        ])
     }
 
     fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {

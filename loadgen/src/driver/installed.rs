@@ -37,7 +37,7 @@ pub struct Programs {
 impl Programs {
     pub(crate) fn named(&self, system: System) -> Option<&Path> {
         match system {
-            System::Telegraft | System::Null => None,
+            System::Telegraft | System::Null | System::File(_) => None,
             System::Etcd => self.etcd.as_deref(),
             System::Nats => self.nats.as_deref(),
         }
@@ -120,7 +120,7 @@ pub(crate) fn find(
 /// Debian installs servers outside the `PATH` of users.
 const SERVERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
 
-fn in_path(program: &str) -> Option<PathBuf> {
+pub(crate) fn in_path(program: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
     let directories = env::split_paths(&path).chain(SERVERS.map(PathBuf::from));
     let mut files = directories.map(|directory| directory.join(program));

@@ -9,12 +9,14 @@
 //! | `session.rs`, `retry.rs` | a client's operations, and their attempts |
 //! | `set_up.rs`, `read_back.rs` | what a driver does before and after the load |
 //! | `telegraft/`, `null.rs`, `etcd.rs`, `nats.rs` | the drivers |
+//! | `file.rs`, `template.rs` | the driver of a user's own program, and its command |
 //! | `multiplexed.rs` | sessions that share their connections, for etcd and NATS |
 //! | `installed.rs` | finds the programs of other systems on this machine |
 //!
 //! `docs/peers.md` says how to add a system.
 
 mod etcd;
+mod file;
 mod installed;
 mod multiplexed;
 mod nats;
@@ -26,13 +28,16 @@ mod session;
 mod set_up;
 mod system;
 pub mod telegraft;
+pub(crate) mod template;
 
 use std::fmt::Debug;
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 
-pub(crate) use installed::{Installed, find};
+pub use file::SystemFile;
+pub(crate) use file::{OPTIONAL_PARTS, START_LIMIT};
+pub(crate) use installed::{Installed, find, in_path};
 pub use installed::{NotInstalled, Package, Programs, Version};
 pub use promises::{Promise, Promises};
 pub use read_back::{Applied, MessageSink, ReadBackError};
@@ -55,7 +60,7 @@ pub trait Driver: Debug + Sync {
     /// What it promises, as this driver uses it.
     fn promises(&self) -> Promises;
 
-    /// How long a replica waits for its leader before it starts an election; none for a system without replicas.
+    /// How long a replica waits for its leader before it starts an election; none for a system without replicas, or if it is unknown.
     fn election_timeout(&self) -> Option<RangeInclusive<Duration>>;
 
     /// The most replicas that it allows, if it has a limit of its own.
@@ -68,7 +73,7 @@ pub trait Driver: Debug + Sync {
         false
     }
 
-    /// Its program; none if that is the `telegraft` binary.
+    /// Its program; none if that is the `telegraft` binary, or if the user gives the command.
     fn package(&self) -> Option<&'static Package> {
         None
     }

@@ -11,7 +11,9 @@ use crate::workload::plan::Kind;
 use crate::workload::{Arrival, Workload};
 
 /// Something that a system does, as its driver uses it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr, VariantArray)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr, VariantArray,
+)]
 #[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Promise {
@@ -27,7 +29,7 @@ pub enum Promise {
     FreshReads,
     /// A leader can answer fresh reads by a lease.
     Lease,
-    /// It has users, memberships and inboxes.
+    /// Users, rooms and memberships are created before they are used.
     Accounts,
     /// It has Telegraft's status and metrics.
     Metrics,
@@ -37,6 +39,14 @@ pub enum Promise {
     Conditions,
     /// The mailbox of its replicas can be chosen.
     Mailbox,
+    /// Users have inboxes.
+    Inbox,
+    /// A replica answers reads from its own state, if they ask for that.
+    LocalReads,
+    /// Followers take sends and fresh reads, too.
+    AnyReplica,
+    /// Replicas have a digest of their state.
+    Digest,
 }
 
 /// A set of promises. Files have it as words with spaces between them: `stores order once`.
@@ -63,6 +73,10 @@ impl Promises {
             (
                 Promise::Accounts,
                 is_replay || !workload.kinds().iter().all(is_simple),
+            ),
+            (
+                Promise::Inbox,
+                is_replay || workload.kinds().contains(&Kind::Inbox),
             ),
             (Promise::Stores, !workload.faults.is_empty()),
             (

@@ -68,7 +68,7 @@ impl Trouble {
     }
 
     /// Whether another try may succeed.
-    fn is_transient(self) -> bool {
+    pub(crate) fn is_transient(self) -> bool {
         match self {
             Trouble::Refused | Trouble::Reset | Trouble::Timeout => true,
             Trouble::Malformed | Trouble::Wrong => false,

@@ -102,7 +102,7 @@ pub trait Session: Debug + Send + Sync {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<u64, Failed>>;
 
-    /// Reads a user's inbox after a cursor. Needs [`Accounts`](super::Promise::Accounts).
+    /// Reads a user's inbox after a cursor. Needs [`Inbox`](super::Promise::Inbox).
     fn inbox<'a>(
         &'a mut self,
         _user_id: u64,
@@ -110,7 +110,7 @@ pub trait Session: Debug + Send + Sync {
         _limit: usize,
         _tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<InboxRead, Failed>> {
-        unreachable!("this system does not promise accounts")
+        unreachable!("this system does not promise inboxes")
     }
 
     /// Makes a user a member of a room. Needs [`Accounts`](super::Promise::Accounts).

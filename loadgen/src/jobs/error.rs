@@ -70,6 +70,12 @@ pub enum JobError {
 }
 
 impl JobError {
+    /// Whether the user ended the job before it had a result directory.
+    #[doc(hidden)]
+    pub fn is_interruption(&self) -> bool {
+        matches!(self, JobError::Run { reason, .. } if matches!(**reason, RunError::Interrupted))
+    }
+
     /// Returns a function that names the run in its error. An error of the result files is no
     /// matter of one run: the next run would fail, too.
     pub(crate) fn in_run<E: Into<RunError>>(run_id: &str) -> impl Fn(E) -> JobError + '_ {
@@ -108,6 +114,26 @@ pub enum ResumeError {
     /// Something that no run has made is where the replicas' data goes.
     #[error("{} was not made by an interrupted run: move it away", .0.display())]
     NotOurs(PathBuf),
+    /// The suite has a system that is not built in, and the user gave no file for it.
+    #[error(
+        "it measures {0:?}, and a result directory never starts a program by itself: give its --system-file again"
+    )]
+    NoSystemFile(String),
+    /// The user gave a system file that the suite was not begun with.
+    #[error("it does not measure {0}: leave that --system-file out")]
+    OtherSystem(String),
+    /// A system file is not the one that the suite was begun with.
+    #[error(
+        "{} has changed since the suite began, so the runs could not be compared. {} is the file as it was",
+        given.display(),
+        copy.display()
+    )]
+    SystemFileChanged {
+        /// The file now.
+        given: PathBuf,
+        /// Its copy in the result directory.
+        copy: PathBuf,
+    },
 }
 
 fn listed(problems: &[Problem]) -> String {

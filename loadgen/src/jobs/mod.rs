@@ -9,6 +9,7 @@ pub mod load;
 mod progress;
 pub mod run;
 pub mod stress;
+mod system_files;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,22 +1,22 @@
 //! Keeps the replicas' data after a failed run. Disks in memory vanish with the cluster, so their content
 //! is copied first.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 /// The directory for the copies, in the directory for the replicas' data.
 const KEPT: &str = "kept";
 
-/// Copies `data_dir/node-<id>` of all replicas into `data_dir/kept`.
+/// Copies `data_dir/node-<id>` of all replicas into `data_dir/kept`, and returns that directory.
 ///
 /// # Errors
 /// When a file cannot be copied.
-pub(super) fn keep(data_dir: &Path, replicas: usize) -> io::Result<()> {
+pub(super) fn keep(data_dir: &Path, replicas: usize) -> io::Result<PathBuf> {
     for id in 1..=replicas {
         let name = format!("node-{id}");
         copy(&data_dir.join(&name), &data_dir.join(KEPT).join(&name))?;
     }
-    Ok(())
+    Ok(data_dir.join(KEPT))
 }
 
 /// Copies a directory with its files and directories. Skips everything else, such as symbolic links.

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
+use std::process::ExitStatus;
 
 use telegraft_cluster::local::{
-    Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica, cpu_seconds,
+    Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
 };
 use telegraft_cluster::raft::NodeId;
 
@@ -107,20 +108,27 @@ impl Launcher for Local {
         self.cluster.ended()
     }
 
+    fn exits(&self) -> Vec<(NodeId, ExitStatus)> {
+        self.cluster.exits()
+    }
+
+    fn last_log_lines(&self, id: NodeId) -> String {
+        self.cluster.last_log_lines(id)
+    }
+
     fn cpu_s(&mut self) -> f64 {
-        for replica in self.cluster.replicas() {
-            if let Ok(seconds) = cpu_seconds(replica.pid) {
-                self.cpu_s.insert(replica.pid, seconds);
-            }
+        for (pid, seconds) in self.cluster.cpu_seconds() {
+            // A group loses the time of an orphan that ends.
+            let known = self.cpu_s.entry(pid).or_default();
+            *known = known.max(seconds);
         }
         self.cpu_s.values().sum()
     }
 
-    fn keep_data(&self) -> io::Result<()> {
-        match &self.vanishing_data {
-            Some(data_dir) => keep(data_dir, self.replicas().len()),
-            None => Ok(()),
-        }
+    fn keep_data(&self) -> io::Result<Option<PathBuf>> {
+        let data_dir = self.vanishing_data.as_ref();
+        let kept = data_dir.map(|data_dir| keep(data_dir, self.replicas().len()));
+        kept.transpose()
     }
 
     fn stop(self: Box<Self>) -> Launching<'static> {

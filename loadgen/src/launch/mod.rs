@@ -4,6 +4,8 @@ mod keep;
 pub(crate) mod local;
 
 use std::io;
+use std::path::PathBuf;
+use std::process::ExitStatus;
 
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{LinkCounts, LinkFault, LocalError, Replica};
@@ -58,12 +60,19 @@ pub(crate) trait Launcher: Send + Sync {
     /// Returns the replicas that have ended by themselves, each with its exit status and the end of its log.
     fn ended(&self) -> Vec<(NodeId, String)>;
 
+    /// Returns the same replicas, each with its exit status only.
+    fn exits(&self) -> Vec<(NodeId, ExitStatus)>;
+
+    /// Returns the end of a replica's log, unless a fault has ended it.
+    fn last_log_lines(&self, id: NodeId) -> String;
+
     /// Returns the processor time of all processes so far, in seconds. One that has ended by itself counts until the
     /// last call before that.
     fn cpu_s(&mut self) -> f64;
 
-    /// Copies the replicas' data to a place where it outlives the cluster, unless it is in one.
-    fn keep_data(&self) -> io::Result<()>;
+    /// Copies the replicas' data to a place where it outlives the cluster, unless it is in one. Returns the directory with the
+    /// copies.
+    fn keep_data(&self) -> io::Result<Option<PathBuf>>;
 
     /// Ends all replicas with SIGTERM. It fails if one does not end cleanly.
     fn stop(self: Box<Self>) -> Launching<'static>;

@@ -281,7 +281,7 @@ impl Product<'_> {
         let can_pretend = system.promises().has(Promise::Conditions);
         if replicas > 0 && !can_pretend && !conditions.cluster.sync_time.is_zero() {
             return Err(SuiteError::Override(format!(
-                "{system} cannot have a slower disk than the machine: leave {system} out, or the sync time"
+                "{system} cannot have a slower disk than the machine: leave {system} out, or --sync-time"
             )));
         }
         if let Some(most) = system
@@ -295,6 +295,13 @@ impl Product<'_> {
         }
         let mut workload = workload.clone();
         overrides::apply_to_workloads(std::slice::from_mut(&mut workload), changes)?;
+        let durability = changes.durability.unwrap_or(self.durability);
+        let mailbox = changes.mailbox.unwrap_or(self.mailbox);
+        let file = system.file();
+        if let Some(why) = file.and_then(|it| it.refusal(durability, mailbox, workload.consistency))
+        {
+            return Err(SuiteError::Override(why));
+        }
         Ok(Configuration {
             name: configuration_name(system, replicas, &workload.name, self.part) + suffix,
             system,
@@ -303,8 +310,8 @@ impl Product<'_> {
             trials: self.trials,
             warmup: self.suite.warmup,
             duration: self.suite.duration,
-            durability: changes.durability.unwrap_or(self.durability),
-            mailbox: changes.mailbox.unwrap_or(self.mailbox),
+            durability,
+            mailbox,
             conditions,
         })
     }

@@ -212,6 +212,11 @@ impl<'a> Item<'a> {
         self.value.is_integer() || self.value.is_str()
     }
 
+    /// Whether the value is `[]`.
+    pub(super) fn is_empty_list(&self) -> bool {
+        matches!(self.value, DeValue::Array(list) if list.is_empty())
+    }
+
     /// Whether the value is a table.
     pub(super) fn is_table(&self) -> bool {
         self.value.is_table()

@@ -18,7 +18,10 @@ pub(super) const EXAMPLE: &str = "[\"write-heavy\"]";
 
 pub(super) fn systems(item: &Item<'_>) -> Result<Vec<System>, Invalid> {
     distinct(item, "[\"telegraft\", \"null\"]", |item| {
-        item.name("system")
+        item.name("system").map_err(|mut error| {
+            error.message += ". A system of your own starts only with --system-file";
+            error
+        })
     })
 }
 

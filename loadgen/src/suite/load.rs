@@ -254,7 +254,7 @@ fn suite(
     table: &Table<'_>,
     overrides: &Overrides,
 ) -> Result<SuiteFile, SuiteError> {
-    let mut suite = source.located(settings(source, table))?;
+    let mut suite = source.located(settings(source, table, overrides))?;
     let inline = source.located(inline(source, table))?;
     let list = source.located(table.required("workloads", "workloads = [\"write-heavy\"]"))?;
     let mut offsets = Offsets::default();
@@ -279,7 +279,7 @@ fn suite(
 }
 
 /// Reads all of a suite's file except its workloads and parts.
-fn settings(source: &Source, table: &Table<'_>) -> Result<Suite, Invalid> {
+fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Suite, Invalid> {
     let known: Vec<&str> = KEYS.into_iter().chain(SWEPT_ONLY).chain(TABLES).collect();
     table.only(&known)?;
     let name = match table.get("name") {
@@ -309,12 +309,15 @@ fn settings(source: &Source, table: &Table<'_>) -> Result<Suite, Invalid> {
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
     let durability = sweep::single(table, "durability", |item| item.name("durability"))?;
     let mailbox = sweep::single(table, "mailbox", |item| item.name("mailbox"))?;
+    // The suite of a result directory may name a system file's system. The overrides replace that list.
+    let systems = match &overrides.systems {
+        Some(given) if given.iter().any(|system| system.file().is_some()) => None,
+        _ => table.read("systems", systems)?,
+    };
     Ok(Suite {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
-        systems: table
-            .read("systems", systems)?
-            .unwrap_or(vec![System::default()]),
+        systems: systems.unwrap_or(vec![System::default()]),
         replicas: table.read("replicas", replicas)?.unwrap_or(vec![THREE]),
         workloads: Vec::new(),
         warmup: warmup.unwrap_or(WARMUP),

@@ -21,6 +21,7 @@ mod read;
 mod short;
 mod source;
 mod sweep;
+mod system_file;
 mod write;
 
 use std::path::PathBuf;
@@ -36,6 +37,8 @@ pub use load::{load, load_alone, load_with_note, load_workload};
 pub use outline::outline;
 pub use short::Short;
 pub use sweep::{Setting, Sweep};
+#[doc(hidden)]
+pub use system_file::load_system;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
@@ -101,8 +104,10 @@ impl Overrides {
     /// Returns the command line options that replace the suite's own combinations of systems, replica
     /// counts, workloads and swept settings. With one of them, the suite's [`Part`]s are left out.
     fn product_options(&self) -> Vec<String> {
+        let systems = || self.systems.iter().flatten();
         let options = [
-            ("--systems", self.systems.is_some()),
+            ("--systems", systems().any(|it| it.file().is_none())),
+            ("--system-file", systems().any(|it| it.file().is_some())),
             ("--replicas", self.replicas.is_some()),
             ("--workload", self.workloads.is_some()),
             ("--replay", self.trace.is_some()),

@@ -39,7 +39,9 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
             check(&one)?;
         }
     }
-    distinct("systems", overrides.systems.as_deref())?;
+    let systems = overrides.systems.as_ref();
+    let names: Option<Vec<&str>> = systems.map(|all| all.iter().map(|it| it.name()).collect());
+    distinct("systems", names.as_deref())?;
     distinct("replicas", overrides.replicas.as_deref())?;
     distinct("workloads", overrides.workloads.as_deref())?;
     for replicas in overrides.replicas.iter().flatten() {

@@ -55,7 +55,7 @@ pub(super) struct Source {
     pub(super) name: String,
     /// The directory that relative paths in the text start from. A built-in text has none.
     pub(super) directory: Option<PathBuf>,
-    text: String,
+    pub(super) text: String,
 }
 
 impl Source {
@@ -101,7 +101,7 @@ impl Source {
         })
     }
 
-    fn read(path: &Path) -> Result<Source, SuiteError> {
+    pub(super) fn read(path: &Path) -> Result<Source, SuiteError> {
         let unreadable = |reason: &dyn std::fmt::Display| SuiteError::Unreadable {
             path: path.to_owned(),
             reason: reason.to_string(),
@@ -116,7 +116,8 @@ impl Source {
             .read_to_end(&mut bytes)
             .map_err(|error| unreadable(&error))?;
         if bytes.len() as u64 > MAX_FILE_BYTES {
-            let message = format!("it is longer than {MAX_FILE_BYTES} bytes, so it is no workload");
+            let message =
+                format!("it is longer than {MAX_FILE_BYTES} bytes, so it is no file of settings");
             return Err(unreadable(&message));
         }
         let origin = path.display().to_string();

@@ -110,7 +110,8 @@ impl Setting {
     fn concerns(self, system: System) -> bool {
         let promises = system.promises();
         match self {
-            Setting::Mailbox(_) => promises.has(Promise::Mailbox),
+            // The suite refuses it for a system file.
+            Setting::Mailbox(_) => promises.has(Promise::Mailbox) || system.file().is_some(),
             Setting::Rtt(_) | Setting::SyncTime(_) | Setting::Durability(_) => {
                 promises.has(Promise::Stores)
             }

@@ -33,6 +33,14 @@ pub(crate) fn printable(text: &str) -> String {
     letters.collect()
 }
 
+/// Returns the beginning of an answer as one line that is safe to print.
+pub(crate) fn excerpt(body: &[u8]) -> String {
+    const MAX_BYTES: usize = 400;
+    let text = String::from_utf8_lossy(&body[..body.len().min(MAX_BYTES)]);
+    let more = if body.len() > MAX_BYTES { "…" } else { "" };
+    printable(text.trim()) + more
+}
+
 /// Converts the line ends of Windows (`\r\n`) and of old Macs (`\r`).
 fn unix_lines(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n")

@@ -79,8 +79,8 @@ impl LocalCluster {
         match dialers.map_or(0, |dialers| dialers.unknown()) {
             0 => String::new(),
             refused => format!(
-                "\nthe proxies refused {refused} connections, because /proc shows no replica's own process as their dialer. \
-                 A wrapper script must start its program with exec. Network namespaces (stress --netns) cut links without proxies"
+                "\nthe proxies refused {refused} connections, because /proc shows no process of a replica's group as their dialer. \
+                 A server must not become a daemon. Network namespaces (stress --netns) cut links without proxies"
             ),
         }
     }

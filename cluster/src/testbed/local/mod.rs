@@ -4,6 +4,7 @@ mod command;
 mod disks;
 mod error;
 mod faults;
+mod group;
 mod grow;
 mod layout;
 mod lifeline;
@@ -20,7 +21,7 @@ mod reservation;
 mod steer;
 
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, ExitStatus};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,7 +41,7 @@ use disks::SmallDisk;
 use layout::Known;
 use links::{FaultLinks, Proxy};
 use namespaces::Network;
-use process::Process;
+use process::{Extent, Process};
 use reservation::{Assigned, Reservation};
 use steer::{kill, stop_process};
 
@@ -189,6 +190,36 @@ impl LocalCluster {
         ended.collect()
     }
 
+    /// The replicas that have ended without being stopped, with their exit status.
+    #[doc(hidden)]
+    pub fn exits(&self) -> Vec<(NodeId, ExitStatus)> {
+        let exit = |member: &Member| Some((member.replica.id, member.process.as_ref()?.exited()?));
+        self.members.iter().filter_map(exit).collect()
+    }
+
+    /// The last lines that a replica has logged since its start; empty if it was stopped.
+    #[doc(hidden)]
+    pub fn last_log_lines(&self, id: NodeId) -> String {
+        let mut members = self.members.iter();
+        let member = members.find(|member| member.replica.id == id);
+        let process = member.and_then(|member| member.process.as_ref());
+        process.map(Process::last_log_lines).unwrap_or_default()
+    }
+
+    /// The processor time of each replica since its last start, in seconds, by the id of its first process.
+    #[doc(hidden)]
+    pub fn cpu_seconds(&self) -> Vec<(u32, f64)> {
+        let processes = self.members.iter().filter_map(|it| it.process.as_ref());
+        let groups = self.options.program.as_ref();
+        let groups = groups.map(|_| usage::cpu_seconds_by_group());
+        let seconds = |pid| match &groups {
+            Some(groups) => groups.get(&pid).copied(),
+            None => cpu_seconds(pid).ok(),
+        };
+        let times = processes.filter_map(|it| Some((it.pid(), seconds(it.pid())?)));
+        times.collect()
+    }
+
     /// Sends SIGTERM to all replicas and waits. Replicas that do not stop in time are killed.
     ///
     /// # Errors
@@ -256,11 +287,17 @@ impl LocalCluster {
     }
 
     fn spawn_as(&mut self, index: usize, leads_first: bool) -> Result<(), LocalError> {
+        // The children of a process that has ended by itself may still hold its ports.
+        self.members[index].process = None;
         let command = self.command(&self.members[index], leads_first)?;
+        let extent = match self.options.program {
+            None => Extent::Alone,
+            Some(_) => Extent::Group,
+        };
         let dialers = self.fault_links.as_ref().and_then(FaultLinks::dialers);
         let pids = dialers.map(|dialers| dialers.pids());
         let member = &mut self.members[index];
-        let process = Process::spawn(command, &member.log).map_err(|error| {
+        let process = Process::spawn(command, &member.log, extent).map_err(|error| {
             LocalError::io(format!(
                 "start replica {} ({}, log {})",
                 member.replica.id,

@@ -10,13 +10,15 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use super::group::{Guard, peek_status};
 use super::lifeline;
+use crate::usage;
 
 /// The size in bytes above which a log file is moved aside at the next start. Replicas log little,
 /// and the latest lines matter most.
 const MAX_LOG_BYTES: u64 = 8 << 20;
 /// The largest part of a log that an error message quotes, in bytes and in lines.
-const QUOTED_LOG: (u64, usize) = (4096, 8);
+const QUOTED_LOG: (u64, usize) = (4096, 12);
 /// The interval at which a process's state is checked while waiting for its end.
 pub(super) const POLL: Duration = Duration::from_millis(5);
 /// The time limit for a killed process to disappear. Only a process that hangs in the kernel takes
@@ -28,74 +30,101 @@ pub(super) fn is_gone(pid: u32) -> bool {
     !Path::new(&format!("/proc/{pid}")).exists()
 }
 
+/// What a replica consists of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// One process, as Telegraft's own replicas.
+    Alone,
+    /// A process and all others in its group.
+    Group,
+}
+
 /// A child process that ends with its parent, as [`lifeline`] describes. Dropping it kills the
-/// process.
+/// process, and its group.
 #[derive(Debug)]
 pub(super) struct Process {
     child: Mutex<Child>,
     pid: u32,
     /// Never written to. The standard library closes it in other child processes.
     _lifeline: Option<ChildStdin>,
+    /// Only for [`Extent::Group`].
+    guard: Option<Guard>,
     log: PathBuf,
     /// The length of the log when this process started.
     log_start: u64,
 }
 
 impl Process {
-    /// Starts `command` and appends its standard error to `log`. The process has its own process
-    /// group, so a Ctrl-C in the terminal only reaches the launcher, which then stops the replicas.
-    pub(super) fn spawn(mut command: Command, log: &Path) -> io::Result<Process> {
+    /// Starts `command` and appends its standard error to `log`; that of a group, and its standard output. The process has its
+    /// own process group, so a Ctrl-C in the terminal only reaches the launcher, which then stops the replicas.
+    pub(super) fn spawn(mut command: Command, log: &Path, extent: Extent) -> io::Result<Process> {
         if fs::metadata(log).is_ok_and(|log| log.len() > MAX_LOG_BYTES) {
             fs::rename(log, log.with_extension("log.old"))?;
         }
         let file = OpenOptions::new().create(true).append(true).open(log)?;
         let log_start = file.metadata()?.len();
+        let stdout = match extent {
+            Extent::Alone => Stdio::null(),
+            Extent::Group => file.try_clone()?.into(),
+        };
         command
             .stdin(Stdio::piped())
-            .stdout(Stdio::null())
+            .stdout(stdout)
             .stderr(file)
             .process_group(0);
         let mut child = lifeline::spawn(command)?;
-        Ok(Process {
+        let mut process = Process {
             pid: child.id(),
             _lifeline: child.stdin.take(),
+            guard: None,
             child: Mutex::new(child),
             log: log.to_owned(),
             log_start,
-        })
+        };
+        if extent == Extent::Group {
+            process.guard = Some(Guard::start(process.pid)?);
+        }
+        Ok(process)
     }
 
     pub(super) fn pid(&self) -> u32 {
         self.pid
     }
 
-    /// The exit status, if the process has ended.
-    pub(super) fn exited(&self) -> Option<ExitStatus> {
-        let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
-        // This fails only for a process that is not our child.
-        child.try_wait().ok().flatten()
+    /// The ids of all its processes that have not ended.
+    pub(super) fn alive(&self) -> Vec<u32> {
+        let first = self.exited().is_none().then_some(self.pid);
+        let others = self.guard.iter().flat_map(|_| usage::group(self.pid));
+        let others = others.filter(|pid| *pid != self.pid && !usage::has_ended(*pid));
+        first.into_iter().chain(others).collect()
     }
 
-    /// Sends `signal` if the process still exists. Its children get it too: the program may be a script that starts the server.
+    /// The exit status, if the first process has ended.
+    pub(super) fn exited(&self) -> Option<ExitStatus> {
+        let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
+        match self.guard {
+            // This fails only for a process that is not our child.
+            None => child.try_wait().ok().flatten(),
+            Some(_) => peek_status(Pid::from_child(&child)),
+        }
+    }
+
+    /// Sends `signal` to all its processes that still exist.
     pub(super) fn signal(&self, signal: Signal) -> io::Result<()> {
         // While the lock is held, nothing else can reap the process, so its id cannot pass to
         // another process.
         let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
-        if matches!(child.try_wait(), Ok(None)) {
-            let pid = i32::try_from(self.pid)
-                .ok()
-                .and_then(Pid::from_raw)
-                .expect("the kernel's process numbers are positive");
-            kill_process_group(pid, signal)?;
+        if self.guard.is_some() || matches!(child.try_wait(), Ok(None)) {
+            kill_process_group(Pid::from_child(&child), signal)?;
         }
         Ok(())
     }
 
-    /// Waits for the process to end, for `timeout` at most.
+    /// Waits for all its processes to end, for `timeout` at most.
     pub(super) async fn wait(&self, timeout: Duration) -> Option<ExitStatus> {
         let deadline = Instant::now() + timeout;
         loop {
-            let exited = self.exited();
+            let exited = self.exited().filter(|_| self.alive().is_empty());
             if exited.is_some() || Instant::now() >= deadline {
                 return exited;
             }
@@ -139,12 +168,15 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        if self.exited().is_some() || self.signal(Signal::KILL).is_err() {
+        if self.signal(Signal::KILL).is_err() {
             return;
         }
         let deadline = Instant::now() + KILL_TIMEOUT;
-        while self.exited().is_none() && Instant::now() < deadline {
+        while !self.alive().is_empty() && Instant::now() < deadline {
             std::thread::sleep(POLL);
         }
+        // The guard must end before the group's id is free again.
+        self.guard = None;
+        self.exited();
     }
 }

@@ -46,7 +46,7 @@ impl LocalCluster {
     }
 
     /// Sends SIGTERM to a replica and waits until its process is gone. Another [`Program`](super::Program) has also
-    /// stopped cleanly if the signal ends it, or if it then exits with 1.
+    /// stopped cleanly if the signal ends it, or if it then exits with 1 or 143.
     ///
     /// # Errors
     /// If there is no such replica, if it does not stop cleanly, or if it does not stop in time and
@@ -72,7 +72,8 @@ impl LocalCluster {
         signal(id, process, Signal::STOP)?;
         // The signal takes effect with a delay, in which the replica continues.
         let deadline = Instant::now() + PAUSE_TIMEOUT;
-        while !usage::is_stopped(process.pid()).unwrap_or(true) {
+        let runs = |pid: &u32| !usage::is_stopped(*pid).unwrap_or(true);
+        while process.alive().iter().any(runs) {
             if Instant::now() >= deadline {
                 let problem = format!("did not pause within {PAUSE_TIMEOUT:?}");
                 return Err(LocalError::Replica { id, problem });
@@ -121,11 +122,13 @@ pub(super) async fn stop_process(replica: &Replica, process: &Process) -> Result
 }
 
 /// Like [`stop_process`], for another program. Some raise the signal again after they have cleaned up, and some exit with 1.
+/// Java and shells exit with 128 and the signal's number.
 async fn stop_program(id: NodeId, process: &Process) -> Result<(), LocalError> {
     let was_running = process.exited().is_none();
     signal(id, process, Signal::CONT)?;
     end_by_sigterm(id, process, |status| {
-        let obeyed = status.signal() == Some(Signal::TERM.as_raw()) || status.code() == Some(1);
+        let obeyed = status.signal() == Some(Signal::TERM.as_raw())
+            || matches!(status.code(), Some(1 | 143));
         status.success() || was_running && obeyed
     })
     .await
@@ -193,7 +196,8 @@ mod tests {
             "-c",
             "sleep 0.3; trap 'exit 0' TERM; while :; do sleep 0.01; done",
         ]);
-        let process = Process::spawn(starting, &dir.path().join("log")).expect("there is a shell");
+        let process = Process::spawn(starting, &dir.path().join("log"), process::Extent::Alone)
+            .expect("there is a shell");
         let ended = stop_process(&replica, &process).await;
         assert!(ended.is_ok(), "{ended:?}");
     }

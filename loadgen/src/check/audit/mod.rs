@@ -121,8 +121,9 @@ async fn try_audit(
         if findings.is_empty() {
             return Ok(Verdict::Ok { replicas });
         }
-        // An entry that was applied meanwhile may be on one replica's pages and not on another's.
-        if settled.index == index {
+        // An entry that was applied meanwhile may be on one replica's pages and not on another's. With one replica, the
+        // index does not matter: it grows with each round if reads go through the log.
+        if settled.index == index || replicas == 1 {
             return Ok(Verdict::Violated(findings));
         }
     }

@@ -5,35 +5,48 @@ use std::time::Duration;
 use bytes::Bytes;
 use reqwest::header::HeaderValue;
 use reqwest::{Method, StatusCode};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
-use telegraft_cluster::http::api::{NewRoom, NewUser, RoomCreated, SessionCreated, UserCreated};
+use serde::{Deserialize, Serialize};
+use telegraft_cluster::http::api::{NewRoom, NewUser, RoomCreated, UserCreated};
 use tokio::time::{Instant, sleep};
 
 use super::call::{Caller, Keys, Request};
-use crate::driver::{Failed, SetUpError, Tries, Trouble};
+use crate::driver::{Failed, Promise, Promises, SetUpError, Tries, Trouble};
 
 /// The pause between two look-ups of what another machine creates.
 const LOOK_UP_PAUSE: Duration = Duration::from_millis(50);
 
 const NOT_FOUND: Trouble = Trouble::Status(StatusCode::NOT_FOUND.as_u16());
 
+/// The answer to `POST /v1/sessions`. Another program may have no window.
+#[derive(Deserialize)]
+pub(crate) struct Opened {
+    pub(crate) session_id: u64,
+    window: Option<u64>,
+}
+
 /// Creates users, rooms and memberships through a session of its own. It becomes a client of the
 /// load later.
 pub(crate) struct Builder {
     pub(super) caller: Caller,
-    pub(crate) keys: Keys,
+    /// None if the system has no sessions.
+    pub(crate) keys: Option<Keys>,
 }
 
 impl Builder {
-    /// Opens a session.
-    pub(crate) async fn open(mut caller: Caller) -> Result<Self, SetUpError> {
+    /// Opens a session, if the system has them.
+    pub(crate) async fn open(mut caller: Caller, promises: Promises) -> Result<Self, SetUpError> {
+        if !promises.has(Promise::Once) {
+            return Ok(Builder { caller, keys: None });
+        }
         // The request has no idempotency key, so a retry may open a second session. That one stays
         // unused, which does no harm.
-        let made: SessionCreated = post(&mut caller, "/v1/sessions", None, None).await?;
+        let made: Opened = post(&mut caller, "/v1/sessions", None, None).await?;
+        let mut keys = Keys::new(made.session_id);
+        keys.window = made.window;
         Ok(Builder {
             caller,
-            keys: Keys::new(made.session_id),
+            keys: Some(keys),
         })
     }
 
@@ -42,9 +55,9 @@ impl Builder {
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, SetUpError> {
-        let key = self.keys.take();
+        let key = self.keys.as_mut().map(Keys::take);
         let body = serde_json::to_vec(body).expect("names and numbers have a JSON form");
-        post(&mut self.caller, path, Some(body.into()), Some(key)).await
+        post(&mut self.caller, path, Some(body.into()), key).await
     }
 
     /// Creates a user and returns its id.
@@ -98,7 +111,7 @@ impl Builder {
             method: Method::PUT,
             path: &path,
             body: None,
-            key: Some(self.keys.take()),
+            key: self.keys.as_mut().map(Keys::take),
         };
         let done = self.caller.call(&request, &mut Tries::default()).await;
         done.map(drop).map_err(request_error(Method::PUT, &path))

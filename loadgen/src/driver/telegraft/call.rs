@@ -1,5 +1,5 @@
 //! Sends a request and retries it until the operation's deadline. All tries of a write carry the
-//! same idempotency key, so the cluster applies it once.
+//! same idempotency key, so the cluster applies it once. A write without a key is tried again only if it certainly had no effect.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +14,7 @@ use super::connections::Connections;
 use super::routes::{ReplicaIndex, Routes};
 use crate::driver::retry::{Retry, travel};
 use crate::driver::{Failed, Limits, Tries, Trouble};
+use crate::workload::text::excerpt;
 
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
@@ -62,6 +63,8 @@ pub fn key(session: u64, sequence: u64) -> HeaderValue {
 #[derive(Clone, Copy, Debug)]
 pub struct Keys {
     pub(crate) session: u64,
+    /// How many of its newest writes the cluster remembers; none for all.
+    pub(crate) window: Option<u64>,
     /// The sequence number of the next write.
     next: u64,
 }
@@ -69,7 +72,11 @@ pub struct Keys {
 impl Keys {
     /// Returns the keys of a session that has not written yet.
     pub fn new(session: u64) -> Self {
-        Keys { session, next: 1 }
+        Keys {
+            session,
+            window: None,
+            next: 1,
+        }
     }
 
     /// Returns the key of the next write.
@@ -127,6 +134,12 @@ impl Caller {
                 Ok(body) => return Ok(body),
                 Err(failed) => failed,
             };
+            // Writes without a body open a session or add a member. A second one does no harm.
+            if failed.failed.maybe && request.body.is_some() && request.key.is_none() {
+                // The next operation must not go to the same replica.
+                self.routes.after_failure(place, failed.names_leader);
+                return Err(failed.failed);
+            }
             retry.pause(failed.failed).await?;
             place = self.routes.after_failure(place, failed.names_leader);
         }
@@ -219,10 +232,10 @@ struct Reply {
     body: Bytes,
 }
 
-/// Returns the explanation in a problem document; empty if the body is none.
+/// Returns the explanation in a problem document, or the beginning of another body.
 fn detail(body: &[u8]) -> String {
     match serde_json::from_slice::<Problem>(body) {
         Ok(problem) => problem.detail,
-        Err(_) => String::new(),
+        Err(_) => excerpt(body),
     }
 }

@@ -7,15 +7,19 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full};
+use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::Request;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::http::response;
 use hyper_util::rt::TokioIo;
+use telegraft_cluster::http::{MAX_BODY_BYTES, MAX_LIMIT};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::driver::retry::{CONNECT_TIMEOUT, Trouble};
+
+/// The longest answer, in bytes. A full page of the longest messages fits.
+const MAX_ANSWER_BYTES: usize = MAX_LIMIT * MAX_BODY_BYTES;
 
 type Sender = SendRequest<Full<Bytes>>;
 /// Idle connections by the address of their replica. There are only a few replicas.
@@ -52,7 +56,8 @@ impl Connections {
             match sender.try_send_request(request).await {
                 Ok(answer) => {
                     let (head, body) = answer.into_parts();
-                    let body = body.collect().await.map_err(|_| Trouble::Reset)?;
+                    let body = Limited::new(body, MAX_ANSWER_BYTES).collect().await;
+                    let body = body.map_err(|_| Trouble::Reset)?;
                     self.put(address, sender);
                     return Ok((head, body.to_bytes()));
                 }

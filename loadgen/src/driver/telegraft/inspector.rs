@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use telegraft_cluster::client::{AskError, ReplicaClient};
-use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::DigestAnswer;
+use serde::Deserialize;
+use telegraft_cluster::client::ReplicaClient;
+use telegraft_cluster::http::api::{DigestAnswer, MemberStatus};
+
+use crate::driver::ReadBackError;
 
 /// The time limit of a request. A replica that takes longer does not know the leader, either.
 const ANSWER: Duration = Duration::from_millis(400);
@@ -20,14 +22,33 @@ pub(crate) struct Inspector {
     urls: Arc<[String]>,
 }
 
+/// The fields of `GET /v1/status` that every program has.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Status {
+    pub(crate) role: String,
+    pub(crate) term: u64,
+    pub(crate) applied_index: u64,
+    pub(crate) last_index: u64,
+}
+
+impl Status {
+    pub(crate) fn leads(&self) -> bool {
+        self.role == "leader"
+    }
+}
+
 /// The status of each replica that answered, by its number.
-pub(crate) type Statuses = BTreeMap<u64, NodeStatus>;
+pub(crate) type Statuses = BTreeMap<u64, Status>;
+
+pub(super) async fn status(client: &ReplicaClient, url: &str) -> Result<Status, ReadBackError> {
+    let body = client.get(url, "/v1/status").await?;
+    let unreadable = |error| format!("GET /v1/status: the answer cannot be read: {error}").into();
+    serde_json::from_slice(&body).map_err(unreadable)
+}
 
 /// Returns the leader and its term. If several replicas report that they lead, the highest term wins.
 pub(crate) fn leader(statuses: &Statuses) -> Option<(u64, u64)> {
-    let leaders = statuses
-        .iter()
-        .filter(|(_, status)| status.role == "leader");
+    let leaders = statuses.iter().filter(|(_, status)| status.leads());
     let leader = leaders.max_by_key(|(_, status)| status.term);
     leader.map(|(number, status)| (*number, status.term))
 }
@@ -52,7 +73,14 @@ impl Inspector {
 
     /// Asks all replicas for their status.
     pub(crate) async fn statuses(&self) -> Statuses {
-        answered((1..).zip(self.client.statuses(&self.urls).await))
+        let asked = self.urls.iter().map(|url| status(&self.client, url));
+        answered((1..).zip(join_all(asked.collect::<Vec<_>>()).await))
+    }
+
+    /// Asks a replica of Telegraft for the members of its cluster, if it leads.
+    pub(super) async fn members(&self, number: u64) -> Option<Vec<MemberStatus>> {
+        let status = self.client.status(self.url(number)).await.ok()?;
+        (status.role == "leader").then_some(status.members)
     }
 
     /// Asks some replicas for their digests at a log index. Replicas that do not have it are left out.
@@ -71,7 +99,7 @@ impl Inspector {
     }
 }
 
-fn answered<T>(answers: impl Iterator<Item = (u64, Result<T, AskError>)>) -> BTreeMap<u64, T> {
+fn answered<T, E>(answers: impl Iterator<Item = (u64, Result<T, E>)>) -> BTreeMap<u64, T> {
     let answers = answers.filter_map(|(number, answer)| Some((number, answer.ok()?)));
     answers.collect()
 }

@@ -48,9 +48,10 @@ impl Member {
     /// Makes the replica a voter, however far its removal has come. It takes the place of `replaced`, if there is one.
     pub(crate) async fn join(&self, replaced: Option<NodeId>) {
         loop {
-            let view = self.inspector.statuses().await;
-            if let Some((leader, _)) = leader(&view) {
-                let mut members = view[&leader].members.iter();
+            if let Some((leader, _)) = leader(&self.inspector.statuses().await)
+                && let Some(members) = self.inspector.members(leader).await
+            {
+                let mut members = members.iter();
                 let member = members.find(|member| member.id == self.id);
                 if member.is_some_and(|member| member.voter) {
                     return;

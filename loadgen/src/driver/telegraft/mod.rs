@@ -1,4 +1,4 @@
-//! The driver of Telegraft's own cluster.
+//! The driver of Telegraft's own cluster. The driver of system files shares its parts.
 //!
 //! | file | subject |
 //! |---|---|
@@ -14,8 +14,8 @@ pub mod call;
 pub mod connections;
 pub(crate) mod inspector;
 pub(crate) mod members;
-mod populate;
-mod read_back;
+pub(super) mod populate;
+pub(super) mod read_back;
 pub mod routes;
 pub mod session;
 pub mod target;
@@ -77,7 +77,7 @@ impl Driver for Telegraft {
         scene: &'a Scene,
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
-        Box::pin(populate::populate(scene, endpoints))
+        Box::pin(populate::populate(scene, endpoints, self.promises()))
     }
 
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
@@ -91,7 +91,13 @@ impl Driver for Telegraft {
         index: u64,
         sink: &'a mut dyn MessageSink,
     ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
-        Box::pin(read_back::read_back(url, rooms, index, sink))
+        Box::pin(read_back::read_back(
+            url,
+            rooms,
+            index,
+            sink,
+            self.promises(),
+        ))
     }
 
     fn admit(

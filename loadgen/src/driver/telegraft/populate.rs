@@ -13,25 +13,37 @@ use super::connections::Connections;
 use super::routes::Routes;
 use super::session::HttpSession;
 use crate::driver::set_up::{at_once, distribute, to_u32};
-use crate::driver::{Endpoint, Populated, Scene, Session, SetUpError};
+use crate::driver::{Endpoint, Populated, Promise, Promises, Scene, Session, SetUpError};
 
-pub(super) async fn populate(
+pub(in crate::driver) async fn populate(
     scene: &Scene,
     endpoints: &[Endpoint],
+    promises: Promises,
 ) -> Result<Populated, SetUpError> {
     let routes = Arc::new(Routes::to(endpoints, scene.targets)?);
     let connections = Connections::default();
     let scene = Arc::new(scene.clone());
     let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
     let callers: Vec<Caller> = scene.clients().map(caller).collect();
-    let mut builders: Vec<Builder> = at_once(callers, Builder::open).await?;
+    let open = |caller| Builder::open(caller, promises);
+    let mut builders: Vec<Builder> = at_once(callers, open).await?;
 
-    let users = create_users(&scene, &mut builders).await?;
-    let rooms = create_rooms(&scene, &mut builders, &users).await?;
-    join_rooms(&scene, &mut builders, &users, &rooms).await?;
+    let (users, rooms, unused_room);
+    if promises.has(Promise::Accounts) {
+        users = create_users(&scene, &mut builders).await?;
+        rooms = create_rooms(&scene, &mut builders, &users).await?;
+        join_rooms(&scene, &mut builders, &users, &rooms).await?;
+        unused_room = None;
+    } else {
+        users = (1..=scene.people.users() as u64).collect();
+        rooms = (1..=scene.people.rooms() as u64).collect();
+        unused_room = Some(scene.people.rooms() as u64 + 1);
+    }
 
     let sessions = builders.into_iter().map(|Builder { caller, keys }| {
-        Box::new(HttpSession::new(caller, keys, scene.consistency)) as Box<dyn Session>
+        let mut session = HttpSession::new(caller, keys, scene.consistency);
+        session.unused_room = unused_room;
+        Box::new(session) as Box<dyn Session>
     });
     Ok(Populated {
         users,

@@ -6,7 +6,8 @@ use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::MAX_LIMIT;
 use telegraft_cluster::http::api::MessagePage;
 
-use crate::driver::{Applied, MessageSink, ReadBackError};
+use super::inspector::{self, Status};
+use crate::driver::{Applied, MessageSink, Promise, Promises, ReadBackError};
 
 /// How long a replica may take to answer one request. It has nothing else to do.
 const ANSWER: Duration = Duration::from_secs(20);
@@ -19,6 +20,10 @@ struct Unreadable {
     reason: serde_json::Error,
 }
 
+pub(in crate::driver) async fn status(url: &str) -> Result<Status, ReadBackError> {
+    inspector::status(&ReplicaClient::new(ANSWER), url).await
+}
+
 pub(super) async fn applied(url: &str) -> Result<Option<Applied>, ReadBackError> {
     let status = ReplicaClient::new(ANSWER).status(url).await?;
     Ok(Some(Applied {
@@ -28,24 +33,36 @@ pub(super) async fn applied(url: &str) -> Result<Option<Applied>, ReadBackError>
     }))
 }
 
-pub(super) async fn read_back(
+pub(in crate::driver) async fn read_back(
     url: &str,
     rooms: &[u64],
     index: u64,
     sink: &mut dyn MessageSink,
+    promises: Promises,
 ) -> Result<Option<String>, ReadBackError> {
     let client = ReplicaClient::new(ANSWER);
     // Earlier versions drop nothing, and do not have this metric.
-    if let Some(kept_from) = client.metric(url, "telegraft_kept_from_index").await? {
+    if promises.has(Promise::Metrics)
+        && let Some(kept_from) = client.metric(url, "telegraft_kept_from_index").await?
+    {
         sink.dropped_below(kept_from as u64);
     }
+    let local = if promises.has(Promise::LocalReads) {
+        format!("&consistency=local&min_index={index}")
+    } else {
+        String::new()
+    };
+    // Another program may have a lower limit for its pages. Its messages must not count as lost for that.
+    let full_page = if promises.has(Promise::Metrics) {
+        MAX_LIMIT
+    } else {
+        1
+    };
     for (room, room_id) in rooms.iter().enumerate() {
         let mut after = 0;
         loop {
-            let path = format!(
-                "/v1/rooms/{room_id}/messages?after={after}&limit={MAX_LIMIT}\
-                 &consistency=local&min_index={index}"
-            );
+            let path =
+                format!("/v1/rooms/{room_id}/messages?after={after}&limit={MAX_LIMIT}{local}");
             let bytes = match client.get(url, &path).await {
                 Err(error) if error.status() == Some(404) => {
                     sink.no_room(room);
@@ -61,10 +78,13 @@ pub(super) async fn read_back(
                 after = after.max(message.seq);
             }
             // A page without a new message ends the room, whether it is empty or wrong.
-            if page.messages.len() < MAX_LIMIT || after == before {
+            if page.messages.len() < full_page || after == before {
                 break;
             }
         }
+    }
+    if !promises.has(Promise::Digest) {
+        return Ok(None);
     }
     Ok(Some(client.digest(url, index).await?.digest))
 }

@@ -11,21 +11,24 @@ use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewRoom,
 use super::call::{Caller, Keys, Request};
 use crate::driver::{Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, Tries, Trouble};
 
-/// A session with replicas of Telegraft.
+/// A session with replicas that speak Telegraft's HTTP interface.
 #[derive(Debug)]
 pub struct HttpSession {
     caller: Caller,
-    keys: Keys,
+    keys: Option<Keys>,
+    /// For a system without accounts, where a room exists as soon as it is named: one that the load does not use.
+    pub(super) unused_room: Option<u64>,
     /// The part of a read's URL that asks for the consistency.
     consistency: &'static str,
 }
 
 impl HttpSession {
-    /// Uses a session that the cluster has opened.
-    pub fn new(caller: Caller, keys: Keys, consistency: Consistency) -> Self {
+    /// Uses a session that the cluster has opened. Without `keys`, a write with an unknown outcome is not repeated.
+    pub fn new(caller: Caller, keys: Option<Keys>, consistency: Consistency) -> Self {
         HttpSession {
             caller,
             keys,
+            unused_room: None,
             consistency: match consistency {
                 Consistency::Linearizable => "",
                 Consistency::Lease => "&consistency=lease",
@@ -40,7 +43,7 @@ impl HttpSession {
             method,
             path,
             body,
-            key: Some(self.keys.take()),
+            key: self.keys.as_mut().map(Keys::take),
         }
     }
 }
@@ -101,6 +104,9 @@ impl Session for HttpSession {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<u64, Failed>> {
         Box::pin(async move {
+            if let Some(room_id) = self.unused_room {
+                return Ok(room_id);
+            }
             let room = NewRoom {
                 name,
                 description: String::new(),

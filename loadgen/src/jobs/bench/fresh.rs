@@ -46,6 +46,8 @@ pub(crate) struct Bench {
     pub(crate) record: Option<PathBuf>,
     /// The programs of the other systems in the suite.
     pub(crate) installed: Vec<Installed>,
+    /// Whether each run finds out if its system syncs a write before it acknowledges it.
+    pub(crate) checks_syncs: bool,
 }
 
 /// A run that is still to be made.
@@ -188,8 +190,7 @@ impl Bench {
             results: &self.results,
             stop: &self.stop,
         };
-        // Beside other systems, the results must say which of them sync their writes.
-        let checks_syncs = !self.installed.is_empty() && promises.has(Promise::Stores);
+        let checks_syncs = self.checks_syncs && promises.has(Promise::Stores);
         let steps = Steps {
             start_at: None,
             sync_check: checks_syncs.then_some(&self.data_dir),
@@ -313,6 +314,8 @@ fn keep_or_remove_data(run_id: &str, data_dir: &Path, audit: &audit::Verdict) ->
             return removed.map_err(note).err().into_iter().collect();
         }
     };
-    notes.push(format!("  the replicas' data is kept in {path}"));
+    notes.push(format!(
+        "  the replicas' data is kept in {path}, and their logs are node-<id>.log there"
+    ));
     notes
 }

@@ -16,6 +16,7 @@ use plan::plan;
 use programs::{Found, find_programs};
 use slos::{Slos, Trial};
 use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
 
 use crate::check::audit;
@@ -25,7 +26,7 @@ use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::run::{Done, Scenario};
 use crate::jobs::{
     JobError, Lengths, Progress, ResumeError, create_data_dir, environment, lengths, new_nonce,
-    result_dir,
+    result_dir, system_files,
 };
 use crate::results::{BuildInfo, ResultDir};
 use crate::suite::{self, Overrides, Suite, SuiteError, System};
@@ -49,7 +50,7 @@ pub struct Job {
     /// The source that the binary was built from.
     pub build: BuildInfo,
     /// The result directory of an interrupted suite, whose missing runs are made. `suite`,
-    /// `overrides` and `out` are ignored then.
+    /// `overrides` and `out` are ignored then, but for the system files in `overrides.systems`.
     pub resume: Option<PathBuf>,
     /// The file that the operations are recorded in. The suite must have one run only.
     pub record: Option<PathBuf>,
@@ -96,9 +97,12 @@ pub async fn run(
     let (suite, nonce) = match &job.resume {
         None => (load_suite(&job.suite, &job.overrides)?, new_nonce()?),
         Some(directory) => {
-            let nonce = resume::read_nonce(directory).map_err(not_resumed(directory))?;
+            let mut files = job.overrides.systems.clone().unwrap_or_default();
+            files.retain(|system| system.file().is_some());
+            let begun = resume::read(directory, &files);
+            let (nonce, overrides) = begun.map_err(not_resumed(directory))?;
             let path = directory.join(SUITE_FILE);
-            let suite = suite::load(&path.to_string_lossy(), &Overrides::default())?;
+            let suite = suite::load(&path.to_string_lossy(), &overrides)?;
             (suite, nonce)
         }
     };
@@ -146,6 +150,7 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
             Promise::Accounts,
             "it only sends generated messages and reads rooms",
         ),
+        (Promise::Inbox, "it has no inboxes"),
         (Promise::Members, "Telegraft cannot add replicas to it"),
     ];
     reasons.into_iter().filter_map(move |(promise, why)| {
@@ -153,6 +158,12 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
         let left_out =
             workloads.filter(|each| system.promises().missing_for(each) == Some(promise));
         let names: Vec<&str> = left_out.map(|each| each.name.as_str()).collect();
+        let why = match system.file() {
+            Some(file) if promise != Promise::Members => {
+                format!("{why}, because {}", file.lacks(promise))
+            }
+            _ => why.to_owned(),
+        };
         (!names.is_empty()).then(|| format!("{system} leaves out {}: {why}", names.join(" and ")))
     })
 }
@@ -234,6 +245,7 @@ async fn run_all(
     // A new suite without its programs must not leave an empty result directory. A resumed one needs only the programs
     // of the runs that it lacks.
     let known = if job.resume.is_none() {
+        check_system_files(&job, &runs, &stop).await?;
         Some(find_programs(&runs, &job.programs)?)
     } else {
         None
@@ -254,7 +266,10 @@ async fn run_all(
     runs.retain(|run| !finished.contains(&run.id));
     let Found { installed, missing } = match known {
         Some(known) => known,
-        None => find_programs(&runs, &job.programs)?,
+        None => {
+            check_system_files(&job, &runs, &stop).await?;
+            find_programs(&runs, &job.programs)?
+        }
     };
     runs.retain(|run| !missing.contains(&run.system));
     outcome.missing = missing;
@@ -263,6 +278,7 @@ async fn run_all(
         let missing = runs.iter().map(|run| run.id.clone()).collect();
         resume::record_environment(&results, &environment, &missing, &finished)?;
     } else {
+        system_files::copy(&suite.systems, &results)?;
         results.write_suite(&suite::resolved_text(&suite, &nonce))?;
         results.write_environment(&environment)?;
     }
@@ -275,6 +291,8 @@ async fn run_all(
     let mut progress = Progress::new(job.quiet, finished.len(), Some(&lengths));
     let mut slos = Slos::default();
     let bench = Bench {
+        // Beside other systems, the results must say which of them sync their writes.
+        checks_syncs: !installed.is_empty() || suite.systems.iter().any(|it| it.file().is_some()),
         binary: job.binary,
         suite_name: suite.name,
         nonce,
@@ -317,6 +335,23 @@ async fn run_all(
     // If the data of a run was kept, the directory is not empty and stays.
     let _ = fs::remove_dir(&bench.data_dir);
     Ok(outcome)
+}
+
+/// Checks the program of each system file once for each number of replicas, from the lowest.
+async fn check_system_files(job: &Job, runs: &[Planned], stop: &Stop) -> Result<(), JobError> {
+    let clusters: BTreeSet<_> = runs.iter().map(|run| (run.system, run.replicas)).collect();
+    for (system, replicas) in clusters {
+        system_files::check(
+            system,
+            replicas,
+            Links::Direct,
+            &job.binary,
+            stop,
+            job.quiet,
+        )
+        .await?;
+    }
+    Ok(())
 }
 
 fn trial<'a>(run: &'a Planned, done: &'a Done) -> Trial<'a> {

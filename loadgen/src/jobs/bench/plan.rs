@@ -16,6 +16,10 @@ pub(super) fn plan(suite: &Suite) -> Result<Vec<Planned>, JobError> {
 /// Does the same as [`plan`], and describes how the recordings were understood.
 pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String), JobError> {
     let configurations = suite.configurations()?;
+    if configurations.is_empty() {
+        let why = "nothing is left to run: choose a workload that the systems can run, such as write-heavy";
+        return Err(SuiteError::Override(why.to_owned()).into());
+    }
     let mut traces = Traces::default();
     let needs_proxies = configurations
         .iter()

@@ -7,17 +7,25 @@ use telegraft_cluster::say;
 
 use super::leftovers::Leftovers;
 use super::{Prepared, SUITE_FILE};
-use crate::jobs::ResumeError;
+use crate::jobs::{ResumeError, system_files};
 use crate::results::{Environment, LaterEnvironment, Recorded, ResultDir, ResultsError};
+use crate::suite::{Overrides, System};
 
-/// Reads the nonce of the suite that was begun in `directory`.
-pub(super) fn read_nonce(directory: &Path) -> Result<String, ResumeError> {
+/// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load it. `given` are the
+/// systems of the user's system files.
+pub(super) fn read(directory: &Path, given: &[System]) -> Result<(String, Overrides), ResumeError> {
     let text = ResultDir::open(directory)?.read_suite()?;
-    let table: Option<toml::Table> = toml::from_str(&text).ok();
-    let nonce = table
-        .as_ref()
-        .and_then(|table| table.get("nonce")?.as_str());
-    nonce.map(str::to_owned).ok_or(ResumeError::NoNonce)
+    let table: toml::Table = toml::from_str(&text).unwrap_or_default();
+    let nonce = table.get("nonce").and_then(|nonce| nonce.as_str());
+    let nonce = nonce.ok_or(ResumeError::NoNonce)?.to_owned();
+    let listed = table.get("systems").and_then(|list| list.as_array());
+    let names = listed.into_iter().flatten().filter_map(|it| it.as_str());
+    let systems = system_files::resumed(directory, &names.collect::<Vec<_>>(), given)?;
+    let overrides = Overrides {
+        systems: Some(systems).filter(|_| !given.is_empty()),
+        ..Overrides::default()
+    };
+    Ok((nonce, overrides))
 }
 
 /// Locks `directory`, and removes what is in the way of the `planned` runs that it lacks. Nothing is

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Duration;
 
+use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
 
 pub use super::outcome::Outcome;
@@ -20,9 +21,10 @@ use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::single_run_suite;
 use crate::jobs::{
     JobError, Progress, SearchError, create_data_dir, environment, new_nonce, result_dir,
+    system_files,
 };
 use crate::results::BuildInfo;
-use crate::suite::{self, Arrival, Overrides, Slo, Suite, System};
+use crate::suite::{self, Arrival, Overrides, Slo, Suite, SuiteError, System};
 
 /// The default length of a probe, without its warm-up.
 pub const DURATION: Duration = Duration::from_secs(5);
@@ -123,6 +125,21 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     options.check()?;
     overrides.rate = Some(start_per_s);
     let mut suite = single_run_suite(&job.workload, &overrides)?;
+    suite.systems = vec![job.system];
+    if let Some(file) = job.system.file() {
+        suite.replicas = vec![job.replicas];
+        if let Some(promise) = job.system.promises().missing_for(&own) {
+            let why = format!(
+                "{} cannot run {}: {}",
+                job.system,
+                own.name,
+                file.lacks(promise)
+            );
+            return Err(SuiteError::Override(why).into());
+        }
+        // This refuses the settings that cannot reach the program.
+        suite.configurations()?;
+    }
     let workload = &mut suite.workloads[0];
     for slo in workload.slo.values_mut() {
         // The search varies the rate, so a bound for it would be missed at every lower rate.
@@ -170,8 +187,18 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         None => 0,
     };
     suite.replicas = vec![replicas.max(1)];
+    system_files::check(
+        job.system,
+        replicas,
+        Links::Direct,
+        &job.binary,
+        &stop,
+        job.quiet,
+    )
+    .await?;
     let nonce = new_nonce()?;
     let results = result_dir(job.out.as_deref(), &suite.name)?;
+    system_files::copy(&suite.systems, &results)?;
     results.write_suite(&suite::resolved_text(&suite, &nonce))?;
     let on = match cluster {
         Some(cluster) => {
@@ -194,6 +221,7 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
                 drain: DRAIN,
                 record: None,
                 installed: Vec::new(),
+                checks_syncs: false,
             }))
         }
     };

@@ -4,6 +4,7 @@ use super::job::DRAIN;
 use super::{Probe, ProbeRow};
 use crate::check::audit;
 use crate::check::slo::Miss;
+use crate::driver::Promise;
 use crate::driver::telegraft::target::TargetCluster;
 use crate::engine::Stop;
 use crate::jobs::bench::fresh::{Bench, Planned};
@@ -88,7 +89,7 @@ impl Prober {
             conditions: self.suite.conditions,
             workload,
             trace: None,
-            is_compared: false,
+            is_compared: !self.system.promises().has(Promise::Conditions),
             trial: number,
             // Each probe has its own seed, so that the result does not depend on one plan.
             seed: self.suite.seed.wrapping_add(u64::from(number) - 1),

@@ -5,6 +5,7 @@ use std::time::Duration;
 use telegraft_cluster::local::LocalError;
 
 use super::ScenarioError;
+use crate::check::interface::InterfaceError;
 use crate::driver::SetUpError;
 use crate::driver::telegraft::routes::RoutesError;
 use crate::driver::telegraft::target::TargetError;
@@ -26,12 +27,20 @@ pub enum RunError {
     /// A local cluster could not be started.
     #[error(transparent)]
     Start(#[from] LocalError),
+    /// The program of a system file does not start, or does not answer as it should.
+    #[doc(hidden)]
+    #[error(transparent)]
+    Interface(#[from] InterfaceError),
+    /// The user ended the job before it had a result directory.
+    #[error("interrupted before the load began")]
+    Interrupted,
     /// A fault could not be carried out.
     #[error(transparent)]
     Fault(#[from] FaultError),
     /// The replicas did not talk through the proxies that were to delay them.
     #[error(
-        "the delay had no effect: {messages} messages were acknowledged, and only {carried_bytes} bytes passed through the proxies"
+        "the delay had no effect: {messages} messages were acknowledged, and only {carried_bytes} bytes passed through the proxies. \
+         The replicas must reach each other at the peer addresses that they are given"
     )]
     PastProxies {
         /// What the proxies carried.

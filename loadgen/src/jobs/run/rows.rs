@@ -39,6 +39,9 @@ struct HashedSettings<'a> {
     /// Whether proxies make the delay. It is left out otherwise, for the same reason.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     proxies: bool,
+    /// The text of a system file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    system_file: Option<&'a str>,
 }
 
 /// Writes the histograms and the rows of a run.
@@ -122,7 +125,7 @@ impl RunFacts<'_> {
             config_hash: config_hash(run, self.scenario),
             suite: run.suite.clone(),
             workload: workload.name.clone(),
-            system: run.system.into(),
+            system: run.system.name().into(),
             replicas: run.replicas,
             durability: run.durability.into(),
             consistency: ReadConsistency::from(promises.consistency(workload.consistency)).into(),
@@ -204,6 +207,7 @@ pub(crate) fn config_hash(run: &Run, scenario: &Scenario) -> String {
         mailbox: run.mailbox.name(),
         conditions: Some(conditions).filter(|all| all.iter().any(|one| *one > 0)),
         proxies: run.delay_by == Some(DelayBy::Proxies),
+        system_file: run.system.file().map(|file| file.text.as_str()),
     };
     let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");
     format!("{:016x}", xxh3_64(&bytes))

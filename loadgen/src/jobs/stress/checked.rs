@@ -2,29 +2,30 @@
 
 use telegraft_history::{Consistency, Kind, Verdict};
 
+use super::pages::offers;
+use crate::driver::{Promise, Promises};
+
 /// Returns what is missing in a history, one sentence each: the kinds of operations of which none
 /// succeeded, and digests if none were compared.
-pub(super) fn unchecked(check: &Verdict, replicas: usize) -> Vec<String> {
+pub(super) fn unchecked(check: &Verdict, replicas: usize, promises: Promises) -> Vec<String> {
     let succeeded = |kind: Kind, consistency: Option<Consistency>| {
         let of = check.operations.iter().filter(|of| of.kind == kind);
         let of = of.filter(|of| consistency.is_none() || of.consistency == consistency);
         of.map(|of| of.ok).sum::<u64>()
     };
-    let reads = [
-        Consistency::Linearizable,
-        Consistency::Lease,
-        Consistency::Local,
-    ];
+    let reads = Consistency::ALL.into_iter();
+    let reads = reads.filter(|consistency| offers(promises, *consistency));
     let reads = reads.map(|of| (Kind::Read, Some(of), format!("{} read", of.name())));
+    let inbox = (Kind::Inbox, None, "read of an inbox".to_owned());
     let kinds = [(Kind::Send, None, "send".to_owned())]
         .into_iter()
         .chain(reads)
-        .chain([(Kind::Inbox, None, "read of an inbox".to_owned())]);
+        .chain(promises.has(Promise::Inbox).then_some(inbox));
     let mut missing: Vec<String> = kinds
         .filter(|(kind, consistency, _)| succeeded(*kind, *consistency) == 0)
         .map(|(_, _, name)| format!("no {name} succeeded, so none was checked"))
         .collect();
-    if replicas > 1 && check.digests_compared == 0 {
+    if replicas > 1 && promises.has(Promise::Digest) && check.digests_compared == 0 {
         missing.push("no two replicas' digests were compared".to_owned());
     }
     missing
@@ -35,6 +36,7 @@ mod tests {
     use telegraft_history::{Completion, History, Op, check};
 
     use super::*;
+    use crate::driver::System;
 
     const READS: [Consistency; 3] = [
         Consistency::Linearizable,
@@ -97,15 +99,25 @@ mod tests {
     fn nothing_is_missing_if_each_kind_succeeded() {
         let verdict = history(None);
         assert!(verdict.is_consistent(), "{verdict:?}");
-        assert_eq!(unchecked(&verdict, 2), Vec::<String>::new());
+        assert_eq!(
+            unchecked(&verdict, 2, System::Telegraft.promises()),
+            Vec::<String>::new()
+        );
     }
 
     #[test]
     fn kinds_without_a_success_are_missing() {
-        let nothing = unchecked(&check(&History::new()), 2);
+        let nothing = unchecked(&check(&History::new()), 2, System::Telegraft.promises());
         assert_eq!(nothing.len(), 6, "{nothing:?}");
-        assert_eq!(unchecked(&check(&History::new()), 1).len(), 5);
-        let missing = unchecked(&history(Some(Consistency::Lease)), 2);
+        assert_eq!(
+            unchecked(&check(&History::new()), 1, System::Telegraft.promises()).len(),
+            5
+        );
+        let missing = unchecked(
+            &history(Some(Consistency::Lease)),
+            2,
+            System::Telegraft.promises(),
+        );
         assert_eq!(missing, ["no lease read succeeded, so none was checked"]);
     }
 }

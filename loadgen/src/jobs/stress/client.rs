@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use reqwest::Method;
-use telegraft_cluster::chat::SESSION_WINDOW;
 use telegraft_cluster::http::api::{MessageSent, NewMessage};
 use telegraft_history::{Completion, Op};
 use tokio::time::{Instant, sleep};
@@ -22,10 +21,10 @@ use tokio::time::{Instant, sleep};
 use self::again::Acknowledged;
 use super::pages;
 use super::world::{Room, StressWorld};
-use crate::driver::telegraft::call::{Caller, Request, key};
+use crate::driver::telegraft::call::{Caller, Keys, Request, key};
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
-use crate::driver::{Failed, Limits, Tries, Trouble};
+use crate::driver::{Failed, Limits, Promise, Tries, Trouble};
 use crate::engine::client::Outcome;
 use crate::engine::recorder::Times;
 use crate::workload::body::{self, MIN_BYTES, MessageId};
@@ -41,6 +40,8 @@ const MAX_THINK: Duration = Duration::from_millis(100);
 /// The percentage of writes that repeat an old write. That write is seconds old, so another replica may
 /// lead by now.
 const REPEATED_PERCENT: u64 = 5;
+/// The longest window of a session that a client skips. Its sequence numbers stay small enough for any language.
+const MAX_SKIPPED: u64 = 1 << 16;
 /// The highest limit of a room's page; an inbox's may be twice as high.
 const PAGE: u64 = 40;
 /// The longest body of a usual message in addition to [`MIN_BYTES`], in bytes. Short bodies keep the
@@ -81,8 +82,8 @@ const ONCE: Limits = Limits {
 /// How a write is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum How {
-    /// With an idempotency key and retries.
-    Keyed,
+    /// With an idempotency key and retries. Without a session it has no key, and only a refusal is followed by a retry.
+    Retried,
     /// With a key and a retry every few milliseconds.
     Storm,
     /// With a key, and given up soon, so that its outcome is often unknown.
@@ -106,8 +107,8 @@ pub(super) struct StressClient {
     process: u64,
     caller: Caller,
     draws: Draws,
-    /// The id of its session.
-    session: u64,
+    /// Its session, if the system has sessions.
+    session: Option<Keys>,
     /// The sequence number of its next write with a key.
     sequence: u64,
     /// A sequence number that was skipped, and that is below the session's window by now.
@@ -130,7 +131,7 @@ impl StressClient {
         nth: usize,
         connections: Connections,
         routes: Arc<Routes>,
-        session: u64,
+        session: Option<Keys>,
     ) -> Self {
         let process = world.journal.process();
         StressClient {
@@ -170,6 +171,7 @@ impl StressClient {
                 _ if rush => self.send().await,
                 0..45 => self.send().await,
                 45..80 => self.read().await,
+                _ if !self.world.promises.has(Promise::Inbox) => self.read().await,
                 _ => self.inbox().await,
             }
         }
@@ -179,7 +181,7 @@ impl StressClient {
     async fn fill(&mut self) {
         let world = Arc::clone(&self.world);
         let (room, author) = &world.ballast;
-        self.write(None, room, *author, BALLAST_BYTES, How::Keyed)
+        self.write(None, room, *author, BALLAST_BYTES, How::Retried)
             .await;
     }
 
@@ -194,18 +196,19 @@ impl StressClient {
         let user = &world.users[self.draws.place(world.users.len())];
         let nth = user.rooms[self.draws.place(user.rooms.len())];
         let bytes = MIN_BYTES + self.draws.place(FILLING);
-        let how = match (self.skipped.take(), self.draws.below(100)) {
-            (Some(sequence), _) => How::Below(sequence),
-            (None, 0..20) => How::Unkeyed,
-            (None, 20..32) => How::Storm,
-            (None, 32..40) => How::Impatient,
-            (None, 40..43) => {
+        let window = self.session.and_then(|session| session.window);
+        let how = match (self.skipped.take(), self.draws.below(100), window) {
+            (Some(sequence), ..) => How::Below(sequence),
+            (None, 0..20, _) => How::Unkeyed,
+            (None, 20..32, _) if self.session.is_some() => How::Storm,
+            (None, 32..40, _) => How::Impatient,
+            (None, 40..43, Some(window @ ..=MAX_SKIPPED)) => {
                 // The next write moves the session's window past the skipped number.
                 self.skipped = Some(self.sequence);
-                self.sequence += SESSION_WINDOW + 1;
-                How::Keyed
+                self.sequence += window + 1;
+                How::Retried
             }
-            _ => How::Keyed,
+            _ => How::Retried,
         };
         let sent = self
             .write(Some(nth), &world.rooms[nth], user.id, bytes, how)
@@ -246,9 +249,10 @@ impl StressClient {
         let body = Bytes::from(body);
         let path = format!("/v1/rooms/{}/messages", room.id);
         let sequence = match how {
+            _ if self.session.is_none() => None,
             How::Unkeyed => None,
             How::Below(sequence) => Some(sequence),
-            How::Keyed | How::Storm | How::Impatient => {
+            How::Retried | How::Storm | How::Impatient => {
                 self.sequence += 1;
                 Some(self.sequence - 1)
             }
@@ -257,10 +261,10 @@ impl StressClient {
             method: Method::POST,
             path: &path,
             body: Some(body.clone()),
-            key: sequence.map(|sequence| key(self.session, sequence)),
+            key: sequence.map(|sequence| key(self.session_id(), sequence)),
         };
         self.caller.limits = match how {
-            How::Keyed | How::Below(_) => WRITE,
+            How::Retried | How::Below(_) => WRITE,
             How::Storm => STORM,
             How::Impatient => IMPATIENT,
             How::Unkeyed => ONCE,
@@ -330,7 +334,7 @@ impl StressClient {
             world.live.add_wrong(|| {
                 format!(
                     "session {} accepted the write {sequence}, which is below its window",
-                    self.session
+                    self.session_id()
                 )
             });
         }
@@ -397,6 +401,10 @@ impl StressClient {
         if outcome == Outcome::Unknown {
             self.process = world.journal.process();
         }
+    }
+
+    fn session_id(&self) -> u64 {
+        self.session.expect("only a session has keys").session
     }
 
     /// Returns the replica for the next operation.

@@ -16,6 +16,8 @@ struct Config<'a> {
 
 #[derive(Serialize)]
 struct Stress<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    system: Option<&'a str>,
     replicas: usize,
     duration: String,
     seed: u64,
@@ -57,6 +59,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
         name: "stress",
         nonce,
         stress: Stress {
+            system: plan.system.file().map(|_| plan.system.name()),
             replicas: plan.job.replicas,
             duration: duration_text(plan.job.duration),
             seed: plan.seed,

@@ -98,6 +98,11 @@ pub enum Impossible {
     /// Network namespaces have no such fault.
     #[error("network namespaces can only cut links")]
     CutsOnly,
+    /// The system is that of a system file, and the fault needs Telegraft's frames, metrics or members.
+    #[error(
+        "only Telegraft's own replicas can get it. A system file allows kill, pause, restart, partition, delay and throttle"
+    )]
+    OnlyTelegraft,
     /// The machine does not allow small disks.
     #[error(transparent)]
     NoSmallDisks(LocalError),

@@ -9,7 +9,7 @@ use telegraft_cluster::node::Retention;
 
 use super::plan::Plan;
 use super::{StressError, config};
-use crate::jobs::{create_data_dir, new_nonce, result_dir};
+use crate::jobs::{create_data_dir, new_nonce, result_dir, system_files};
 use crate::results::{ResultDir, ResultsError};
 
 /// How long a fresh cluster may take to start and elect a leader.
@@ -29,8 +29,12 @@ pub(super) fn prepare(plan: &Plan) -> Result<RunFiles, StressError> {
     let results = result_dir(plan.job.out.as_deref(), "stress")?;
     let data_dir = create_data_dir(&results)?;
     let nonce = new_nonce()?;
+    system_files::copy(&[plan.system], &results)?;
     results.write_suite(&config::text(plan, &nonce))?;
-    let run_id = format!("telegraft-{}-stress-s{}", plan.job.replicas, plan.seed);
+    let run_id = format!(
+        "{}-{}-stress-s{}",
+        plan.system, plan.job.replicas, plan.seed
+    );
     for name in ["history", "verdict"] {
         let path = results.path().join(name);
         fs::create_dir(&path).map_err(ResultsError::io("make", &path))?;
@@ -49,7 +53,7 @@ pub(super) fn prepare(plan: &Plan) -> Result<RunFiles, StressError> {
 
 /// Returns the options of the run's cluster.
 pub(super) fn options(plan: &Plan, data_dir: &Path) -> LocalOptions {
-    LocalOptions {
+    let mut options = LocalOptions {
         replicas: plan.job.replicas,
         mailbox: plan.job.mailbox,
         ready_timeout: READY,
@@ -61,5 +65,7 @@ pub(super) fn options(plan: &Plan, data_dir: &Path) -> LocalOptions {
             bytes: None,
         },
         ..LocalOptions::new(&plan.job.binary, data_dir)
-    }
+    };
+    plan.system.driver().configure(&mut options, None);
+    options
 }

@@ -12,6 +12,7 @@ use super::load::{Checked, Running};
 use super::plan::Plan;
 use super::progress::StressProgress;
 use super::rows::{self, Known};
+use super::summary::Kept;
 use super::verdict::{self, Facts};
 use super::{Outcome, StressError, summary};
 use crate::engine::Stop;
@@ -64,9 +65,17 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
     };
     let wrong = !loaded.live.wrong().is_empty() || !loaded.state.deaths.is_empty();
     let is_data_wanted = !history.is_consistent() || wrong || !loaded.failures.is_empty();
-    if is_data_wanted && let Err(error) = cluster.keep_data() {
-        let why = format!("the replicas' data is not kept: {error}");
-        loaded.failures.push(why);
+    let mut kept = Kept {
+        logs: files.data_dir.clone(),
+        data: files.data_dir.clone(),
+    };
+    match is_data_wanted.then(|| cluster.keep_data()) {
+        Some(Ok(Some(copies))) => kept.data = copies,
+        Some(Err(error)) => {
+            let why = format!("the replicas' data is not kept: {error}");
+            loaded.failures.push(why);
+        }
+        Some(Ok(None)) | None => {}
     }
     if let Err(error) = cluster.stop().await {
         loaded.failures.push(format!("stopping: {error}"));
@@ -111,7 +120,7 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
     }
     Ok(Outcome {
         directory: files.results.path().to_owned(),
-        summary: summary::text(&verdict, files.results.path()),
+        summary: summary::text(&verdict, &plan, files.results.path(), &kept),
         verdict,
     })
 }

@@ -20,6 +20,8 @@ use super::rows::{self, pass_seconds};
 use super::settle::{Readers, settled};
 use super::world::{Room, StressWorld, set_up};
 use super::{RunFailure, StressError, verdict};
+use crate::driver::Promise;
+use crate::driver::telegraft::call::Keys;
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::inspector::Inspector;
 use crate::driver::telegraft::routes::{Routes, RoutesError};
@@ -113,9 +115,10 @@ impl Running<'_> {
             progress,
         } = self;
         let job = &plan.job;
+        let promises = plan.system.promises();
         let urls = cluster.urls();
         progress.stage("setting up users, rooms and sessions");
-        let setting_up = set_up(&urls, &files.nonce, job.rooms, job.clients, journal);
+        let setting_up = set_up(&urls, &files.nonce, plan, journal);
         let Some(people) = stop.unless_stopped(setting_up).await else {
             return Ok(None);
         };
@@ -129,12 +132,13 @@ impl Running<'_> {
         let recorder = Recorder::new(window, Stop::clone(stop), false);
         let recorder = Arc::new(Mutex::new(recorder));
         let hlog = files.results.create_interval_hlog(&files.run_id, began)?;
-        let collector = Collector::new(&files.run_id, rows::KINDS.to_vec(), 1, window, hlog);
+        let collector = Collector::new(&files.run_id, rows::kinds(plan), 1, window, hlog);
         let (seconds, passed) = mpsc::channel(SECONDS_CAPACITY);
         let live = Arc::new(LiveState::default());
         let inspector = Inspector::new(&urls);
         let connections = Connections::default();
         let readers = Readers {
+            promises,
             connections: connections.clone(),
             routes: Arc::new(Routes::new(&urls, Targets::Any)?),
             journal: Arc::clone(journal),
@@ -145,6 +149,7 @@ impl Running<'_> {
         };
         let (ballast, filler) = people.ballast;
         let world = Arc::new(StressWorld {
+            promises,
             nonce: files.nonce.clone(),
             seed: plan.seed,
             rooms: people.rooms.into_iter().map(Room::new).collect(),
@@ -202,6 +207,7 @@ impl Running<'_> {
         };
         let watching = watch(
             inspector.clone(),
+            promises,
             Arc::clone(&live),
             Arc::clone(journal),
             files.run_id.clone(),
@@ -222,7 +228,9 @@ impl Running<'_> {
                 failures.push(failure.to_string());
             }
         }
-        count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
+        if promises.has(Promise::Metrics) {
+            count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
+        }
         let Nemesis {
             injector, state, ..
         } = nemesis;
@@ -294,7 +302,7 @@ fn start_clients(
     world: &Arc<StressWorld>,
     connections: &Connections,
     urls: &[String],
-    sessions: &[u64],
+    sessions: &[Option<Keys>],
 ) -> Result<JoinSet<()>, RoutesError> {
     let routes = [
         Arc::new(Routes::new(urls, Targets::Leader)?),

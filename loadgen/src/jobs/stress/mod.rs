@@ -45,9 +45,11 @@ pub use tally::{Tallies, Tally};
 use telegraft_cluster::node::Mailbox;
 pub use verdict::{Judgement, LinkTotals, StressVerdict};
 
+use crate::driver::System;
 use crate::engine::Stop;
 pub use crate::faults::kind::{Action, FaultKind, Shape, Style, Which, Whom};
 pub use crate::faults::schedule::{Schedule, ScheduleOptions, ScheduledFault, TooShort, shortest};
+use crate::jobs::system_files;
 use crate::results::BuildInfo;
 
 /// A stress run, as the user wants it.
@@ -85,6 +87,8 @@ pub struct Job {
 pub struct MoreOptions {
     /// The cluster drops old messages, and keeps at least this many. By default it keeps all.
     pub retain_messages: Option<u64>,
+    /// Telegraft, or the system of a system file.
+    pub system: System,
 }
 
 /// The outcome of a stress run. The files are in the result directory.
@@ -119,9 +123,17 @@ pub async fn run_with(
 ) -> Result<Outcome, StressError> {
     plan::check(&job)?;
     let plan = Plan::new(job, more)?;
+    let stop = Stop::default();
+    let Job {
+        replicas,
+        binary,
+        quiet,
+        ..
+    } = &plan.job;
+    let checking = system_files::check(plan.system, *replicas, plan.links(), binary, &stop, *quiet);
+    stop.on(interrupt(), checking).await?;
     let files = files::prepare(&plan)?;
     let history = files.history.clone();
-    let stop = Stop::default();
     let mut work = boxed(plan, files, stop.clone());
     tokio::select! {
         outcome = &mut work => return outcome,

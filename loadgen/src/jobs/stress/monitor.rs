@@ -11,6 +11,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use super::journal::Journal;
 use super::live::LiveState;
 use crate::driver::telegraft::inspector::{Inspector, Statuses, leader};
+use crate::driver::{Promise, Promises};
 use crate::engine::Stop;
 use crate::faults::event_row;
 use crate::results::{EventKind, EventRow};
@@ -24,6 +25,7 @@ const POLLS_PER_DIGEST: u64 = 8;
 /// Returns the changes of the leader as rows.
 pub(super) async fn watch(
     inspector: Inspector,
+    promises: Promises,
     live: Arc<LiveState>,
     journal: Arc<Journal>,
     run_id: String,
@@ -51,9 +53,11 @@ pub(super) async fn watch(
             }
             last = now;
         }
-        count_checkpoints(&inspector, &live, view.keys().copied().collect()).await;
+        if promises.has(Promise::Metrics) {
+            count_checkpoints(&inspector, &live, view.keys().copied().collect()).await;
+        }
         polls += 1;
-        if polls.is_multiple_of(POLLS_PER_DIGEST) {
+        if promises.has(Promise::Digest) && polls.is_multiple_of(POLLS_PER_DIGEST) {
             record_digests(&inspector, &journal, &view).await;
         }
     }

@@ -5,8 +5,8 @@ use telegraft_cluster::http::api::{InboxPage, MessagePage, Problem};
 use telegraft_history::{Completion, Consistency};
 
 use super::ReadError;
-use crate::driver::Trouble;
 use crate::driver::telegraft::call::FailedTry;
+use crate::driver::{Promise, Promises, Trouble};
 use crate::workload::body::{self, MessageId};
 
 /// The length to which an altered body is cut in the history, in characters.
@@ -31,6 +31,15 @@ fn id_of(text: &str, nonce: &str) -> String {
     }
     let shown: String = text.chars().take(MAX_SHOWN).collect();
     format!("altered: {shown}")
+}
+
+/// Whether a system has reads with this consistency.
+pub(super) fn offers(promises: Promises, consistency: Consistency) -> bool {
+    promises.has(match consistency {
+        Consistency::Linearizable => Promise::FreshReads,
+        Consistency::Lease => Promise::Lease,
+        Consistency::Local => Promise::LocalReads,
+    })
 }
 
 /// Returns the path and query for a page of a room.

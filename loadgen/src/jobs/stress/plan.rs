@@ -10,6 +10,7 @@ use telegraft_history::MAX_HISTORY_BYTES;
 
 use super::client::BALLAST_BYTES;
 use super::{Impossible, Job, MoreOptions, StressError, UsageError};
+use crate::driver::{Promise, System, SystemFile};
 use crate::faults::kind::FaultKind;
 use crate::faults::schedule::{Schedule, ScheduleOptions, possible};
 use crate::workload::units::duration_text;
@@ -43,12 +44,13 @@ const DISK_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     pub(super) job: Job,
+    pub(super) system: System,
     /// How many messages the cluster keeps; none for all.
     pub(super) retain_messages: Option<u64>,
     pub(super) seed: u64,
     /// The kinds of faults in the schedule.
     pub(super) kinds: Vec<FaultKind>,
-    /// The kinds of faults that are left out, and why.
+    /// The kinds of faults and the checks that are left out, and why.
     pub(super) skipped: Vec<String>,
     pub(super) schedule: Schedule,
 }
@@ -69,8 +71,10 @@ impl Plan {
         let (mut kinds, mut skipped) = (Vec::new(), Vec::new());
         for kind in FaultKind::ALL {
             let asked = job.faults.as_ref().map(|kinds| kinds.contains(&kind));
-            match (asked, check_possible(kind, &job)) {
+            match (asked, check_possible(kind, &job, more.system)) {
                 (Some(false), _) => {}
+                // One line for each of these would hide the other notes.
+                (None, Err(Impossible::OnlyTelegraft)) => {}
                 (Some(true) | None, Ok(())) => kinds.push(kind),
                 (None, Err(why)) => skipped.push(format!("{kind} is left out: {why}")),
                 (Some(true), Err(reason)) => {
@@ -94,14 +98,23 @@ impl Plan {
                 "links are cut in silence only, and what meets a cut is not counted: {why}"
             ));
         }
+        if let Some(file) = more.system.file() {
+            skipped.extend(not_checked(file, &job, &kinds));
+        }
         Ok(Plan {
             schedule,
+            system: more.system,
             job,
             retain_messages: more.retain_messages,
             seed,
             kinds,
             skipped,
         })
+    }
+
+    /// Whether the system promises this.
+    pub(super) fn has(&self, promise: Promise) -> bool {
+        self.system.promises().has(promise)
     }
 
     /// Returns the size of the replicas' log segments.
@@ -156,6 +169,9 @@ impl Plan {
             self.seed,
             kinds.join(",")
         );
+        if let Some(file) = self.system.file() {
+            command.push_str(&format!(" {}", file.option()));
+        }
         if let Some(messages) = self.retain_messages {
             command.push_str(&format!(" --retain-messages {messages}"));
         }
@@ -198,8 +214,27 @@ impl Plan {
     }
 }
 
+/// Says what a run cannot show about the program of a system file.
+fn not_checked(file: &SystemFile, job: &Job, kinds: &[FaultKind]) -> Vec<String> {
+    let mut notes = Vec::new();
+    if kinds.contains(&FaultKind::Kill) {
+        let note = "a kill cannot reveal a missing fsync, because the kernel keeps what was written: \
+                    `telegraft bench` shows whether writes are synced";
+        notes.push(note.to_owned());
+    }
+    if job.replicas > 1 && !file.has.contains(&Promise::LocalReads) {
+        let why = file.lacks(Promise::LocalReads);
+        notes.push(format!("the final reads go to the leader only: {why}"));
+    }
+    notes
+}
+
 /// Checks whether a kind of fault is possible in this run and on this machine.
-fn check_possible(kind: FaultKind, job: &Job) -> Result<(), Impossible> {
+fn check_possible(kind: FaultKind, job: &Job, system: System) -> Result<(), Impossible> {
+    use FaultKind::{DiskFull, Duplicate, Loss, Members, Reorder};
+    if system.file().is_some() && matches!(kind, Loss | Duplicate | Reorder | DiskFull | Members) {
+        return Err(Impossible::OnlyTelegraft);
+    }
     if !possible(kind, job.replicas) {
         return Err(match kind {
             FaultKind::Members => Impossible::OnlyMember,

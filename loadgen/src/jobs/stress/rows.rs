@@ -11,6 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::config;
 use super::plan::Plan;
+use crate::driver::Promise;
 use crate::engine::Stop;
 use crate::engine::collect::{self, Collected};
 use crate::engine::recorder::{Counts, Recorder, Second, Window};
@@ -19,11 +20,13 @@ use crate::results::{
     ArrivalModel, AuditResult, LogStorage, Operation, OrOther, ReadConsistency, ReplicaMailbox,
     ResultDir, ResultsError, RunRow, RunVerdict, Word as _, utc,
 };
-use crate::suite::System;
 use crate::workload::plan::Kind;
 
-/// The kinds of operations that clients do.
-pub(super) const KINDS: [Kind; 3] = [Kind::Send, Kind::Read, Kind::Inbox];
+/// Returns the kinds of operations that clients do.
+pub(super) fn kinds(plan: &Plan) -> Vec<Kind> {
+    let inbox = plan.has(Promise::Inbox).then_some(Kind::Inbox);
+    [Kind::Send, Kind::Read].into_iter().chain(inbox).collect()
+}
 
 /// Sends the measurements of every second when it is over, until `stop`.
 pub(super) async fn pass_seconds(
@@ -87,6 +90,9 @@ struct HashedStressSettings<'a> {
     mailbox: Mailbox,
     links: &'a str,
     kinds: &'a [super::FaultKind],
+    /// The text of a system file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    system_file: Option<&'a str>,
 }
 
 /// Writes the rows and the latency histograms.
@@ -95,7 +101,7 @@ struct HashedStressSettings<'a> {
 /// When a file cannot be written.
 pub(super) fn write(results: &ResultDir, known: &Known<'_>) -> Result<(), ResultsError> {
     let mut log = results.create_total_hlog(known.run_id, known.began)?;
-    for kind in KINDS {
+    for kind in kinds(known.plan) {
         let counts = &known.collected.total[kind.index()];
         let length = known.window.length();
         collect::write(&mut log, kind, Duration::ZERO, length, counts)?;
@@ -103,9 +109,9 @@ pub(super) fn write(results: &ResultDir, known: &Known<'_>) -> Result<(), Result
     log.finish()?;
     results.append_intervals(&known.collected.rows)?;
     let total = &known.collected.total;
-    let rows = KINDS
-        .iter()
-        .map(|kind| known.row(Operation::Kind(*kind), &total[kind.index()]))
+    let rows = kinds(known.plan)
+        .into_iter()
+        .map(|kind| known.row(Operation::Kind(kind), &total[kind.index()]))
         .chain([known.row(Operation::All, &all(total))]);
     results.append_run(&rows.collect::<Vec<_>>())
 }
@@ -123,6 +129,7 @@ impl Known<'_> {
             mailbox: job.mailbox,
             links: config::links(self.plan),
             kinds: &self.plan.kinds,
+            system_file: self.plan.system.file().map(|file| file.text.as_str()),
         };
         let bytes = serde_json::to_vec(&configuration).expect("plain data has a JSON form");
         RunRow {
@@ -130,12 +137,16 @@ impl Known<'_> {
             config_hash: format!("{:016x}", xxh3_64(&bytes)),
             suite: RunRow::STRESS.to_owned(),
             workload: RunRow::STRESS.to_owned(),
-            system: System::default().into(),
-            promises: Some(System::default().promises()),
+            system: self.plan.system.name().into(),
+            promises: Some(self.plan.system.promises()),
             replicas: job.replicas,
             durability: self.durability.into(),
             consistency: ReadConsistency::Mixed.into(),
-            mailbox: ReplicaMailbox::from(job.mailbox).into(),
+            mailbox: if self.plan.has(Promise::Mailbox) {
+                ReplicaMailbox::from(job.mailbox).into()
+            } else {
+                ReplicaMailbox::NoMailbox.into()
+            },
             targets: RunRow::MIXED_TARGETS.into(),
             arrival: ArrivalModel::Closed.into(),
             clients: job.clients,

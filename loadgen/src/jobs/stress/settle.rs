@@ -1,5 +1,5 @@
 //! After the faults: waits until all replicas have caught up, and then reads every room and every inbox
-//! completely from every replica.
+//! completely from every replica that can be read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,10 +16,12 @@ use crate::driver::telegraft::call::{Caller, Request};
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::inspector::{Inspector, leader};
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
-use crate::driver::{Limits, Tries};
+use crate::driver::{Limits, Promise, Promises, Tries};
 
 /// How long the replicas may take to catch up. One that was down may have to replay the whole run.
 pub(super) const HEAL: Duration = Duration::from_secs(60);
+/// How long the final reads follow changes of the leader.
+const LEADER_CHANGES: Duration = Duration::from_secs(20);
 /// How often the replicas are polled.
 const POLL: Duration = Duration::from_millis(50);
 /// The time limits for reading a page. The replicas have nothing else to do.
@@ -73,6 +75,7 @@ pub(super) async fn settled(inspector: &Inspector, replicas: usize) -> Result<u6
 /// Reads all rooms and inboxes from all replicas.
 #[derive(Clone, Debug)]
 pub(super) struct Readers {
+    pub(super) promises: Promises,
     pub(super) connections: Connections,
     pub(super) routes: Arc<Routes>,
     pub(super) journal: Arc<Journal>,
@@ -97,17 +100,27 @@ impl Readers {
         index: u64,
     ) -> Result<(), RunFailure> {
         let mut tasks = JoinSet::new();
-        for place in 0..self.routes.count() {
-            for consistency in [Consistency::Local, Consistency::Linearizable] {
+        for (consistency, promise) in [
+            (Consistency::Local, Promise::LocalReads),
+            (Consistency::Linearizable, Promise::AnyReplica),
+        ] {
+            for place in (0..self.routes.count()).filter(|_| self.promises.has(promise)) {
                 let readers = self.clone();
                 tasks.spawn(async move { readers.one(place, consistency, index).await });
             }
+        }
+        if !self.promises.has(Promise::AnyReplica) {
+            let (readers, inspector) = (self.clone(), inspector.clone());
+            tasks.spawn(async move { readers.leader(&inspector).await });
         }
         while let Some(read) = tasks.join_next().await {
             read.map_err(|source| RunFailure::Task {
                 task: "reading everything",
                 source,
             })??;
+        }
+        if !self.promises.has(Promise::Digest) {
+            return Ok(());
         }
         let ids: Vec<u64> = (1..=self.routes.count() as u64).collect();
         let digests = inspector.digests(ids.clone(), index).await;
@@ -120,6 +133,24 @@ impl Readers {
                 index,
             }),
             None => Ok(()),
+        }
+    }
+
+    /// Reads everything from the leader. It begins again if the leader refuses, because another one may lead by then.
+    async fn leader(&self, inspector: &Inspector) -> Result<(), RunFailure> {
+        let deadline = Instant::now() + LEADER_CHANGES;
+        loop {
+            let (number, _) = leader(&inspector.statuses().await).unwrap_or((1, 0));
+            let place = usize::try_from(number - 1).expect("replicas are few");
+            match self.one(place, Consistency::Linearizable, 0).await {
+                Err(RunFailure::Read {
+                    reason: ReadError::Request(failed),
+                    ..
+                }) if failed.trouble.is_transient() && Instant::now() < deadline => {
+                    sleep(POLL).await
+                }
+                read => return read,
+            }
         }
     }
 
@@ -143,10 +174,14 @@ impl Readers {
         for (room, limit) in rooms.chain([(self.ballast, LARGE_PAGE)]) {
             reader.room(room, limit, min_index).await?;
         }
+        if !self.promises.has(Promise::Inbox) {
+            return Ok(());
+        }
+        let is_shared = consistency != Consistency::Local && self.promises.has(Promise::AnyReplica);
         for (nth, user) in self.users.iter().enumerate() {
             // An inbox repeats the messages of rooms for each member. So a linearizable read from one
             // replica is enough, and local reads are made from all replicas.
-            if consistency == Consistency::Local || nth % self.routes.count() == place {
+            if !is_shared || nth % self.routes.count() == place {
                 reader.inbox(*user).await?;
             }
         }

@@ -1,22 +1,30 @@
 //! The summary that is printed at the end of a run.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use telegraft_history::Kind;
 
-use super::verdict::{Judgement, StressVerdict};
+use super::plan::Plan;
+use super::verdict::{Judgement, MAX_DRAWN, StressVerdict};
+use crate::driver::Promise;
+use crate::workload::counted;
 
-/// The highest number of reasons that are printed. `verdict.json` has all.
+/// The highest number of violations that are printed, each of another rule. The verdict's file has more.
+const MAX_VIOLATIONS: usize = 3;
+/// The highest number of other reasons that are printed.
 const MAX_REASONS: usize = 10;
 
+/// The directories with the replicas' logs and data, which stay if the run went wrong.
+pub(super) struct Kept {
+    pub(super) logs: PathBuf,
+    pub(super) data: PathBuf,
+}
+
 /// Returns the text of the summary.
-pub(super) fn text(verdict: &StressVerdict, directory: &Path) -> String {
-    let mut lines = vec![headline(verdict)];
-    let reasons = verdict.reasons.iter().take(MAX_REASONS);
-    lines.extend(reasons.map(|reason| format!("  {}", reason.replace('\n', "\n    "))));
-    if let Some(more) = verdict.reasons.len().checked_sub(MAX_REASONS + 1) {
-        lines.push(format!("  and {} more", more + 1));
-    }
+pub(super) fn text(verdict: &StressVerdict, plan: &Plan, directory: &Path, kept: &Kept) -> String {
+    let mut lines = vec![headline(verdict, plan)];
+    reasons(verdict, &mut lines);
     lines.push(String::new());
     if let (Some(shown), Some(first)) = (
         verdict.check.first_shown(),
@@ -29,14 +37,14 @@ pub(super) fn text(verdict: &StressVerdict, directory: &Path) -> String {
         );
         lines.push(field("First seen", &text));
     }
-    history(&verdict.check, &mut lines);
-    lines.push(field(
-        "Retries",
-        &format!(
+    history(&verdict.check, plan, &mut lines);
+    if plan.has(Promise::Once) {
+        let text = format!(
             "{}; {} writes below their session's window, refused as they must be",
             verdict.retries, verdict.refused_below_window
-        ),
-    ));
+        );
+        lines.push(field("Retries", &text));
+    }
     let (reads, checkpoints) = (verdict.refused_as_dropped, verdict.checkpoints_received);
     if reads + checkpoints > 0 {
         let text = format!(
@@ -53,7 +61,13 @@ pub(super) fn text(verdict: &StressVerdict, directory: &Path) -> String {
     });
     lines.push(field("Faults", &faults.collect::<Vec<_>>().join(", ")));
     let links = &verdict.link_totals;
-    if links.frames > 0 {
+    if links.frames > 0 && plan.system.file().is_some() {
+        let text = format!(
+            "{} pieces of traffic: {} late, {} held back by cuts; {} connections broken",
+            links.frames, links.delayed, links.dropped_by_cuts, links.broken
+        );
+        lines.push(field("Links", &text));
+    } else if links.frames > 0 {
         lines.push(field(
             "Links",
             &format!(
@@ -85,14 +99,44 @@ pub(super) fn text(verdict: &StressVerdict, directory: &Path) -> String {
     for skipped in verdict.skipped.iter().chain(&verdict.passed_over) {
         lines.push(field("Note", skipped));
     }
+    if !verdict.is_well() {
+        for (name, path) in [
+            ("Logs", kept.logs.join("node-<id>.log")),
+            ("Data", kept.data.join("node-<id>")),
+        ] {
+            lines.push(field(name, &path.display().to_string()));
+        }
+    }
     lines.push(field("Again", &verdict.command));
     lines.push(field("Results", &directory.display().to_string()));
     lines.join("\n")
 }
 
+/// Adds why the judgement is not `consistent`. One mistake often breaks a rule many times, so each rule appears once.
+fn reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
+    let violations = &verdict.check.violations;
+    let (of_rules, others) = verdict.reasons.split_at(violations.len().min(MAX_DRAWN));
+    let mut rules = BTreeSet::new();
+    let firsts = violations.iter().zip(of_rules);
+    let firsts = firsts.filter(|(violation, _)| rules.insert(&violation.rule));
+    let firsts = firsts.take(MAX_VIOLATIONS).map(|(_, reason)| reason);
+    for reason in firsts.chain(others.iter().take(MAX_REASONS)) {
+        lines.push(format!("  {}", reason.replace('\n', "\n    ")));
+    }
+    if others.len() > MAX_REASONS {
+        lines.push(format!("  and {} more", others.len() - MAX_REASONS));
+    }
+    if violations.len() > 1 {
+        let counts = verdict.check.violated.iter();
+        let counts: Vec<String> = counts.map(|(rule, n)| format!("{n} {rule}")).collect();
+        lines.push(format!("  All violations: {}", counts.join(", ")));
+    }
+}
+
 /// Adds the lines about the check of the history.
-fn history(check: &telegraft_history::Verdict, lines: &mut Vec<String>) {
-    for kind in [Kind::Send, Kind::Read, Kind::Inbox] {
+fn history(check: &telegraft_history::Verdict, plan: &Plan, lines: &mut Vec<String>) {
+    let inbox = plan.has(Promise::Inbox).then_some(Kind::Inbox);
+    for kind in [Kind::Send, Kind::Read].into_iter().chain(inbox) {
         let of = check.operations.iter().filter(|of| of.kind == kind);
         let (ok, failed, unknown) = of.fold((0, 0, 0), |sum, of| {
             (sum.0 + of.ok, sum.1 + of.failed, sum.2 + of.unknown)
@@ -127,24 +171,24 @@ fn history(check: &telegraft_history::Verdict, lines: &mut Vec<String>) {
             ),
         ));
     }
-    lines.push(field(
-        "Digests",
-        &format!(
-            "{} compared, in the run and after it",
-            check.digests_compared
-        ),
-    ));
+    if plan.has(Promise::Digest) {
+        let compared = check.digests_compared;
+        let text = format!("{compared} compared, in the run and after it");
+        lines.push(field("Digests", &text));
+    }
 }
 
 fn field(name: &str, text: &str) -> String {
     format!("{name:<12}{text}")
 }
 
-fn headline(verdict: &StressVerdict) -> String {
+fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
+    let name = plan.system.file().map(|_| format!("{}, ", plan.system));
     format!(
-        "{} ({} replicas, {:.0} s, seed {})",
+        "{} ({}{}, {:.0} s, seed {})",
         outcome(verdict.judgement, verdict.check.has_checked()),
-        verdict.replicas,
+        name.unwrap_or_default(),
+        counted(verdict.replicas, "replica"),
         verdict.duration_s,
         verdict.seed
     )

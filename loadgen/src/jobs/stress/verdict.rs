@@ -22,7 +22,7 @@ use crate::results::{
 };
 
 /// The highest number of violations that are listed and drawn.
-const MAX_DRAWN: usize = 20;
+pub(super) const MAX_DRAWN: usize = 20;
 
 /// The judgement of a run. If several apply, the first one in this order counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,7 +127,7 @@ pub struct StressVerdict {
     pub durability: String,
     /// The number of faults of each kind: planned, carried out, and with an observed effect.
     pub faults: Tallies,
-    /// The kinds of faults, or parts of them, that this machine does not allow, each with the reason.
+    /// The faults and checks that this machine or the system does not allow, each with the reason.
     pub skipped: Vec<String>,
     /// The faults in the schedule that did not begin, because no replica was left to hit or the load was
     /// over.
@@ -190,7 +190,7 @@ impl Facts<'_> {
         let unchecked = if self.interrupted {
             Vec::new()
         } else {
-            unchecked(&check, self.plan.job.replicas)
+            unchecked(&check, self.plan.job.replicas, self.plan.system.promises())
         };
         let judgement = Judgement::of(
             !check.is_consistent() || !wrong.is_empty(),
@@ -205,6 +205,11 @@ impl Facts<'_> {
                 format!(
                     "{kind} was asked for, and whether it had an effect is not verified: nobody \
                  counted what met a cut"
+                )
+            } else if kind.is_of_links() && self.cuts_counted && self.links == LinkCounts::default() {
+                format!(
+                    "{kind} was asked for, and no traffic passed the links: the replicas must reach \
+                     each other at the peer addresses that they are given"
                 )
             } else {
                 format!("{kind} was asked for, and none of its faults had an effect")

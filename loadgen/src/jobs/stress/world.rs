@@ -8,11 +8,12 @@ use tokio::time::Instant;
 
 use super::journal::Journal;
 use super::live::LiveState;
+use super::plan::Plan;
 use crate::driver::telegraft::builder::Builder;
-use crate::driver::telegraft::call::Caller;
+use crate::driver::telegraft::call::{Caller, Keys};
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::routes::Routes;
-use crate::driver::{Limits, SetUpError};
+use crate::driver::{Limits, Promise, Promises, SetUpError};
 use crate::engine::Stop;
 use crate::engine::recorder::Recorder;
 use crate::suite::Targets;
@@ -40,6 +41,7 @@ pub(super) struct User {
 /// The state that all clients share.
 #[derive(Debug)]
 pub(super) struct StressWorld {
+    pub(super) promises: Promises,
     pub(super) nonce: String,
     pub(super) seed: u64,
     pub(super) rooms: Vec<Room>,
@@ -62,8 +64,8 @@ pub(super) struct StressPeople {
     pub(super) users: Vec<User>,
     /// The ids of the room for large messages and of its only member.
     pub(super) ballast: (u64, u64),
-    /// The ids of the sessions, one for each client.
-    pub(super) sessions: Vec<u64>,
+    /// The session of each client, if the system has sessions.
+    pub(super) sessions: Vec<Option<Keys>>,
 }
 
 impl Room {
@@ -87,20 +89,33 @@ impl Room {
 pub(super) async fn set_up(
     urls: &[String],
     nonce: &str,
-    rooms: usize,
-    clients: usize,
+    plan: &Plan,
     journal: &Journal,
 ) -> Result<StressPeople, SetUpError> {
+    let (rooms, promises) = (plan.job.rooms, plan.system.promises());
     let routes = Arc::new(Routes::new(urls, Targets::Leader)?);
     let mut caller = Caller::new(Connections::default(), routes, 0);
     caller.limits = Limits {
         operation: SET_UP,
         ..Limits::default()
     };
-    let mut builder = Builder::open(caller.clone()).await?;
+    let mut builder = Builder::open(caller.clone(), promises).await?;
     let mut sessions = Vec::new();
-    for _ in 0..clients {
-        sessions.push(Builder::open(caller.clone()).await?.keys.session);
+    for _ in 0..plan.job.clients {
+        sessions.push(Builder::open(caller.clone(), promises).await?.keys);
+    }
+    if !promises.has(Promise::Accounts) {
+        // Users and rooms exist as soon as they are named.
+        let user = |(id, room)| User {
+            id,
+            rooms: vec![room],
+        };
+        return Ok(StressPeople {
+            rooms: (1..=rooms as u64).collect(),
+            users: (1..).zip(0..rooms).map(user).collect(),
+            ballast: (rooms as u64 + 1, 1),
+            sessions,
+        });
     }
     let mut users = Vec::new();
     for nth in 0..rooms * USERS_PER_ROOM {

@@ -258,7 +258,7 @@ pub fn client_in(
         Checks::Full => Consistency::Linearizable,
         _ => Consistency::Local,
     };
-    let session = HttpSession::new(caller, keys, consistency);
+    let session = HttpSession::new(caller, Some(keys), consistency);
     Client::new(number, Arc::clone(world), Box::new(session))
 }
 

@@ -1,4 +1,4 @@
-//! Finds the replica that has dialed a connection: its process holds the socket at the other end.
+//! Finds the replica that has dialed a connection: one of its processes holds the socket at the other end.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::raft::NodeId;
+use crate::usage;
 
 /// The kernel's tables of sockets, in the order in which they are searched. A socket of IPv6 can dial an address of IPv4. A
 /// table may skip a line if it changes while it is read, so the search is repeated.
@@ -28,7 +29,7 @@ pub(in crate::testbed::local) struct Dialers {
 }
 
 impl Dialers {
-    /// The process of each replica. ⚠ Hold this lock from before a process starts until its id is noted: the process may dial
+    /// The first process of each replica. ⚠ Hold this lock from before a process starts until its id is noted: the process may dial
     /// at once, and the search then waits.
     pub(in crate::testbed::local) fn pids(&self) -> MutexGuard<'_, BTreeMap<NodeId, u32>> {
         self.pids.lock().unwrap_or_else(PoisonError::into_inner)
@@ -50,8 +51,11 @@ impl Dialers {
                 let mut files = files.into_iter().flatten().flatten();
                 files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target == socket))
             };
-            let mut pids = self.pids().clone().into_iter();
-            pids.find_map(|(id, pid)| holds(pid).then_some(id))
+            let pids = self.pids().clone();
+            // Searching the groups takes longer.
+            let first = pids.iter().find(|(_, pid)| holds(**pid));
+            let any = first.or_else(|| pids.iter().find(|(_, pid)| usage::group(**pid).any(holds)));
+            any.map(|(id, _)| *id)
         });
         if found.is_none() {
             self.unknown.fetch_add(1, Ordering::Relaxed);

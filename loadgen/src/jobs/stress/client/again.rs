@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use reqwest::Method;
-use telegraft_cluster::chat::SESSION_WINDOW;
 use telegraft_cluster::http::api::MessageSent;
 
 use super::{ONCE, StressClient};
@@ -31,7 +30,7 @@ impl StressClient {
             method: Method::POST,
             path: &first.path,
             body: Some(first.body.clone()),
-            key: Some(key(self.session, first.sequence)),
+            key: Some(key(self.session_id(), first.sequence)),
         };
         let place = self.draws.place(self.caller.routes.count());
         self.caller.limits = ONCE;
@@ -46,17 +45,22 @@ impl StressClient {
             .retries
             .fetch_add(tries.attempts, Ordering::Relaxed);
         let newest = self.sequence.saturating_sub(1);
-        if let Some(wrong) = judge(first, &answer, newest) {
-            let (session, sequence) = (self.session, first.sequence);
+        let window = self.session.and_then(|session| session.window);
+        let is_forgotten = window.is_some_and(|window| newest - first.sequence >= window);
+        if let Some(wrong) = judge(first, &answer, is_forgotten) {
+            let (session, sequence) = (self.session_id(), first.sequence);
             let text = || format!("write {sequence} of session {session}, sent again: {wrong}");
             world.live.add_wrong(text);
         }
     }
 }
 
-/// Returns what is wrong with the answer to the repeated write. `newest` is the highest sequence number
-/// that the session has sent.
-fn judge(first: &Acknowledged, again: &Result<Bytes, Failed>, newest: u64) -> Option<String> {
+/// Returns what is wrong with the answer to the repeated write. It `is_forgotten` if the session's window has moved past it.
+fn judge(
+    first: &Acknowledged,
+    again: &Result<Bytes, Failed>,
+    is_forgotten: bool,
+) -> Option<String> {
     let sent = |answer: &Bytes| serde_json::from_slice::<MessageSent>(answer);
     match again {
         Ok(answer) => match (sent(&first.answer), sent(answer)) {
@@ -64,8 +68,7 @@ fn judge(first: &Acknowledged, again: &Result<Bytes, Failed>, newest: u64) -> Op
             (first, again) => Some(format!("first {first:?}, then {again:?}")),
         },
         Err(failed) => match failed.trouble {
-            // The session's window may have moved past the write.
-            Trouble::Status(409) if newest - first.sequence >= SESSION_WINDOW => None,
+            Trouble::Status(409) if is_forgotten => None,
             Trouble::Status(status) if status < 500 && status != 408 => Some(failed.to_string()),
             _ => None,
         },
@@ -96,14 +99,13 @@ mod tests {
             body: Bytes::new(),
             answer: answer(5),
         };
-        let is_wrong = |again, newest| judge(&first, &again, newest).is_some();
-        assert!(!is_wrong(Ok(answer(5)), 8));
-        assert!(is_wrong(Ok(answer(6)), 8), "the write was applied again");
-        assert!(is_wrong(Ok(Bytes::from("{}")), 8));
-        let passed = 7 + SESSION_WINDOW;
-        assert!(is_wrong(refused(409), passed - 1));
-        assert!(!is_wrong(refused(409), passed));
-        assert!(is_wrong(refused(404), passed));
-        assert!(!is_wrong(refused(503), 8), "a temporary refusal");
+        let is_wrong = |again, is_forgotten| judge(&first, &again, is_forgotten).is_some();
+        assert!(!is_wrong(Ok(answer(5)), false));
+        assert!(is_wrong(Ok(answer(6)), false), "it was applied again");
+        assert!(is_wrong(Ok(Bytes::from("{}")), false));
+        assert!(is_wrong(refused(409), false));
+        assert!(!is_wrong(refused(409), true));
+        assert!(is_wrong(refused(404), true));
+        assert!(!is_wrong(refused(503), false), "a temporary refusal");
     }
 }

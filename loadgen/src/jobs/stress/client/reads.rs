@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::{PAGE, READ, StressClient};
 use crate::driver::telegraft::call::Request;
 use crate::driver::telegraft::routes::ReplicaIndex;
-use crate::driver::{Tries, Trouble};
+use crate::driver::{Promise, Tries, Trouble};
 use crate::jobs::stress::ReadError;
 use crate::jobs::stress::live::Readable;
 use crate::jobs::stress::pages::{self, Answer};
@@ -24,6 +24,7 @@ impl StressClient {
         let mut consistency = self.consistency();
         let mut min_index = 0;
         if let Some((room, index)) = self.written
+            && world.promises.has(Promise::LocalReads)
             && self.draws.below(3) == 0
         {
             // A replica that lags must wait for the client's own write if it is asked for that index.
@@ -168,10 +169,15 @@ impl StressClient {
 
     /// Draws the consistency of a read.
     fn consistency(&mut self) -> Consistency {
-        match self.draws.below(10) {
+        let drawn = match self.draws.below(10) {
             0..4 => Consistency::Linearizable,
             4..6 => Consistency::Lease,
             _ => Consistency::Local,
+        };
+        if pages::offers(self.world.promises, drawn) {
+            drawn
+        } else {
+            Consistency::Linearizable
         }
     }
 }

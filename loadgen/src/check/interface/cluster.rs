@@ -1,0 +1,157 @@
+//! The cluster of the check: waits for its replicas, and asks them.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::exchange::{Exchange, Question};
+use super::{Mistake, Wrong};
+use crate::driver::START_LIMIT;
+use crate::driver::telegraft::connections::Connections;
+use crate::driver::telegraft::inspector::Status;
+use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
+use crate::launch::Launcher;
+use crate::workload::Targets;
+
+/// The pause before a replica is asked again.
+const POLL: Duration = Duration::from_millis(20);
+/// How long a leader may refuse requests, and how long the replicas may take to apply a few entries.
+const PATIENCE: Duration = Duration::from_secs(10);
+const STATUS: &str = r#"{"role": "leader", "term": 1, "applied_index": 0, "last_index": 0}"#;
+
+pub(super) struct Cluster<'a> {
+    launcher: &'a dyn Launcher,
+    connections: Connections,
+    routes: Routes,
+    pub(super) urls: Vec<String>,
+    pub(super) leader: ReplicaIndex,
+}
+
+/// Returns the first replica that has ended.
+pub(super) fn ended(launcher: &dyn Launcher) -> Option<Mistake> {
+    let (replica, status) = launcher.exits().into_iter().next()?;
+    let what = Wrong::Ended(status.to_string());
+    Some(Mistake { replica, what })
+}
+
+impl<'a> Cluster<'a> {
+    /// Waits until all replicas listen and one leads.
+    pub(super) async fn wait_for(launcher: &'a dyn Launcher) -> Result<Self, Mistake> {
+        let urls = launcher.urls();
+        let routes = Routes::new(&urls, Targets::Any).expect("the launcher has made these URLs");
+        let mut cluster = Cluster {
+            launcher,
+            connections: Connections::default(),
+            routes,
+            urls,
+            leader: 0,
+        };
+        cluster.find_leader(Instant::now() + START_LIMIT).await?;
+        Ok(cluster)
+    }
+
+    pub(super) async fn ask(&self, to: ReplicaIndex, question: &Question) -> Exchange {
+        question.ask(&self.connections, &self.routes, to).await
+    }
+
+    /// Asks the leader. A new leader may answer 503 for a moment, and so may one that no longer leads.
+    pub(super) async fn ask_leader(&mut self, question: &Question) -> Result<Exchange, Mistake> {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let exchange = self.ask(self.leader, question).await;
+            if exchange.status() != Some(503) || Instant::now() >= deadline {
+                return Ok(exchange);
+            }
+            sleep(POLL).await;
+            self.find_leader(deadline + PATIENCE).await?;
+        }
+    }
+
+    /// Waits until each replica has applied its whole log, and at least `index`. Returns the lowest applied index.
+    pub(super) async fn settle(&self, index: u64) -> Result<u64, Mistake> {
+        let deadline = Instant::now() + PATIENCE;
+        let mut lowest = u64::MAX;
+        for replica in 0..self.urls.len() {
+            loop {
+                let (exchange, status) = self.status(replica, deadline).await?;
+                if status.applied_index >= index && status.applied_index == status.last_index {
+                    lowest = lowest.min(status.applied_index);
+                    break;
+                }
+                exchange.expect(
+                    Instant::now() < deadline,
+                    format_args!(
+                        "applied_index = last_index, and at least {index}, the index of the last message. \
+                         Nothing was sent for {} s",
+                        PATIENCE.as_secs()
+                    ),
+                )?;
+                sleep(POLL).await;
+            }
+        }
+        Ok(lowest)
+    }
+
+    async fn find_leader(&mut self, deadline: Instant) -> Result<(), Mistake> {
+        loop {
+            let mut statuses = Vec::new();
+            for replica in 0..self.urls.len() {
+                statuses.push(self.status(replica, deadline).await?);
+            }
+            let mut leaders: Vec<_> = statuses.iter().enumerate().collect();
+            leaders.retain(|(_, (_, status))| status.leads());
+            leaders.sort_by_key(|(_, (_, status))| status.term);
+            if let [.., (one, (_, first)), (_, (exchange, second))] = leaders[..] {
+                exchange.expect(
+                    first.term != second.term,
+                    format_args!(
+                        "one leader in a term, but replica {} leads in term {} too. If the program does not \
+                         replicate yet, add --replicas 1",
+                        one + 1,
+                        first.term
+                    ),
+                )?;
+            }
+            if let Some((leader, _)) = leaders.last() {
+                self.leader = *leader;
+                return Ok(());
+            }
+            statuses[0].0.expect(
+                Instant::now() < deadline,
+                format_args!(
+                    "the role \"leader\" at one replica, but none has it after {} s",
+                    START_LIMIT.as_secs()
+                ),
+            )?;
+            sleep(POLL).await;
+        }
+    }
+
+    /// Returns a replica's status. It may take until `deadline` to listen, and may answer 503 until then.
+    async fn status(
+        &self,
+        replica: ReplicaIndex,
+        deadline: Instant,
+    ) -> Result<(Exchange, Status), Mistake> {
+        loop {
+            if let Some(ended) = ended(self.launcher) {
+                return Err(ended);
+            }
+            let exchange = self.ask(replica, &Question::get("/v1/status")).await;
+            let is_starting = exchange.is_unsent() || exchange.status() == Some(503);
+            if is_starting && Instant::now() < deadline {
+                sleep(POLL).await;
+            } else if exchange.is_unsent() {
+                return Err(Mistake {
+                    replica: replica as u64 + 1,
+                    what: Wrong::NotListening(self.routes.address(replica).to_owned()),
+                });
+            } else {
+                let status: Status = exchange.body(200, STATUS)?;
+                let is_misspelt = status.role.eq_ignore_ascii_case("leader") && !status.leads();
+                exchange.expect(!is_misspelt, "the role \"leader\" in lower case")?;
+                return Ok((exchange, status));
+            }
+        }
+    }
+}

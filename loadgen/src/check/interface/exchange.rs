@@ -1,0 +1,142 @@
+//! A request with its answer, and what is expected of it.
+
+use std::fmt::Display;
+
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::Method;
+use hyper::header::{CONTENT_TYPE, HeaderValue};
+use hyper::http::response;
+use serde::Deserialize;
+use serde_json::Value;
+use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, LEADER_HEADER};
+use telegraft_cluster::raft::NodeId;
+use tokio::time::timeout;
+
+use super::{Mistake, Wrong};
+use crate::driver::telegraft::connections::Connections;
+use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
+use crate::driver::{ATTEMPT_LIMIT, Trouble};
+use crate::workload::text::excerpt;
+
+/// A request of the check.
+#[derive(Clone, Debug)]
+pub(super) struct Question {
+    pub(super) method: Method,
+    pub(super) path: String,
+    pub(super) body: Option<Value>,
+    /// The idempotency key.
+    pub(super) key: Option<String>,
+}
+
+impl Question {
+    pub(super) fn new(method: Method, path: impl Into<String>, body: Option<Value>) -> Self {
+        Question {
+            method,
+            path: path.into(),
+            body,
+            key: None,
+        }
+    }
+
+    pub(super) fn get(path: impl Into<String>) -> Self {
+        Question::new(Method::GET, path, None)
+    }
+
+    /// Sends it as the load would: on a connection that is kept open.
+    pub(super) async fn ask(
+        &self,
+        connections: &Connections,
+        routes: &Routes,
+        to: ReplicaIndex,
+    ) -> Exchange {
+        let mut request = routes.request(to, &self.path);
+        *request.method_mut() = self.method.clone();
+        let address = routes.address(to);
+        let mut shown = format!("{} http://{address}{}", self.method, self.path);
+        if let Some(body) = &self.body {
+            let json = HeaderValue::from_static("application/json");
+            request.headers_mut().insert(CONTENT_TYPE, json);
+            *request.body_mut() = Full::new(body.to_string().into());
+            shown += &format!(" {body}");
+        }
+        if let Some(key) = &self.key {
+            let value = HeaderValue::try_from(key).expect("digits and a slash are visible");
+            request.headers_mut().insert(IDEMPOTENCY_HEADER, value);
+            shown += &format!(" with Idempotency-Key: {key}");
+        }
+        let answer = timeout(ATTEMPT_LIMIT, connections.exchange(address, request)).await;
+        Exchange {
+            replica: to as NodeId + 1,
+            request: shown,
+            answer: answer.unwrap_or(Err(Trouble::Timeout)),
+        }
+    }
+}
+
+/// A request with its answer.
+#[derive(Debug)]
+pub(super) struct Exchange {
+    replica: NodeId,
+    request: String,
+    answer: Result<(response::Parts, Bytes), Trouble>,
+}
+
+impl Exchange {
+    pub(super) fn status(&self) -> Option<u16> {
+        Some(self.answer.as_ref().ok()?.0.status.as_u16())
+    }
+
+    /// Whether the replica took no connection.
+    pub(super) fn is_unsent(&self) -> bool {
+        matches!(self.answer, Err(Trouble::Refused))
+    }
+
+    /// The value of the header that names the leader.
+    pub(super) fn named_leader(&self) -> Option<String> {
+        let named = self.answer.as_ref().ok()?.0.headers.get(LEADER_HEADER)?;
+        Some(excerpt(named.as_bytes()))
+    }
+
+    pub(super) fn wrong(&self, expected: impl Display) -> Mistake {
+        let answer = match &self.answer {
+            Ok((head, body)) => format!("{} {}", head.status.as_u16(), excerpt(body)),
+            Err(Trouble::Refused) => "none: the connection was refused".to_owned(),
+            Err(Trouble::Timeout) => format!(
+                "none within {} s. An answer needs Content-Length, and a server must serve several connections at once",
+                ATTEMPT_LIMIT.as_secs()
+            ),
+            Err(_) => "none: the connection was closed, or what came was not HTTP".to_owned(),
+        };
+        Mistake {
+            replica: self.replica,
+            what: Wrong::Answer {
+                request: self.request.clone(),
+                answer: answer.trim_end().to_owned(),
+                expected: expected.to_string(),
+            },
+        }
+    }
+
+    pub(super) fn expect(&self, is_met: bool, expected: impl Display) -> Result<(), Mistake> {
+        if is_met {
+            Ok(())
+        } else {
+            Err(self.wrong(expected))
+        }
+    }
+
+    /// Expects this status, and a body that the load can read as `T`. `shape` shows such a body.
+    pub(super) fn body<'a, T: Deserialize<'a>>(
+        &'a self,
+        status: u16,
+        shape: &str,
+    ) -> Result<T, Mistake> {
+        let body = match &self.answer {
+            Ok((head, body)) if head.status == status => body,
+            _ => return Err(self.wrong(format_args!("{status} {shape}"))),
+        };
+        serde_json::from_slice(body)
+            .map_err(|error| self.wrong(format_args!("{status} {shape}, but: {error}")))
+    }
+}

@@ -1,0 +1,143 @@
+//! Checks the program of a system file before any load: starts a cluster of its own, and makes a few requests, one after the
+//! other. It ends at the first wrong answer.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `exchange.rs` | a request with its answer, and what is expected of it |
+//! | `cluster.rs` | waiting for the replicas, and asking the leader |
+//! | `routes.rs` | the three routes that every program has |
+//! | `optional.rs` | the optional parts |
+
+mod cluster;
+mod exchange;
+mod optional;
+mod routes;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+use cluster::Cluster;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::local::{
+    Extras, LinkFault, Links, LocalError, LocalOptions, NotReady, Program, Replica,
+};
+use telegraft_cluster::raft::NodeId;
+
+use crate::driver::{Driver as _, START_LIMIT, SystemFile};
+use crate::launch::local;
+use crate::workload::printable;
+
+/// Why a program cannot be measured.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum InterfaceError {
+    /// There is no directory for the replicas' data.
+    #[error("cannot make a temporary directory: {0}")]
+    Directory(io::Error),
+    /// The processes cannot be started.
+    #[error(transparent)]
+    Start(#[from] LocalError),
+    /// A replica does something wrong.
+    #[error(
+        "replica {} {}\n{}The logs and the data of all replicas are in {}",
+        mistake.replica,
+        mistake.what,
+        quoted(output),
+        kept.display()
+    )]
+    Replica {
+        /// Which one, and what it does.
+        mistake: Mistake,
+        /// The end of its log.
+        output: String,
+        /// The directory of the cluster.
+        kept: PathBuf,
+    },
+}
+
+/// The first thing that a replica has done wrong.
+#[derive(Debug)]
+pub struct Mistake {
+    replica: NodeId,
+    what: Wrong,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Wrong {
+    #[error("has ended ({0})")]
+    Ended(String),
+    #[error(
+        "does not listen on {0} after {limit} s. It must serve HTTP at the address in {{listen}}. If the command compiles the \
+         program, build it first",
+        limit = START_LIMIT.as_secs()
+    )]
+    NotListening(String),
+    #[error(
+        "gave a wrong answer\n  request   {request}\n  answer    {answer}\n  expected  {expected}"
+    )]
+    Answer {
+        request: String,
+        answer: String,
+        expected: String,
+    },
+}
+
+fn quoted(output: &str) -> String {
+    if output.is_empty() {
+        return "It has printed nothing.\n".to_owned();
+    }
+    let lines = output.lines().map(|it| format!("  | {}\n", printable(it)));
+    format!("The end of its output:\n{}", lines.collect::<String>())
+}
+
+/// Starts a program without waiting for it. The check waits by itself, so that it can say what is missing.
+#[derive(Debug)]
+struct Unwaited(&'static SystemFile);
+
+impl Program for Unwaited {
+    fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
+        self.0.command(members, member)
+    }
+
+    fn ready<'a>(&'a self, _: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
+        Box::pin(async { Ok(()) })
+    }
+}
+
+/// Checks a cluster of the file's program. `binary` is `telegraft`. The cluster's directory stays only after a mistake.
+pub(crate) async fn check(
+    file: &'static SystemFile,
+    replicas: usize,
+    links: Links,
+    binary: &Path,
+) -> Result<(), InterfaceError> {
+    let directory = tempfile::Builder::new()
+        .prefix("telegraft-check-")
+        .tempdir();
+    let directory = directory.map_err(InterfaceError::Directory)?;
+    let options = LocalOptions {
+        replicas,
+        links,
+        program: Some(Arc::new(Unwaited(file))),
+        ..LocalOptions::new(binary, directory.path())
+    };
+    let launcher = local::start(options, Extras::default(), LinkFault::default()).await?;
+    let checked = async {
+        let mut cluster = Cluster::wait_for(&*launcher).await?;
+        let people = optional::people(&mut cluster, file.promises()).await?;
+        let mut room = routes::check(&mut cluster, people).await?;
+        optional::check(&mut cluster, &mut room, file.promises()).await
+    };
+    let Err(mistake) = checked.await else {
+        return Ok(launcher.kill_all().await?);
+    };
+    // A replica that has crashed explains the answers of the others.
+    let mistake = cluster::ended(&*launcher).unwrap_or(mistake);
+    Err(InterfaceError::Replica {
+        output: launcher.last_log_lines(mistake.replica),
+        mistake,
+        kept: directory.keep(),
+    })
+}

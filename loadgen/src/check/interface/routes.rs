@@ -1,0 +1,170 @@
+//! Checks the routes that every program has: sends, pages and the status.
+
+use hyper::Method;
+use serde_json::json;
+use telegraft_cluster::http::api::{MessagePage, MessageSent};
+
+use super::Mistake;
+use super::cluster::Cluster;
+use super::exchange::{Exchange, Question};
+
+const SENT: &str = r#"{"room_id": …, "seq": …, "index": …}"#;
+const PAGE: &str = r#"{"messages": [{"seq": …, "author": …, "body": …}, …], "applied_index": …}"#;
+
+/// The ids of a user, and of two rooms of which it is a member.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct People {
+    pub(super) user: u64,
+    pub(super) rooms: [u64; 2],
+}
+
+/// A room as it must be.
+#[derive(Debug)]
+pub(super) struct Room {
+    pub(super) id: u64,
+    pub(super) author: u64,
+    /// The number of its messages.
+    pub(super) count: u64,
+    /// The index of the newest message in any room.
+    pub(super) index: u64,
+}
+
+impl Room {
+    fn text(&self, seq: u64) -> String {
+        format!("message {seq} in room {}", self.id)
+    }
+
+    /// Returns the request that sends its next message.
+    pub(super) fn send(&self) -> Question {
+        let body = json!({"author": self.author, "body": self.text(self.count + 1)});
+        let path = format!("/v1/rooms/{}/messages", self.id);
+        Question::new(Method::POST, path, Some(body))
+    }
+
+    /// Checks the answer to [`send`](Self::send), and counts the message.
+    pub(super) fn sent(&mut self, exchange: &Exchange) -> Result<MessageSent, Mistake> {
+        let sent: MessageSent = exchange.body(201, SENT)?;
+        let (id, seq, before) = (self.id, self.count + 1, self.index);
+        exchange.expect(sent.room_id == id, format_args!("room_id {id}"))?;
+        let expected = format_args!("seq {seq}: it counts the messages of each room from 1");
+        exchange.expect(sent.seq == seq, expected)?;
+        let expected =
+            format_args!("an index above {before}: it orders the messages of all rooms, from 1");
+        exchange.expect(sent.index > before, expected)?;
+        (self.count, self.index) = (seq, sent.index);
+        Ok(sent)
+    }
+
+    pub(super) fn read(&self, query: &str) -> Question {
+        Question::get(format!("/v1/rooms/{}/messages?{query}", self.id))
+    }
+
+    /// Checks that a page has exactly the messages with these `seqs`.
+    pub(super) fn page(
+        &self,
+        exchange: &Exchange,
+        seqs: impl Iterator<Item = u64>,
+        why: &str,
+    ) -> Result<(), Mistake> {
+        let page: MessagePage<'_> = exchange.body(200, PAGE)?;
+        let seqs: Vec<u64> = seqs.collect();
+        let shown = page.messages.iter().map(|message| message.seq);
+        let expected = format_args!("the messages with the seqs {seqs:?}: {why}");
+        exchange.expect(shown.eq(seqs.iter().copied()), expected)?;
+        for message in &page.messages {
+            let (seq, author, text) = (message.seq, self.author, self.text(message.seq));
+            let expected = format_args!("author {author} and body {text:?} at seq {seq}");
+            exchange.expect(message.author == author && message.body == text, expected)?;
+        }
+        let index = self.index;
+        let expected =
+            format_args!("an applied_index of at least {index}, the index of the last message");
+        exchange.expect(page.applied_index >= index, expected)
+    }
+
+    /// Checks that a page has all messages.
+    pub(super) fn whole(&self, exchange: &Exchange) -> Result<(), Mistake> {
+        self.page(exchange, 1..=self.count, "all of them are acknowledged")
+    }
+}
+
+/// Returns the room that has most messages afterwards.
+pub(super) async fn check(cluster: &mut Cluster<'_>, people: People) -> Result<Room, Mistake> {
+    let [mut other, mut room] = people.rooms.map(|id| Room {
+        id,
+        author: people.user,
+        count: 0,
+        index: 0,
+    });
+    let empty = cluster.ask_leader(&room.read("after=0&limit=10")).await?;
+    let expected = r#"200 {"messages": [], "applied_index": …}: a room without messages is empty"#;
+    empty.expect(empty.status() == Some(200), expected)?;
+    room.page(
+        &empty,
+        0..0,
+        "nothing was sent, and the data directory is new",
+    )?;
+    other.sent(&cluster.ask_leader(&other.send()).await?)?;
+    room.index = other.index;
+    for _ in 0..3 {
+        room.sent(&cluster.ask_leader(&room.send()).await?)?;
+    }
+    for (query, seqs, why) in [
+        ("after=0&limit=1000", 1..4, "all of this room, oldest first"),
+        ("after=1&limit=1", 2..3, "the first one above `after`"),
+        (
+            "limit=2",
+            2..4,
+            "without `after`, the newest ones, oldest first",
+        ),
+        (
+            "limit=10",
+            1..4,
+            "without `after`, the newest ones, oldest first",
+        ),
+        ("after=3&limit=10", 0..0, "there is none above `after`"),
+        ("after=9&limit=10", 0..0, "there is none above `after`"),
+        (
+            "after=0&limit=10&consistency=linearizable",
+            1..4,
+            "it may ignore `consistency`",
+        ),
+    ] {
+        room.page(&cluster.ask_leader(&room.read(query)).await?, seqs, why)?;
+    }
+    followers(cluster, &mut room).await?;
+    Ok(room)
+}
+
+/// Checks that each follower catches up, and that it serves a request or refuses it with 503.
+async fn followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mistake> {
+    let leader = cluster.leader;
+    for follower in (0..cluster.urls.len()).filter(|each| *each != leader) {
+        let sent = cluster.ask(follower, &room.send()).await;
+        if !is_refusal(cluster, &sent)? {
+            room.sent(&sent)?;
+        }
+        cluster.settle(room.index).await?;
+        let page = cluster
+            .ask(follower, &room.read("after=0&limit=1000"))
+            .await;
+        if !is_refusal(cluster, &page)? {
+            room.whole(&page)?;
+        }
+    }
+    cluster.settle(room.index).await.map(drop)
+}
+
+/// Whether a follower has refused a request, as it may.
+fn is_refusal(cluster: &Cluster<'_>, exchange: &Exchange) -> Result<bool, Mistake> {
+    if let Some(named) = exchange.named_leader() {
+        let url = &cluster.urls[cluster.leader];
+        let expected =
+            format_args!("the header Telegraft-Leader: {url}, or none, but it is {named:?}");
+        exchange.expect(cluster.urls.contains(&named), expected)?;
+    }
+    let status = exchange.status();
+    let expected = "503 from a follower, or the same answer as from the leader";
+    exchange.expect(matches!(status, Some(200..300 | 503)), expected)?;
+    Ok(status == Some(503))
+}

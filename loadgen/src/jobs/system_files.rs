@@ -1,0 +1,72 @@
+//! What the jobs do with system files: they check the program before any load, and keep a copy of the file.
+
+use std::fs;
+use std::path::Path;
+
+use telegraft_cluster::local::Links;
+use telegraft_cluster::say;
+
+use super::run::RunError;
+use super::{JobError, ResumeError};
+use crate::check::interface;
+use crate::driver::{System, SystemFile};
+use crate::engine::Stop;
+use crate::results::{ResultDir, ResultsError};
+use crate::workload::counted;
+
+/// Checks the answers of a cluster of this size, if the system has a file.
+pub(super) async fn check(
+    system: System,
+    replicas: usize,
+    links: Links,
+    binary: &Path,
+    stop: &Stop,
+    quiet: bool,
+) -> Result<(), JobError> {
+    let Some(file) = system.file() else {
+        return Ok(());
+    };
+    let cluster = format!("{system} with {}", counted(replicas, "replica"));
+    if !quiet {
+        say!("checking the answers of {cluster}");
+    }
+    let checking = interface::check(file, replicas, links, binary);
+    match stop.unless_stopped(checking).await {
+        None => Err(JobError::in_run(&cluster)(RunError::Interrupted)),
+        Some(checked) => checked.map_err(JobError::in_run(&cluster)),
+    }
+}
+
+/// Copies the files of these systems into the result directory.
+pub(super) fn copy(systems: &[System], results: &ResultDir) -> Result<(), ResultsError> {
+    let mut files = systems.iter().filter_map(|system| system.file());
+    files.try_for_each(|it| results.write(&SystemFile::copy_name(&it.name), it.text.as_bytes()))
+}
+
+/// Returns the systems with the `names` that the suite in `directory` lists. Each that is not built in must be among the
+/// `given` ones, with the same file as then.
+pub(super) fn resumed(
+    directory: &Path,
+    names: &[&str],
+    given: &[System],
+) -> Result<Vec<System>, ResumeError> {
+    if let Some(other) = given.iter().find(|it| !names.contains(&it.name())) {
+        return Err(ResumeError::OtherSystem(other.name().to_owned()));
+    }
+    let system = |name: &&str| {
+        if let Ok(built_in) = name.parse() {
+            return Ok(built_in);
+        }
+        let mut files = given.iter().filter_map(|system| system.file());
+        let file = files.find(|file| file.name == *name);
+        let file = file.ok_or_else(|| ResumeError::NoSystemFile((*name).to_owned()))?;
+        let copy = directory.join(SystemFile::copy_name(name));
+        let before = fs::read_to_string(&copy).map_err(ResultsError::io("read", &copy))?;
+        if before != file.text {
+            let given = file.path.clone();
+            return Err(ResumeError::SystemFileChanged { given, copy });
+        }
+        Ok(System::File(file))
+    };
+    names.iter().map(system).collect()
+}
