@@ -91,6 +91,11 @@ class Server(ThreadingHTTPServer):
     # All clients connect at the same moment.
     request_queue_size = 1024
 
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        # Clients that give up close their connections. That is not worth a line in the log.
+        if not isinstance(sys.exc_info()[1], ConnectionError):
+            super().handle_error(request, client_address)
+
 
 host, port = sys.argv[1].rsplit(":", 1)
 chat = Chat(Path(sys.argv[2]) / "log")

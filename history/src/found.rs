@@ -60,7 +60,7 @@ impl Found {
     }
 
     /// Returns the `many` violations that show first, each with all lines of its operations in
-    /// order.
+    /// order. The first of each rule goes before later ones of other rules: it may explain them.
     pub(crate) fn first(self, many: usize, store: &Store) -> Vec<Raw> {
         let mut kept = self.kept;
         for raw in &mut kept {
@@ -76,6 +76,14 @@ impl Found {
         // The sort is stable: of violations that show with the same line, the rule that was judged
         // first explains the most.
         kept.sort_by_key(|raw| raw.lines.last().map(|&line| store.clock.rank(line)));
+        let mut others = many.saturating_sub(self.counts.len());
+        let mut rules = HashSet::new();
+        kept.retain(|raw| {
+            let is_first = rules.insert(raw.rule);
+            let is_kept = is_first || others > 0;
+            others = others.saturating_sub(usize::from(!is_first));
+            is_kept
+        });
         kept.truncate(many);
         kept
     }

@@ -13,7 +13,7 @@ use crate::op::{Consistency, EventType, Kind};
 /// readable after a rule has been renamed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// The first violations, explained: at most
+    /// The first violations and the first one of each rule, explained: at most
     /// [`CheckOptions::max_explained`](crate::CheckOptions).
     pub violations: Vec<Violation>,
     /// The number of violations of each rule, including those that are not explained.

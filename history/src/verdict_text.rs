@@ -18,7 +18,7 @@ impl fmt::Display for Verdict {
                 .collect();
             writeln!(
                 f,
-                "The first {} of {all} violations are told: {}.\n",
+                "{} of {all} violations are shown: {}.\n",
                 self.violations.len(),
                 rules.join(", ")
             )?;

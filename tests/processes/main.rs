@@ -46,5 +46,6 @@ mod small_disks;
 mod stress;
 mod sync_fails;
 mod sync_hangs;
+mod system_files;
 mod targets;
 mod unwritable_stderr;

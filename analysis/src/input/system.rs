@@ -13,6 +13,11 @@ pub(crate) fn is_default(row: &RunRow) -> bool {
     row.system == System::default()
 }
 
+/// Whether a system file described the system. Only those number their messages without having Telegraft's metrics.
+pub(crate) fn has_system_file(row: &RunRow) -> bool {
+    row.promises().has(Promise::Numbers) && !row.promises().has(Promise::Metrics)
+}
+
 /// Whether the system has one kind of reads, whatever a suite asks for.
 pub(crate) fn has_only_local_reads(row: &RunRow) -> bool {
     !is_baseline(row) && !row.promises().has(Promise::FreshReads)

@@ -94,7 +94,7 @@ that can be made faulty. Each client has one operation open at a time; the clien
 replicas and record what they asked and what was answered. Meanwhile faults happen on a schedule that \
 follows from the seed: each requested kind, with quiet times between. While a fault begins, all clients \
 write, so a restart, which takes a while to begin, shows as a peak. At the end all faults are healed, \
-every room is read from every replica, and the record is checked. Rates and latencies of these runs are \
+every room is read again, and the record is checked. Rates and latencies of these runs are \
 those of a cluster under faults.";
 
 /// How the numbers are computed.

@@ -7,7 +7,7 @@ use telegraft_loadgen::suite::Workload;
 use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
-use crate::input::system::is_default;
+use crate::input::system::{is_baseline, is_default};
 use crate::number::plain;
 use crate::report::context::Context;
 use crate::report::lists::listed;
@@ -35,8 +35,8 @@ pub(crate) fn several(op: &Op) -> String {
     }
 }
 
-/// Names a configuration: `three replicas`.
-pub(crate) fn replicas(group: &Group<'_>) -> String {
+/// Names a configuration: `three replicas`. It names the system too, unless all clusters of the report are Telegraft's.
+pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
     let noun = if row.replicas == 1 {
         "replica"
@@ -44,7 +44,9 @@ pub(crate) fn replicas(group: &Group<'_>) -> String {
         "replicas"
     };
     let replicas = format!("{} {noun}", number(row.replicas));
-    match (row.replicas, is_default(row)) {
+    let mut clusters = context.groups.iter().map(Group::any);
+    let is_obvious = is_default(row) && clusters.all(|row| is_default(row) || is_baseline(row));
+    match (row.replicas, is_obvious) {
         (0, _) => row.system.to_string(),
         (_, true) => replicas,
         (_, false) => format!("{replicas} of {}", row.system),

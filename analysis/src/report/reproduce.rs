@@ -2,8 +2,10 @@
 
 use super::context::Context;
 use super::document::{Block, Section};
+use super::lists::distinct;
 use super::text::{Text, one_line};
 use crate::input::data::Source;
+use crate::input::system::has_system_file;
 use crate::number::plain;
 
 /// Returns the commands, and each distinct suite with the directories that use it.
@@ -57,7 +59,11 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         let command = command(context, source);
         section.paragraph(Text::plain(of).then(Text::parse(command.preface)));
         section.paragraph(Text::plain(format!("Use the same build{built}.")));
-        section.code("sh", command.text);
+        let options = system_options(context, source);
+        if !options.is_empty() {
+            section.paragraph(Text::parse(SYSTEM_FILES));
+        }
+        section.code("sh", format!("{}{options}", command.text));
         let suite = Block::Code {
             language: "toml",
             text: suite.trim_end().to_owned(),
@@ -75,6 +81,33 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         ));
     }
     section
+}
+
+/// The text before a command with system files.
+const SYSTEM_FILES: &str = "\
+The result directory has a copy of each system file, but not its program. Read the file's command, and put the file \
+beside that program.";
+
+/// Returns the options that name the systems of a directory, if one of them has a system file.
+fn system_options(context: &Context<'_>, source: &Source) -> String {
+    let runs = context.data.runs.iter();
+    let runs = runs.filter(|run| std::ptr::eq(&context.data.sources[run.source], source));
+    let (files, built_in): (Vec<_>, Vec<_>) = runs
+        .map(|run| run.any())
+        .partition(|row| has_system_file(row));
+    // A name from someone else's results must not add to the command.
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
+    let [files, built_in] = [files, built_in].map(|rows| {
+        let names = rows.iter().map(|row| row.system.as_str());
+        distinct(names.map(|name| name.replace(|c| !is_plain(c), "_")))
+    });
+    let options = files.iter();
+    let options = options.map(|name| format!(" --system-file system-{name}.toml"));
+    let mut options: String = options.collect();
+    if !files.is_empty() && !built_in.is_empty() {
+        options += &format!(" --systems {}", built_in.join(","));
+    }
+    options
 }
 
 /// The text before the commands of stress runs.

@@ -190,7 +190,10 @@ fn audit(context: &Context<'_>) -> Text {
     let compares = if without.is_empty() {
         "what every replica holds after the load with what was acknowledged, and the digests of the replicas with each other".to_owned()
     } else {
-        let names = distinct(with.iter().map(|row| row.system.to_string()));
+        // Older results of Telegraft do not list the digest among its promises.
+        let others = without.iter();
+        let others = others.filter(|row| row.promises().has(Promise::Digest));
+        let names = distinct(with.iter().chain(others).map(|row| row.system.to_string()));
         let digests = match names.as_slice() {
             [] => String::new(),
             names => format!(

@@ -4,6 +4,7 @@ use crate::groups::group::Group;
 use crate::input::cluster::{OverSeconds, ReplicaTotals};
 use crate::input::op::SEND;
 use crate::input::run::Run;
+use crate::input::system::has_system_file;
 use crate::report::audit::{Audit, systems_audited_in_part};
 use crate::report::cells;
 use crate::report::context::Context;
@@ -40,9 +41,15 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     if let Some((read, replicas)) = in_part.iter().min() {
         let of =
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
+        let mut rows = runs().filter(|run| run.audited_in_part().is_some());
+        let why = if rows.any(|run| has_system_file(run.any())) {
+            " Without local reads, a program of your own is read at its leader only."
+        } else {
+            ""
+        };
         found.push(Text::plain(format!(
             "{MARK} {} {}{of} audited in part: every acknowledged message is on the replicas that the audit \
-             read, which were {read} of {replicas}.",
+             read, which were {read} of {replicas}.{why}",
             in_part.len(),
             plural(in_part.len())
         )));

@@ -172,7 +172,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         })
     };
     let stops = match set.len() {
-        1 => format!("{} accept{} no write", replicas(first), verb_ending(first)),
+        1 => format!(
+            "{} accept{} no write",
+            replicas(context, first),
+            verb_ending(first)
+        ),
         _ => "writes stop".to_owned(),
     };
     let text = format!(

@@ -111,7 +111,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             "{}{}: {} instead of {}: {}.",
             group.any().workload,
             group.label,
-            phrases::replicas(group),
+            phrases::replicas(context, group),
             phrases::number(base.any().replicas),
             differences(group, base)?
         )))

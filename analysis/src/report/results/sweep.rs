@@ -35,7 +35,7 @@ fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Op
     let compared: Vec<_> = counted.filter_map(|it| Some((it, of(it)?))).collect();
     let (last, of_last) = *compared.last()?;
     let (middle, of_middle) = compared[(compared.len() - 1) / 2];
-    let (who, mut load) = (replicas(base), vec![base.any().workload.clone()]);
+    let (who, mut load) = (replicas(context, base), vec![base.any().workload.clone()]);
     let (effect, again) = if base.is_open() {
         let effect = format!(
             "the p99 response time of {who} is {}",

@@ -140,7 +140,7 @@ fn speed(context: &Context<'_>) -> Option<String> {
     let parts: Vec<String> = parts.collect();
     let text = format!(
         "{} handle{} {}",
-        replicas(first),
+        replicas(context, first),
         verb_ending(first),
         crate::report::lists::listed(&parts, "and")
     );
@@ -176,7 +176,7 @@ fn latency(context: &Context<'_>) -> Option<String> {
     };
     let load = format!("{load} ({})", group.any().workload);
     let what = several(op);
-    let verb = format!("{} answer{}", replicas(group), verb_ending(group));
+    let verb = format!("{} answer{}", replicas(context, group), verb_ending(group));
     let text = match (pooled.at(500), pooled.at(990)) {
         (LatencyUs::Known(half), LatencyUs::Known(most)) => format!(
             "{load}, {verb} half of the {what} within {} ms and 99 % within {} ms",
@@ -229,7 +229,7 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
         };
         let than = number(fewer.any().replicas);
         let who = if parts.is_empty() {
-            replicas(more)
+            replicas(context, more)
         } else {
             number(more.any().replicas)
         };
@@ -256,7 +256,7 @@ fn latency_by_replicas(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
     let found = difference(more, fewer, whole(more), Metric::P99)?;
     let text = format!(
         "With {} instead of {}, the p99 response time is {} ({})",
-        replicas(more),
+        replicas(context, more),
         number(fewer.any().replicas),
         phrases::latency(found),
         more.any().workload
@@ -284,7 +284,7 @@ fn workload(context: &Context<'_>) -> Option<String> {
         "With {} instead of {}, {} handle{} {}",
         mix(context, reads),
         mix(context, sends),
-        replicas(reads),
+        replicas(context, reads),
         verb_ending(reads),
         operations(found)
     );
@@ -315,7 +315,7 @@ fn disk(context: &Context<'_>) -> Option<String> {
     };
     let text = format!(
         "Without waiting for the disk, {} {verb} {how}",
-        replicas(usual)
+        replicas(context, usual)
     );
     Some(ended_after(found.ratio.trials, context, &text, usual, &[]))
 }

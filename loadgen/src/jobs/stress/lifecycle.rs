@@ -19,6 +19,7 @@ use crate::engine::Stop;
 use crate::jobs::environment;
 use crate::launch::local;
 use crate::results::{LogStorage, ResultsError};
+use crate::workload::counted;
 
 /// Makes the run.
 pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outcome, StressError> {
@@ -33,7 +34,10 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
     for line in &plan.notes() {
         progress.note(line);
     }
-    progress.stage(&format!("starting {} replicas", plan.job.replicas));
+    progress.stage(&format!(
+        "starting {}",
+        counted(plan.job.replicas, "replica")
+    ));
     let journal = Journal::create(&files.history, plan.retain_messages, stop.clone());
     let journal = journal
         .map(Arc::new)

@@ -277,8 +277,7 @@ impl Running<'_> {
         })??);
         // The clients' last operations may have come after the recovery, so wait for these, too.
         let index = settled(inspector, self.plan.job.replicas).await?;
-        self.progress
-            .stage("reading every room and inbox from every replica");
+        self.progress.stage("reading all messages");
         readers.read_all(inspector, index).await
     }
 }

@@ -1,9 +1,9 @@
 //! The summary that is printed at the end of a run.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use telegraft_history::Kind;
+use telegraft_history::{Kind, Rule};
 
 use super::plan::Plan;
 use super::verdict::{Judgement, MAX_DRAWN, StressVerdict};
@@ -116,10 +116,13 @@ pub(super) fn text(verdict: &StressVerdict, plan: &Plan, directory: &Path, kept:
 fn reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
     let violations = &verdict.check.violations;
     let (of_rules, others) = verdict.reasons.split_at(violations.len().min(MAX_DRAWN));
-    let mut rules = BTreeSet::new();
-    let firsts = violations.iter().zip(of_rules);
-    let firsts = firsts.filter(|(violation, _)| rules.insert(&violation.rule));
-    let firsts = firsts.take(MAX_VIOLATIONS).map(|(_, reason)| reason);
+    let mut firsts = BTreeMap::new();
+    for (violation, reason) in violations.iter().zip(of_rules) {
+        // The order of the rules begins with those that are easiest to understand, such as `lost`.
+        let rule = violation.rule.parse::<Rule>().ok();
+        firsts.entry(rule).or_insert(reason);
+    }
+    let firsts = firsts.into_values().take(MAX_VIOLATIONS);
     for reason in firsts.chain(others.iter().take(MAX_REASONS)) {
         lines.push(format!("  {}", reason.replace('\n', "\n    ")));
     }

@@ -22,7 +22,7 @@ use crate::report::text::Text;
 /// What the check compares.
 const CHECKED: &str = "\
 *What is checked.* Clients record each operation before they send it and after it is answered. \
-At the end all faults are healed, and every room is read from every replica. The check looks for \
+At the end all faults are healed, and every room is read from every replica that can be read. The check looks for \
 one order of all messages that explains every answer. In this order each acknowledged message \
 appears exactly once, without gaps in its room, and after every message that was acknowledged \
 before it was sent. No read returns a message that nobody sent, or whose send had failed. Every \
