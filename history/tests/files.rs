@@ -339,7 +339,7 @@ fn violations_are_counted_beyond_those_explained() {
     assert_eq!(verdict.violations.len(), 3);
     assert_eq!(verdict.violated.get("phantom"), Some(&50));
     assert_eq!(verdict.violations[0].lines, [1, 2]);
-    assert!(verdict.to_string().contains("The first 3 of 50 violations"));
+    assert!(verdict.to_string().contains("3 of 50 violations are shown"));
 }
 
 #[test]

@@ -24,6 +24,33 @@ const SPREAD: f64 = 1.1;
 /// The generator's lateness is reported from this fraction of the p99 response time on.
 const LATE_SHARE: f64 = 0.25;
 
+/// How long after a fault a write that was on its way may still succeed, in milliseconds.
+const IN_FLIGHT_MS: f64 = 100.0;
+
+/// Warns of runs with one fault, after which no write succeeded in the measured time.
+fn no_fail_over(runs: &[Run]) -> Option<Text> {
+    let stayed_down = |run: &&Run| {
+        let mut faults = run.events.iter().filter(|it| it.event.is_fault());
+        let (Some(fault), None) = (faults.next(), faults.next()) else {
+            return false;
+        };
+        let left_ms = (run.any().duration_s - fault.at_s) * 1e3;
+        let mut outages = run.rows.iter().filter_map(|row| row.failover_ms);
+        outages.any(|ms| ms > IN_FLIGHT_MS && ms + IN_FLIGHT_MS >= left_ms)
+    };
+    let systems = distinct(
+        runs.iter()
+            .filter(stayed_down)
+            .map(|run| run.any().system.to_string()),
+    );
+    (!systems.is_empty()).then(|| {
+        warning(format!(
+            "In a run of {}, no write succeeded after the fault. No other replica took over, or the run was too short.",
+            listed(&systems, "and")
+        ))
+    })
+}
+
 /// Returns problems that readers must not overlook.
 pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     let runs = &context.data.runs;
@@ -41,6 +68,7 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
         )));
     }
     found.extend(runs.iter().filter_map(apart));
+    found.extend(no_fail_over(runs));
     let judged = slos::judged(context);
     let missed = judged.iter().filter(|it| !it.misses.is_empty()).count();
     if missed > 0 {

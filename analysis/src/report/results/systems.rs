@@ -55,7 +55,7 @@ pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Grou
 }
 
 /// Returns whether a system syncs a write before it acknowledges it. Other programs disturb single counts.
-fn synced(group: &Group<'_>) -> &'static str {
+pub(crate) fn synced(group: &Group<'_>) -> &'static str {
     let runs = group.runs.iter();
     match spread(runs.filter_map(|run| run.any().flushes_per_write)) {
         Some(counts) if counts.median >= SYNCED => "yes",
@@ -127,10 +127,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("synced", "synced"),
         Column::text("not_used_here", "not used here"),
     ];
-    // Only a run with a system from elsewhere has a version.
     let is_compared = |group: &&Group<'_>| {
         !group.is_baseline()
-            && (group.any().system_version.is_some() || beside(context, group).next().is_some())
+            && (!is_default(group.any()) || beside(context, group).next().is_some())
     };
     let groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
     let groups = side_by_side(&groups).concat();

@@ -5,8 +5,10 @@ use telegraft_loadgen::results::LogStorage;
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
 use crate::groups::settings::CLOSED;
+use crate::input::system::has_system_file;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
+use crate::report::results::systems::synced;
 use crate::report::setting::Setting;
 use crate::report::{phrases, threats};
 use crate::stats::MIN_TRIALS;
@@ -24,6 +26,7 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
     let columns: Vec<Setting> = settings.map(|it| it.setting).collect();
     notes.extend(defaults(context, &groups, &columns));
+    notes.extend(syncs(&groups));
     notes.extend(exceptions(context, &groups, &columns));
     notes.extend(threats::left_out(context));
     notes
@@ -44,6 +47,8 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
         let row = group.any();
         match setting {
             Setting::Clients if row.arrival != CLOSED => None,
+            // Nobody can tell such a program to sync. `syncs` says what it does.
+            Setting::Durability if groups.iter().any(|it| has_system_file(it.any())) => None,
             Setting::Durability => match row.durability.known()? {
                 LogStorage::Fsync => Some("synced by a majority".to_owned()),
                 LogStorage::Tmpfs => Some("kept in memory".to_owned()),
@@ -62,6 +67,14 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
     });
     let parts: Vec<String> = parts.filter(|part| !part.is_empty()).collect();
     (!parts.is_empty()).then(|| phrases::sentence(&format!("{}.", parts.join(", "))))
+}
+
+/// For example `Synced before the answer: telegraft yes, mine no.` Returns `None` without a system file.
+fn syncs(groups: &[&Group<'_>]) -> Option<String> {
+    let stores = groups.iter().filter(|group| !group.is_baseline());
+    let each = distinct(stores.map(|group| format!("{} {}", group.any().system, synced(group))));
+    let has_file = groups.iter().any(|group| has_system_file(group.any()));
+    has_file.then(|| format!("Synced before the answer: {}.", each.join(", ")))
 }
 
 /// For example `With added rtt 20 ms.` If only some rows have a setting, the sentence names their workloads.

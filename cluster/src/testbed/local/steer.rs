@@ -154,7 +154,7 @@ async fn end_by_sigterm(
             Err(LocalError::Replica {
                 id,
                 problem: format!(
-                    "did not stop within {STOP_TIMEOUT:?} and was killed:\n{}",
+                    "did not stop within {STOP_TIMEOUT:?} of SIGTERM, and was killed:\n{}",
                     process.last_log_lines()
                 ),
             })

@@ -37,14 +37,15 @@ pub enum InterfaceError {
     #[error("cannot make a temporary directory: {0}")]
     Directory(io::Error),
     /// The processes cannot be started.
-    #[error(transparent)]
+    #[error("{0}{hint}", hint = start_hint(.0))]
     Start(#[from] LocalError),
     /// A replica does something wrong.
     #[error(
-        "replica {} {}\n{}The logs and the data of all replicas are in {}",
+        "replica {} {}\n{}{}The logs and the data of all replicas are in {}",
         mistake.replica,
         mistake.what,
         quoted(output),
+        output_hint(output),
         kept.display()
     )]
     Replica {
@@ -66,7 +67,7 @@ pub struct Mistake {
 
 #[derive(Debug, thiserror::Error)]
 enum Wrong {
-    #[error("has ended ({0})")]
+    #[error("has ended ({0}). It must stay in the foreground until it gets a signal")]
     Ended(String),
     #[error(
         "does not listen on {0} after {limit} s. It must serve HTTP at the address in {{listen}}. If the command compiles the \
@@ -82,6 +83,23 @@ enum Wrong {
         answer: String,
         expected: String,
     },
+}
+
+fn start_hint(error: &LocalError) -> &'static str {
+    match error {
+        LocalError::Io { source, .. } if source.kind() == io::ErrorKind::NotFound => {
+            ". If it is a script that exists, check the interpreter in its first line, and save it without Windows line endings"
+        }
+        _ => "",
+    }
+}
+
+fn output_hint(output: &str) -> &'static str {
+    if output.to_lowercase().contains("address already in use") {
+        "Bind only {listen} and {peer_listen}. The addresses in {peers} may be those of proxies.\n"
+    } else {
+        ""
+    }
 }
 
 fn quoted(output: &str) -> String {

@@ -187,6 +187,7 @@ replicas = [5]
             drain: DRAIN,
             record: None,
             installed: Vec::new(),
+            checks_syncs: false,
         };
         let hashed = runs.into_iter().map(|planned| {
             let trace = planned.trace.clone();

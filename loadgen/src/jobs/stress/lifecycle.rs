@@ -122,9 +122,10 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
         // Nothing needs the replicas' data any more.
         let _ = fs::remove_dir_all(&files.data_dir);
     }
+    let elections = loaded.leaders.len();
     Ok(Outcome {
         directory: files.results.path().to_owned(),
-        summary: summary::text(&verdict, &plan, files.results.path(), &kept),
+        summary: summary::text(&verdict, &plan, elections, files.results.path(), &kept),
         verdict,
     })
 }

@@ -21,8 +21,14 @@ pub(super) struct Kept {
     pub(super) data: PathBuf,
 }
 
-/// Returns the text of the summary.
-pub(super) fn text(verdict: &StressVerdict, plan: &Plan, directory: &Path, kept: &Kept) -> String {
+/// Returns the text of the summary. `elections` is the number of new leaders that were seen during the load.
+pub(super) fn text(
+    verdict: &StressVerdict,
+    plan: &Plan,
+    elections: usize,
+    directory: &Path,
+    kept: &Kept,
+) -> String {
     let mut lines = vec![headline(verdict, plan)];
     reasons(verdict, &mut lines);
     lines.push(String::new());
@@ -60,6 +66,13 @@ pub(super) fn text(verdict: &StressVerdict, plan: &Plan, directory: &Path, kept:
         format!("{kind} {}{of}", tally.happened)
     });
     lines.push(field("Faults", &faults.collect::<Vec<_>>().join(", ")));
+    if verdict.replicas > 1 {
+        let text = match elections {
+            0 => "none was seen, so this run says nothing about a change of the leader".to_owned(),
+            some => format!("{some} seen"),
+        };
+        lines.push(field("Elections", &text));
+    }
     let links = &verdict.link_totals;
     if links.frames > 0 && plan.system.file().is_some() {
         let text = format!(
