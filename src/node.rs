@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::env::Env;
+use telegraft_cluster::http::Origin;
 use telegraft_cluster::http::api::FullStatus;
 use telegraft_cluster::log::{Durability, LogError};
 use telegraft_cluster::node::{self, Mailbox, MoreOptions, NodeError, NodeOptions};
@@ -109,6 +110,11 @@ pub(crate) struct Args {
     /// --peers and the port from --listen.
     #[arg(long, value_name = "URL", help_heading = heading::NETWORK)]
     advertise_url: Option<String>,
+    /// Web pages that may open a WebSocket, as `http://localhost:8000`.
+    ///
+    /// The replica refuses other pages, except those at its own address. Programs other than browsers need no entry.
+    #[arg(long, value_name = "ORIGIN,…", help_heading = heading::NETWORK, value_delimiter = ',')]
+    allow_origin: Vec<Origin>,
     /// Threads that only serve clients [default: by the number of cores].
     ///
     /// With 0, the replica serves its clients on the thread that also orders their messages. This is best if it has fewer
@@ -164,6 +170,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     } else {
         Some(runtime.block_on(join(&args))?)
     };
+    let origins = args.allow_origin.clone();
     let mut options = args.options()?;
     if let Some(joined) = joined {
         options.cluster_id = Some(joined.cluster_id);
@@ -177,7 +184,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         let clients = http
             .as_ref()
             .map_or_else(Handle::current, |http| http.handle().clone());
-        let ended = node::run_with(env, clients, options, more, shutdown).await;
+        let ended = node::run_with_origins(env, clients, options, more, origins, shutdown).await;
         ended.map_err(|error| match error {
             NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
                 "{error}. The other replicas must go on without this one: `telegraft admin replace {id}` gives them a new one"

@@ -22,10 +22,12 @@
 //!
 //! Everything else can wait:
 //!
-//! - reads: `raft/reads.rs`, `node/applier/requests.rs`, `node/bodies.rs`, `http/pages.rs`;
+//! - reads: `http/handler/reads.rs`, `raft/reads.rs`, `node/applier/requests.rs`, `node/bodies.rs`,
+//!   `http/pages.rs`;
 //! - elections, retries, and how the chat stores rooms: `raft/election.rs`, `chat/session.rs`,
 //!   `chat/rooms.rs`;
 //! - starting, recovery and stopping: `node/start.rs`, `log/recovery.rs`, `http/connections.rs`;
+//! - many requests on one WebSocket, and subscriptions: `http/socket/`, `node/applier/listeners.rs`;
 //! - forwarding to the leader (`http/forward.rs`), metrics, and the null system (`http/null.rs`);
 //! - [`testbed`], which runs clusters in simulations and as local processes.
 //!

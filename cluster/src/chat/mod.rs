@@ -8,12 +8,13 @@
 //! - `command`: the binary form of commands;
 //! - `session`: makes sure that a retried write is applied once;
 //! - `users`, `rooms`: users with their rooms, rooms with their members and messages;
-//! - `query`: reads;
+//! - `query`, `follow`: reads, and the pages of subscriptions;
 //! - `digest`: the hash by which replicas compare their states;
 //! - `image`: a copy of the state, and its binary form for checkpoints.
 
 mod command;
 mod digest;
+mod follow;
 mod image;
 mod messages;
 #[cfg(test)]

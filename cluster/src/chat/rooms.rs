@@ -26,6 +26,15 @@ impl Room {
         self.members.contains(&user_id)
     }
 
+    pub(super) fn member_count(&self) -> usize {
+        self.members.len()
+    }
+
+    /// How many of the oldest messages were dropped.
+    pub(super) fn dropped_messages(&self) -> u64 {
+        self.messages.first() as u64
+    }
+
     /// The members whose ids are above `after`, in order.
     pub(super) fn members_after(&self, after: u64) -> impl Iterator<Item = u64> {
         self.members

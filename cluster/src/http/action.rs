@@ -72,15 +72,10 @@ fn parse_now(write: Write, body: &Bytes) -> Result<Action, Failure> {
                 author,
                 body: message,
             } = from_json(text)?;
-            check_message(&message)?;
             Action::SendMessage {
                 room_id,
+                body: message_body(message, body)?,
                 author: check_id("author", author)?,
-                body: match message {
-                    // Text without escapes is a slice of the body, not a copy.
-                    Cow::Borrowed(text) => body.slice_ref(text.as_bytes()),
-                    Cow::Owned(text) => Bytes::from(text),
-                },
             }
         }
     })
@@ -108,7 +103,7 @@ pub(super) fn check_no_body(text: &str) -> Result<(), Failure> {
     }
 }
 
-fn check_id(what: &str, id: u64) -> Result<u64, Failure> {
+pub(super) fn check_id(what: &str, id: u64) -> Result<u64, Failure> {
     if id < ID_BOUND {
         Ok(id)
     } else {
@@ -118,7 +113,8 @@ fn check_id(what: &str, id: u64) -> Result<u64, Failure> {
     }
 }
 
-fn check_message(text: &str) -> Result<(), Failure> {
+/// Checks the text of a message that was parsed from `source`.
+pub(super) fn message_body(text: Cow<str>, source: &Bytes) -> Result<Bytes, Failure> {
     if text.is_empty() {
         return Err(Failure::bad_request(
             "the message's body is empty: it must have a character at least",
@@ -133,7 +129,11 @@ fn check_message(text: &str) -> Result<(), Failure> {
             ),
         ));
     }
-    Ok(())
+    Ok(match text {
+        // Text without escapes is a slice of the source, not a copy.
+        Cow::Borrowed(text) => source.slice_ref(text.as_bytes()),
+        Cow::Owned(text) => Bytes::from(text),
+    })
 }
 
 /// Checks the name of a user or room.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::api::{LeaderInfo, NodeStatus, StatusDetails};
+use super::listen::{Delivery, Listen, ListenError};
 use super::read_answer::ReadResult;
 use super::refusal::Refusal;
 use crate::chat::{Action, DigestAt, Outcome, Query, SessionKey};
@@ -183,6 +184,17 @@ pub trait Backend: Send + Sync + 'static {
         deadline: Duration,
     ) -> impl Future<Output = ReadResult> + Send;
 
+    /// Returns the next page of a subscription, once it has messages or has waited long enough. The server has read from this
+    /// backend before, so the backend is ready.
+    #[doc(hidden)]
+    fn listen(
+        &self,
+        _listen: Listen,
+        _deadline: Duration,
+    ) -> impl Future<Output = Result<Delivery, ListenError>> + Send {
+        std::future::ready(Err(ListenError::Unsupported))
+    }
+
     /// Changes the members of the cluster. Returns once the change is complete.
     fn change_members(
         &self,
@@ -245,6 +257,12 @@ pub(crate) trait AnyBackend: Send + Sync {
         deadline: Duration,
     ) -> BoxFuture<'_, ReadResult>;
 
+    fn listen(
+        &self,
+        listen: Listen,
+        deadline: Duration,
+    ) -> BoxFuture<'_, Result<Delivery, ListenError>>;
+
     fn change_members(
         &self,
         change: MemberChange,
@@ -289,6 +307,14 @@ impl<B: Backend> AnyBackend for B {
         deadline: Duration,
     ) -> BoxFuture<'_, ReadResult> {
         Box::pin(Backend::read(self, query, consistency, min_index, deadline))
+    }
+
+    fn listen(
+        &self,
+        listen: Listen,
+        deadline: Duration,
+    ) -> BoxFuture<'_, Result<Delivery, ListenError>> {
+        Box::pin(Backend::listen(self, listen, deadline))
     }
 
     fn change_members(

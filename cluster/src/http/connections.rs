@@ -6,14 +6,16 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
+use hyper::upgrade::OnUpgrade;
+use hyper::{Request, StatusCode};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 use tokio::time::{MissedTickBehavior, interval, sleep};
@@ -24,6 +26,7 @@ use super::limits::MAX_HEAD_BYTES;
 use super::phase::{Phase, Progress, Stage};
 use super::problem::Failure;
 use super::reply::Reply;
+use super::socket;
 use crate::descriptors;
 use crate::env::BoxFuture;
 
@@ -158,10 +161,10 @@ impl Server {
     /// Serves a new connection, or turns it away if there are too many.
     fn take(self: &Arc<Self>, stream: TcpStream, http: &http1::Builder) {
         let counters = &self.handler.counters;
-        if let Err(error) = stream.set_nodelay(true) {
-            tracing::debug!(%error, "a new connection has already ended");
-            return;
-        }
+        let local = match stream.set_nodelay(true).and_then(|()| stream.local_addr()) {
+            Ok(local) => local,
+            Err(error) => return tracing::debug!(%error, "a new connection has already ended"),
+        };
         let number = counters.accepted.fetch_add(1, Ordering::Relaxed);
         let phase = Arc::new(Phase::new(self.now_ms.load(Ordering::Relaxed)));
         {
@@ -181,17 +184,22 @@ impl Server {
             server: Arc::clone(self),
             phase,
             number,
+            local,
+            upgrade: Mutex::default(),
         });
+        let answering = Arc::clone(&connection);
         let serving = http.serve_connection(
             io,
             service_fn(move |request| {
-                let connection = Arc::clone(&connection);
+                let connection = Arc::clone(&answering);
                 async move { connection.answer(request).await }
             }),
         );
         let task = tokio::spawn(async move {
-            if let Err(error) = serving.await {
-                tracing::debug!(%error, "a connection broke");
+            match serving.with_upgrades().await {
+                // The box keeps this large future out of the other connections.
+                Ok(()) => Box::pin(connection.serve_socket()).await,
+                Err(error) => tracing::debug!(%error, "a connection broke"),
             }
         });
         // The entry is missing if the task has already ended.
@@ -226,7 +234,7 @@ impl Server {
             u128::from(now.saturating_sub(since)) >= limit.as_millis()
         };
         let closed = close(&open, |stage, since| match stage {
-            Stage::Idle => over(idle, since),
+            Stage::Idle | Stage::Resting => over(idle, since),
             Stage::Head => over(options.head_timeout, since),
             Stage::Answering | Stage::Streaming => over(options.idle_timeout, since),
             Stage::Busy | Stage::Closing => false,
@@ -244,9 +252,9 @@ impl Server {
     }
 
     /// Closes all connections: idle ones at once, others after their answer, and the rest at the
-    /// deadline.
+    /// deadline. WebSockets close themselves.
     async fn drain(&self, clock: &mut Clock) {
-        self.handler.draining.store(true, Ordering::Relaxed);
+        self.handler.draining.begin();
         let deadline = Instant::now() + self.handler.options.drain_timeout;
         loop {
             self.sweep(clock, false);
@@ -297,15 +305,23 @@ struct Connection {
     server: Arc<Server>,
     phase: Arc<Phase>,
     number: u64,
+    /// The server's end of the connection.
+    local: SocketAddr,
+    /// Set once the server has accepted the handshake of a WebSocket.
+    upgrade: Mutex<Option<OnUpgrade>>,
 }
 
 impl Connection {
-    async fn answer(&self, request: Request<Incoming>) -> Result<Reply, Infallible> {
-        if !self.phase.begin(self.now_ms()) {
+    async fn answer(&self, mut request: Request<Incoming>) -> Result<Reply, Infallible> {
+        if !self.phase.enter(Stage::Busy, self.now_ms()) {
             // This task is about to be aborted, so no request may begin.
             return std::future::pending().await;
         }
-        let mut reply = self.server.handler.answer(request).await;
+        let upgrade = request.extensions_mut().remove::<OnUpgrade>();
+        let mut reply = self.server.handler.answer(request, self.local).await;
+        if reply.status() == StatusCode::SWITCHING_PROTOCOLS {
+            *self.upgrade.lock().unwrap_or_else(PoisonError::into_inner) = upgrade;
+        }
         let stage = if reply.body().is_long() {
             reply.body_mut().report_to(Progress {
                 phase: Arc::clone(&self.phase),
@@ -317,6 +333,32 @@ impl Connection {
         };
         self.phase.advance(Stage::Busy, stage, self.now_ms());
         Ok(reply)
+    }
+
+    /// Goes on as a WebSocket, if the last request has asked for one. It stays in this task, so it counts as a connection and
+    /// has the same timeouts.
+    async fn serve_socket(&self) {
+        let upgrade = self
+            .upgrade
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        let Some(upgrade) = upgrade else { return };
+        let Ok(upgraded) = upgrade.await else { return };
+        let parts = upgraded
+            .downcast::<ClientIo>()
+            .expect("hyper returns the connection that it was given");
+        let Server {
+            handler, now_ms, ..
+        } = &*self.server;
+        socket::serve(
+            handler,
+            parts.io.into_stream(),
+            parts.read_buf,
+            &self.phase,
+            now_ms,
+        )
+        .await;
     }
 
     fn now_ms(&self) -> u64 {

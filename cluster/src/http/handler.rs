@@ -1,7 +1,9 @@
 //! Handles a request: checks it, then passes it to the backend or forwards it to the leader.
 
+mod reads;
+
+use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,32 +12,32 @@ use hyper::body::Incoming;
 use hyper::header::{CONNECTION, HeaderValue};
 use hyper::http::request::Parts;
 
-use super::api::{DigestAnswer, FullStatus, StatusAnswer};
 use super::backend::{AnyBackend, ChangeRefused};
 use super::body::{self, RequestBodies};
+use super::draining::Draining;
 use super::forward::{Forwarder, redirect};
 use super::headers::{self, RequestHeaders};
 use super::limits::{HttpOptions, MAX_URI_BYTES};
 use super::metrics::{self, Counters};
+use super::origin::Origin;
 use super::pages::Pages;
 use super::parameters::Parameters;
 use super::problem::{self, Failure};
-use super::read_answer::ReadAnswer;
 use super::refusal::Refusal;
 use super::reply::{self, LEADER, Reply};
-use super::route::{Read, Route, Target, Write};
+use super::route::{Route, Target, Write};
+use super::socket::Sockets;
 use super::{action, answer, members};
-use crate::chat::DigestAt;
+use crate::chat::{Action, SessionKey};
 use crate::env::Transport;
-use crate::raft::LogIndex;
 
 /// Handles the requests of all connections.
 pub(super) struct Handler {
-    backend: Arc<dyn AnyBackend>,
+    pub(super) backend: Arc<dyn AnyBackend>,
     pub(super) options: HttpOptions,
     pub(super) counters: Counters,
-    /// Whether the server is stopping. Each connection is then closed after its current answer.
-    pub(super) draining: AtomicBool,
+    pub(super) draining: Draining,
+    pub(super) sockets: Sockets,
     forwarder: Forwarder,
     bodies: RequestBodies,
     pages: Pages,
@@ -46,39 +48,40 @@ impl Handler {
         backend: Arc<dyn AnyBackend>,
         options: HttpOptions,
         to_leader: Arc<dyn Transport>,
+        origins: Vec<Origin>,
     ) -> Self {
         Handler {
             backend,
             options,
             counters: Counters::default(),
-            draining: AtomicBool::new(false),
+            draining: Draining::default(),
+            sockets: Sockets::new(origins),
             forwarder: Forwarder::new(options.connect_timeout, to_leader),
             bodies: RequestBodies::new(options.body_timeout),
             pages: Pages::new(),
         }
     }
 
-    /// Answers a request.
-    pub(super) async fn answer(&self, request: Request<Incoming>) -> Reply {
+    /// Answers a request. `local` is the server's end of its connection.
+    pub(super) async fn answer(&self, request: Request<Incoming>, local: SocketAddr) -> Reply {
         let expects_continue = headers::expects_continue(request.headers());
         let (head, mut incoming) = request.into_parts();
         let mut close = false;
-        let mut reply = match self.carry_out(&head, &mut incoming).await {
+        let mut reply = match self.carry_out(&head, &mut incoming, local).await {
             Ok(reply) => reply,
             Err(failure) => {
                 close = !body::drain(expects_continue, &mut incoming).await;
                 failure.into_response()
             }
         };
-        let class = usize::from(reply.status().as_u16() / 100);
-        self.counters.answers[class].fetch_add(1, Ordering::Relaxed);
+        self.counters.answered(&reply);
         // A forwarded answer has the header already.
         if !reply.headers().contains_key(LEADER)
             && let Some(url) = self.leader_url()
         {
             reply.headers_mut().insert(LEADER, url);
         }
-        if close || self.draining.load(Ordering::Relaxed) {
+        if close || self.draining.has_begun() {
             reply
                 .headers_mut()
                 .insert(CONNECTION, HeaderValue::from_static("close"));
@@ -91,7 +94,12 @@ impl Handler {
         HeaderValue::try_from(self.backend.leader()?.url?).ok()
     }
 
-    async fn carry_out(&self, head: &Parts, incoming: &mut Incoming) -> Result<Reply, Failure> {
+    async fn carry_out(
+        &self,
+        head: &Parts,
+        incoming: &mut Incoming,
+        local: SocketAddr,
+    ) -> Result<Reply, Failure> {
         headers::check_host(head)?;
         let uri = head.uri.path_and_query();
         let length = uri.map_or(0, |uri| uri.as_str().len());
@@ -112,7 +120,12 @@ impl Handler {
                 let body = self.bodies.read(incoming).await?;
                 self.write(write, head, &headers, body.bytes).await
             }
-            Route::Read(read) => self.read(read, parameters, &headers).await,
+            Route::Read(read) => {
+                self.read(parameters.request(read)?, self.deadline(&headers))
+                    .await
+            }
+            Route::Socket if self.draining.has_begun() => Err(Refusal::Stopping.into()),
+            Route::Socket => self.sockets.accept(head, local),
             Route::Change(target) => {
                 if target.has_body() {
                     headers.require_json()?;
@@ -142,41 +155,6 @@ impl Handler {
         headers.timeout.map_or(longest, |own| own.min(longest))
     }
 
-    async fn read(
-        &self,
-        read: Read,
-        parameters: Parameters,
-        headers: &RequestHeaders,
-    ) -> Result<Reply, Failure> {
-        let deadline = self.deadline(headers);
-        let consistency = parameters.consistency.unwrap_or_default();
-        let min_index = parameters.min_index.unwrap_or(0);
-        let query = parameters.query(read)?;
-        let reading = self.backend.read(query, consistency, min_index, deadline);
-        let (answer, applied_index) = reading.await?;
-        match answer? {
-            ReadAnswer::Ready(answer) => self.pages.hold(answer::found(answer, applied_index)),
-            ReadAnswer::Page(page) => self.pages.answer(page, applied_index, deadline).await,
-        }
-    }
-
-    async fn digest(&self, index: Option<LogIndex>) -> Result<Reply, Failure> {
-        match self.backend.digest(index).await? {
-            (index, DigestAt::Known(digest)) => {
-                let digest = digest.to_string();
-                Ok(reply::json(200, &DigestAnswer { index, digest }))
-            }
-            (index, DigestAt::NotYet) => Err(Failure::new(
-                problem::NOT_YET_APPLIED,
-                format!("index {index} is not applied here yet"),
-            )),
-            (index, DigestAt::Forgotten { oldest }) => Err(Failure::new(
-                problem::DIGEST_FORGOTTEN,
-                format!("the digest at index {index} is forgotten; the oldest kept is at {oldest}"),
-            )),
-        }
-    }
-
     async fn write(
         &self,
         write: Write,
@@ -186,26 +164,28 @@ impl Handler {
     ) -> Result<Reply, Failure> {
         let action = action::parse(write, &bytes).await?;
         let deadline = self.deadline(headers);
-        if self.backend.leads() {
-            match self.backend.write(action, headers.key, deadline).await {
-                Ok(outcome) => return answer::outcome(outcome),
-                // This replica has just lost its leadership. Nothing was proposed.
-                Err(Refusal::NotLeader) => {}
-                Err(refusal) => return Err(refusal.into()),
-            }
+        match self.propose(action, headers.key, deadline).await {
+            Some(answer) => answer,
+            None => self.pass_to_leader(head, headers, bytes, deadline).await,
         }
-        self.pass_to_leader(head, headers, bytes, deadline).await
     }
 
-    /// Reports the state of this replica, and the members that it knows.
-    async fn status(&self) -> Result<Reply, Failure> {
-        let status = self.backend.status().await?;
-        let next_id = self.backend.next_id();
-        let status = FullStatus {
-            answer: StatusAnswer { status, next_id },
-            details: self.backend.status_details(),
-        };
-        Ok(reply::json(200, &status))
+    /// Carries out a write. Returns none if this replica does not lead; nothing was proposed then.
+    pub(super) async fn propose(
+        &self,
+        action: Action,
+        key: Option<SessionKey>,
+        deadline: Duration,
+    ) -> Option<Result<Reply, Failure>> {
+        if !self.backend.leads() {
+            return None;
+        }
+        match self.backend.write(action, key, deadline).await {
+            Ok(outcome) => Some(answer::outcome(outcome)),
+            // This replica has just lost its leadership.
+            Err(Refusal::NotLeader) => None,
+            Err(refusal) => Some(Err(refusal.into())),
+        }
     }
 
     /// Changes the members, or lets the leader do it.
@@ -228,7 +208,7 @@ impl Handler {
     }
 
     /// Forwards a request that only the leader can carry out.
-    async fn pass_to_leader(
+    pub(super) async fn pass_to_leader(
         &self,
         head: &Parts,
         headers: &RequestHeaders,

@@ -29,7 +29,13 @@ impl RequestHeaders {
         let mut headers = RequestHeaders::default();
         for (name, value) in given {
             let repeated = match name.as_str() {
-                IDEMPOTENCY_HEADER => headers.key.replace(session_key(value)?).is_some(),
+                IDEMPOTENCY_HEADER => {
+                    let text = String::from_utf8_lossy(value.as_bytes());
+                    headers
+                        .key
+                        .replace(session_key(IDEMPOTENCY_HEADER, &text)?)
+                        .is_some()
+                }
                 TIMEOUT_HEADER => headers.timeout.replace(milliseconds(value)?).is_some(),
                 FORWARDED_HEADER => {
                     headers.forwarded = true;
@@ -95,16 +101,12 @@ pub(super) fn expects_continue(headers: &HeaderMap) -> bool {
 }
 
 /// Parses `<session_id>/<sequence>`. It may be in quotes, because the IETF's draft defines the key as a
-/// string of RFC 8941.
-fn session_key(value: &HeaderValue) -> Result<SessionKey, Failure> {
-    value
-        .to_str()
-        .ok()
-        .map(|text| {
-            let quoted = text.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
-            quoted.unwrap_or(text)
-        })
-        .and_then(|text| text.split_once('/'))
+/// string of RFC 8941. `what` names it in the error.
+pub(super) fn session_key(what: &str, text: &str) -> Result<SessionKey, Failure> {
+    let quoted = text.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+    quoted
+        .unwrap_or(text)
+        .split_once('/')
         .and_then(|(session, sequence)| {
             Some(SessionKey {
                 session_id: bounded(session)?,
@@ -113,9 +115,8 @@ fn session_key(value: &HeaderValue) -> Result<SessionKey, Failure> {
         })
         .ok_or_else(|| {
             Failure::bad_request(format!(
-                "{IDEMPOTENCY_HEADER} is {}: it must be <session_id>/<sequence>, whole numbers \
-                 below 2^53",
-                shown(&String::from_utf8_lossy(value.as_bytes()))
+                "{what} is {}: it must be <session_id>/<sequence>, whole numbers below 2^53",
+                shown(text)
             ))
         })
 }

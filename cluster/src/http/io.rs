@@ -44,6 +44,10 @@ impl ClientIo {
         }
     }
 
+    pub(super) fn into_stream(self) -> TcpStream {
+        self.socket.into_inner()
+    }
+
     fn advance(&self, from: Stage, to: Stage) {
         self.phase
             .advance(from, to, self.now_ms.load(Ordering::Relaxed));

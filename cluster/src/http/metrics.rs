@@ -21,9 +21,34 @@ pub(super) struct Counters {
     pub(super) refused: AtomicU64,
     /// Connections closed because of a timeout.
     pub(super) timed_out: AtomicU64,
+    /// Open WebSockets.
+    pub(super) sockets: AtomicU64,
+    /// Their subscriptions.
+    pub(super) subscriptions: AtomicU64,
+}
+
+/// Adds 1 to a gauge until it is dropped.
+pub(super) struct Counted<'a>(&'a AtomicU64);
+
+impl<'a> Counted<'a> {
+    pub(super) fn new(gauge: &'a AtomicU64) -> Self {
+        gauge.fetch_add(1, Ordering::Relaxed);
+        Counted(gauge)
+    }
+}
+
+impl Drop for Counted<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl Counters {
+    pub(super) fn answered(&self, reply: &Reply) {
+        let class = usize::from(reply.status().as_u16() / 100);
+        self.answers[class].fetch_add(1, Ordering::Relaxed);
+    }
+
     fn write(&self, text: &mut String) {
         let mut family = |name: &str, kind: &str, help: &str, samples: &[(String, &AtomicU64)]| {
             let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
@@ -60,6 +85,18 @@ impl Counters {
                 "counter",
                 "Connections closed because no request came.",
                 &self.timed_out,
+            ),
+            (
+                "telegraft_http_sockets",
+                "gauge",
+                "Open WebSockets.",
+                &self.sockets,
+            ),
+            (
+                "telegraft_http_subscriptions",
+                "gauge",
+                "Subscriptions on all WebSockets.",
+                &self.subscriptions,
             ),
         ] {
             family(name, kind, help, &[(String::new(), value)]);

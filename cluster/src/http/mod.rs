@@ -20,14 +20,16 @@
 //! | `reply` | builds an HTTP response |
 //! | `number` | whole numbers in requests |
 //! | `forward` | forwards writes to the leader |
-//! | `connections`, `phase`, `io` | connections: their number, timeouts and sockets |
+//! | `connections`, `phase`, `io`, `draining` | connections: their number, timeouts and sockets, and how they end when the server stops |
 //! | `read_answer`, `pages`, `outgoing` | long pages, which are read while they are sent |
 //! | `memory` | bounds the memory of long requests and answers |
 //! | `metrics`, `process` | `/metrics` |
+//! | `socket`, `origin` | many requests on one WebSocket, and the web pages that may open one |
+//! | `listen` | how a subscription asks the backend for its next page |
 //! | `null` | the null system: a backend that does nothing |
 //!
 //! Each connection is a task and carries one request at a time, so the number of connections bounds the
-//! number of open requests.
+//! number of open requests. A WebSocket carries many, and has bounds of its own.
 
 mod action;
 mod answer;
@@ -35,16 +37,19 @@ pub mod api;
 mod backend;
 mod body;
 mod connections;
+mod draining;
 mod forward;
 mod handler;
 mod headers;
 mod io;
 mod limits;
+mod listen;
 mod members;
 mod memory;
 mod metrics;
 mod null;
 mod number;
+mod origin;
 mod outgoing;
 mod pages;
 mod parameters;
@@ -55,6 +60,7 @@ mod read_answer;
 mod refusal;
 mod reply;
 mod route;
+mod socket;
 
 pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus, StatusDetails};
 pub use backend::{Backend, ChangeRefused, Consistency, MAX_MEMBERS, MemberChange};
@@ -62,7 +68,11 @@ pub use limits::{
     DEFAULT_LIMIT, HttpOptions, MAX_BODY_BYTES, MAX_HEAD_BYTES, MAX_LIMIT, MAX_MESSAGE_BYTES,
     MAX_URI_BYTES,
 };
+#[doc(hidden)]
+pub use listen::{Delivery, Listen, ListenError};
+pub(crate) use listen::{MAX_SILENCE, MAX_SUBSCRIPTIONS};
 pub use null::Null;
+pub use origin::{InvalidOrigin, Origin};
 pub use read_answer::{MAX_READY_BYTES, MessageStream, ReadAnswer, ReadResult};
 pub use refusal::Refusal;
 
@@ -85,17 +95,25 @@ pub fn serve<B: Backend>(
     options: HttpOptions,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<()>> {
-    serve_over(Arc::new(TcpTransport), listener, backend, options, shutdown)
+    serve_over(
+        Arc::new(TcpTransport),
+        Vec::new(),
+        listener,
+        backend,
+        options,
+        shutdown,
+    )
 }
 
-/// Like [`serve`], but forwards requests to the leader over `transport`.
+/// Like [`serve`], but forwards requests to the leader over `transport`, and lets pages from `origins` open a socket.
 pub(crate) fn serve_over<B: Backend>(
     transport: Arc<dyn Transport>,
+    origins: Vec<Origin>,
     listener: TcpListener,
     backend: Arc<B>,
     options: HttpOptions,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<()>> {
-    let handler = Handler::new(backend, options, transport);
+    let handler = Handler::new(backend, options, transport, origins);
     connections::serve(listener, handler, Box::pin(shutdown))
 }

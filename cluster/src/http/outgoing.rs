@@ -55,6 +55,11 @@ impl Outgoing {
         self.bytes.len()
     }
 
+    /// Takes the next frame of the current piece.
+    pub(super) fn next_frame(&mut self) -> Bytes {
+        self.bytes.split_to(self.bytes.len().min(FRAME_BYTES))
+    }
+
     /// Keeps a share of the common memory until the answer is sent.
     pub(super) fn hold(&mut self, held: Held) {
         self.held = Some(held);
@@ -114,8 +119,7 @@ impl Body for Outgoing {
                 }
             }
         }
-        let length = this.bytes.len().min(FRAME_BYTES);
-        Poll::Ready(Some(Ok(Frame::data(this.bytes.split_to(length)))))
+        Poll::Ready(Some(Ok(Frame::data(this.next_frame()))))
     }
 
     fn is_end_stream(&self) -> bool {

@@ -36,6 +36,7 @@ impl Parameter {
             Route::Digest => &[Index],
             Route::Write(_)
             | Route::Change(_)
+            | Route::Socket
             | Route::Status
             | Route::Healthz
             | Route::Readyz
@@ -47,13 +48,21 @@ impl Parameter {
 /// The values of a request's query parameters.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Parameters {
-    name: Option<String>,
-    after: Option<u64>,
-    before: Option<u64>,
-    limit: Option<u64>,
+    pub(super) name: Option<String>,
+    pub(super) after: Option<u64>,
+    pub(super) before: Option<u64>,
+    pub(super) limit: Option<u64>,
     pub(super) consistency: Option<Consistency>,
     pub(super) min_index: Option<u64>,
     pub(super) index: Option<u64>,
+}
+
+/// A checked read: its query for the chat, and how fresh the answer must be.
+#[derive(Debug)]
+pub(super) struct ReadRequest {
+    pub(super) query: Query,
+    pub(super) consistency: Consistency,
+    pub(super) min_index: u64,
 }
 
 impl Parameters {
@@ -92,8 +101,16 @@ impl Parameters {
         Ok(parameters)
     }
 
-    /// Builds the query for the chat that `read` and these parameters describe.
-    pub(super) fn query(self, read: Read) -> Result<Query, Failure> {
+    /// Builds the request that `read` and these parameters describe.
+    pub(super) fn request(self, read: Read) -> Result<ReadRequest, Failure> {
+        Ok(ReadRequest {
+            consistency: self.consistency.unwrap_or_default(),
+            min_index: self.min_index.unwrap_or(0),
+            query: self.query(read)?,
+        })
+    }
+
+    fn query(self, read: Read) -> Result<Query, Failure> {
         let limit = self.limit()?;
         Ok(match read {
             Read::User => Query::UserNamed { name: self.name()? },

@@ -17,6 +17,8 @@ pub(super) enum Stage {
     Answering,
     /// Sends a long answer, and hyper has not taken all of it yet.
     Streaming,
+    /// Is a WebSocket without open requests and subscriptions.
+    Resting,
     /// Is being closed, and accepts no further request.
     Closing,
 }
@@ -44,6 +46,7 @@ impl Phase {
             2 => Stage::Busy,
             3 => Stage::Answering,
             4 => Stage::Streaming,
+            5 => Stage::Resting,
             _ => Stage::Closing,
         }
     }
@@ -63,15 +66,15 @@ impl Phase {
         }
     }
 
-    /// Begins a request. Returns false if the connection is being closed.
-    pub(super) fn begin(&self, now_ms: u64) -> bool {
+    /// Begins a stage. Returns false if the connection is being closed.
+    pub(super) fn enter(&self, stage: Stage, now_ms: u64) -> bool {
         let word = self.0.load(Ordering::Relaxed);
         Phase::stage(word) != Stage::Closing
             && self
                 .0
                 .compare_exchange(
                     word,
-                    Phase::word(Stage::Busy, now_ms),
+                    Phase::word(stage, now_ms),
                     Ordering::Relaxed,
                     Ordering::Relaxed,
                 )

@@ -6,6 +6,7 @@ use std::time::Duration;
 use hyper::header::{ALLOW, HeaderValue, RETRY_AFTER};
 
 use super::api::{PROBLEM_PREFIX, Problem};
+use super::listen::ListenError;
 use super::refusal::Refusal;
 use super::reply::{self, Reply};
 use crate::chat::{QueryError, WriteError};
@@ -35,6 +36,11 @@ const NOT_A_MEMBER: Kind = kind(
     403,
     "not-a-member",
     "The author is not a member of the room",
+);
+pub(super) const FOREIGN_ORIGIN: Kind = kind(
+    403,
+    "foreign-origin",
+    "Pages from this origin may not open a socket",
 );
 pub(super) const NOT_FOUND: Kind = kind(404, "not-found", "This path does not exist");
 const NO_SUCH_USER: Kind = kind(404, "no-such-user", "There is no such user");
@@ -275,6 +281,16 @@ impl From<QueryError> for Failure {
             first_seq,
             cursor,
             ..Failure::new(kind, error.to_string())
+        }
+    }
+}
+
+impl From<ListenError> for Failure {
+    fn from(error: ListenError) -> Self {
+        match error {
+            ListenError::Refused(refusal) => refusal.into(),
+            ListenError::Query(error) => error.into(),
+            ListenError::Unsupported => Failure::bad_request(error.to_string()),
         }
     }
 }

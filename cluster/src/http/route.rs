@@ -18,6 +18,8 @@ pub(super) enum Route {
     Write(Write),
     /// Changes the members of the cluster.
     Change(Target),
+    /// Turns the connection into a WebSocket.
+    Socket,
     /// Describes the replica.
     Status,
     /// Returns the digest of the chat at an index.
@@ -115,6 +117,7 @@ impl Methods {
                 Methods::PutAndDelete(Target::PutMember(id), Target::RemoveMember(id))
             }
             ["v1", "leader"] => Methods::Lead,
+            ["v1", "socket"] => Methods::Get(Route::Socket),
             ["v1", "status"] => Methods::Get(Route::Status),
             ["v1", "digest"] => Methods::Get(Route::Digest),
             ["healthz"] => Methods::Get(Route::Healthz),

@@ -1,6 +1,7 @@
 //! The applier owns the chat. It applies committed entries, and answers writes and reads.
 
 mod checkpoint;
+mod listeners;
 mod requests;
 
 use std::collections::BTreeMap;
@@ -23,6 +24,8 @@ use crate::http::{ReadResult, Refusal};
 use crate::log::{LogError, LogReader};
 use crate::raft::{Committed, Entry, LogIndex, NodeId, Term};
 use crate::time::Time;
+pub(crate) use listeners::{LISTENERS_CAPACITY, Listener};
+use listeners::{Listeners, SWEEP_INTERVAL};
 
 /// Sends the answer to a read.
 pub(crate) type ReadReply = oneshot::Sender<ReadResult>;
@@ -107,6 +110,7 @@ pub(crate) struct Applier {
     /// Reads that wait until an entry is applied, in the order of these entries.
     waiting: BTreeMap<(LogIndex, u64), ReadyRead>,
     next_waiting: u64,
+    listeners: Listeners,
     /// The newest digest of each follower at an index that is not applied here yet.
     reports: BTreeMap<NodeId, (LogIndex, Digest)>,
     /// The least distance between two checkpoints. Each entry counts as one, and each KiB of it as another one.
@@ -128,6 +132,8 @@ pub(crate) struct Applier {
 pub(crate) struct Channels {
     pub(crate) work: mpsc::Receiver<Work>,
     pub(crate) asks: mpsc::Receiver<Ask>,
+    /// The reads of subscriptions. Thousands may come at once, and must not fill the channel of other reads.
+    pub(crate) listeners: mpsc::Receiver<Listener>,
     pub(crate) applied: watch::Sender<Applied>,
     /// Followers whose state differs. The consensus actor tells them.
     pub(crate) diverged: mpsc::Sender<(NodeId, LogIndex)>,
@@ -154,6 +160,7 @@ impl Applier {
             reader,
             waiting: BTreeMap::new(),
             next_waiting: 0,
+            listeners: Listeners::default(),
             reports: BTreeMap::new(),
             checkpoint_distance: match retention.messages {
                 Some(messages) => limits.checkpoint_entries.min(messages / RETENTION_PART + 1),
@@ -182,14 +189,17 @@ impl Applier {
     pub(crate) async fn run(mut self) {
         let mut asks = Vec::new();
         let life = self.context.life.clone();
-        // ⚠ The timer outlives each turn of the loop, and comes before the channels. Otherwise load would starve it.
+        // ⚠ The timers outlive each turn of the loop, and come before the channels. Otherwise load would starve them.
         let mut log_check = interval(LOG_CHECK_INTERVAL);
         log_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut sweeps = interval(SWEEP_INTERVAL);
+        sweeps.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 biased;
                 () = life.reaches(Phase::Stopped) => return,
                 _ = log_check.tick(), if !self.has_texts() => self.look_at_log().await,
+                _ = sweeps.tick(), if self.listeners.any_parked() => self.sweep_listeners(),
                 work = self.channels.work.recv() => match work {
                     Some(work) => {
                         if !self.take(work).await {
@@ -203,6 +213,11 @@ impl Applier {
                         self.answer_ask(ask);
                     }
                 }
+                () = std::future::ready(()), if self.listeners.any_due() => {}
+                Some(listener) = self.channels.listeners.recv() => self.listeners.add(listener),
+            }
+            if self.serve_listeners() {
+                tokio::task::yield_now().await;
             }
         }
     }
@@ -315,6 +330,7 @@ impl Applier {
         self.since_checkpoint += 1 + bytes / 1024;
         self.bytes_since_checkpoint += bytes;
         let outcome = self.chat.apply(entry)?;
+        self.listeners.note(outcome.as_ref());
         if let Some(observer) = &self.context.env.observer {
             observer.applied(entry, outcome.as_ref(), self.chat.applied().1);
         }
@@ -342,6 +358,7 @@ impl Applier {
     fn publish(&mut self) {
         self.tell();
         self.up_to_date = true;
+        self.listeners.wake(&self.chat);
         self.answer_waiting();
     }
 

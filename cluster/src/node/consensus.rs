@@ -199,7 +199,7 @@ impl Consensus {
         }
         self.carry_out(effects, now);
         let status = self.core.status();
-        self.publish(&status);
+        self.publish(&status, now);
         self.follow_changes(&status);
         if now >= self.next_housekeeping {
             self.next_housekeeping = now + HOUSEKEEPING;
@@ -444,7 +444,7 @@ impl Consensus {
 
     /// Publishes the leader and the role. After a lost leadership, tells the clients of open proposals
     /// that their outcome is unknown.
-    fn publish(&mut self, status: &Status) {
+    fn publish(&mut self, status: &Status, now: Time) {
         let view = View {
             role: status.role,
             term: status.term,
@@ -456,8 +456,7 @@ impl Consensus {
         metrics.last_index.set(gauge_value(status.last_index));
         let shared = &self.context.shared;
         shared.committed(status.commit_index);
-        let has_leader = status.leader.is_some();
-        shared.has_leader.store(has_leader, Ordering::Relaxed);
+        shared.set_has_leader(status.leader.is_some(), now);
         self.publish_own_health();
         self.channels.view.send_if_modified(|old| {
             if *old == view {

@@ -8,15 +8,15 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
-use super::applier::{Ask, ReadyRead};
+use super::applier::{Ask, Listener, ReadyRead};
 use super::context::Context;
 use super::mailbox::{ClientInput, Input};
 use super::state::{Applied, Phase, View};
 use super::status::STATUS_DEADLINE;
 use crate::chat::{Action, Command, Digest, DigestAt, Outcome, Query, SessionKey};
 use crate::http::{
-    Backend, ChangeRefused, Consistency, LeaderInfo, MemberChange, NodeStatus, ReadResult, Refusal,
-    StatusDetails,
+    Backend, ChangeRefused, Consistency, Delivery, LeaderInfo, Listen, ListenError, MAX_SILENCE,
+    MemberChange, NodeStatus, ReadResult, Refusal, StatusDetails,
 };
 use crate::raft::{LogIndex, ReadMode, Role};
 
@@ -31,6 +31,7 @@ pub(super) struct Inner {
     pub(super) cluster_id: String,
     /// The way to the applier.
     pub(super) asks: mpsc::Sender<Ask>,
+    pub(super) listeners: mpsc::Sender<Listener>,
     pub(super) view: watch::Receiver<View>,
     pub(super) applied: watch::Receiver<Applied>,
 }
@@ -180,6 +181,21 @@ impl Backend for Node {
             Ok(Err(_)) => Err(Refusal::Stopping),
             Err(_) => Err(Refusal::DeadlineExceeded),
         }
+    }
+
+    async fn listen(&self, listen: Listen, deadline: Duration) -> Result<Delivery, ListenError> {
+        let (listener, answer) = Listener::new(listen, self.0.context.now());
+        self.0
+            .listeners
+            .try_send(listener)
+            .map_err(|refused| match refused {
+                TrySendError::Full(_) => Refusal::Overloaded("too many subscriptions wait"),
+                TrySendError::Closed(_) => Refusal::Stopping,
+            })?;
+        timeout(MAX_SILENCE + deadline, answer)
+            .await
+            .map_err(|_| Refusal::DeadlineExceeded)?
+            .map_err(|_| Refusal::Stopping)?
     }
 
     async fn change_members(

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | `consensus` | the Raft core, the clients of open requests | peers, clients, the log writer |
 //! | `writer` | the log; it has a thread of its own | `consensus` |
-//! | `applier` | the chat's state | `consensus`, readers |
+//! | `applier` | the chat's state | `consensus`, readers, subscriptions |
 //! | `checkpoints` | copies of this state, which it writes to disk | `applier` |
 //! | `transfers` | checkpoints on their way to or from a peer | peers, `consensus` |
 //! | `checker` | a check of the log's older segments | |
@@ -67,6 +67,6 @@ pub use options::{
     default_cluster_id,
 };
 pub use recovery::Survivor;
-pub use run::{http_threads, run, run_in, run_with};
+pub use run::{http_threads, run, run_in, run_with, run_with_origins};
 pub use settings::{Limits, Mailbox, Retention, Settings};
 pub use start::{ELECTION_TIMEOUT, Running, start};

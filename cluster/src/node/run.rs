@@ -22,7 +22,7 @@ use super::{
     default_cluster_id,
 };
 use crate::env::{BoxFuture, Env, TcpAccept};
-use crate::http::{self, HttpOptions};
+use crate::http::{self, HttpOptions, Origin};
 use crate::log::{Identity, IdentityError, descends_from};
 use crate::raft::Configuration;
 
@@ -54,6 +54,7 @@ pub fn run(
             Handle::current(),
             options,
             MoreOptions::default(),
+            Vec::new(),
             shutdown,
         )
         .await
@@ -85,8 +86,30 @@ pub fn run_with(
     more: MoreOptions,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<(), NodeError>> {
+    run_with_origins(env, http, options, more, Vec::new(), shutdown)
+}
+
+/// Like [`run_with`], and web pages from `origins` may open a socket.
+///
+/// # Errors
+/// Those of [`run`].
+pub fn run_with_origins(
+    env: Env,
+    http: Handle,
+    options: NodeOptions,
+    more: MoreOptions,
+    origins: Vec<Origin>,
+    shutdown: impl Future<Output = ()> + Send + 'static,
+) -> BoxFuture<'static, Result<(), NodeError>> {
     // Boxed futures are compiled here, and not again in each crate that runs a replica.
-    Box::pin(run_until(env, http, options, more, Box::pin(shutdown)))
+    Box::pin(run_until(
+        env,
+        http,
+        options,
+        more,
+        origins,
+        Box::pin(shutdown),
+    ))
 }
 
 /// Returns a good number of HTTP threads for each replica, if so many `processes` run on this machine and another one sends
@@ -110,6 +133,7 @@ async fn run_until(
     http: Handle,
     options: NodeOptions,
     more: MoreOptions,
+    origins: Vec<Origin>,
     mut shutdown: BoxFuture<'static, ()>,
 ) -> Result<(), NodeError> {
     options.check(more.joins)?;
@@ -153,7 +177,7 @@ async fn run_until(
         let (peers, leads_first) = (Box::new(peers), more.leads_first);
         let (settings, lasting) = (settings.clone(), lasting.clone());
         let ended = match start_as(env.clone(), settings, peers, name, leads_first, lasting).await {
-            Ok(running) => run_once(&env, &http, running, listener, &mut shutdown).await,
+            Ok(running) => run_once(&env, &http, running, listener, &origins, &mut shutdown).await,
             Err(error) => Err(error),
         };
         match ended {
@@ -181,15 +205,23 @@ async fn run_once(
     http: &Handle,
     running: Running,
     listener: TcpListener,
+    origins: &[Origin],
     shutdown: &mut BoxFuture<'static, ()>,
 ) -> Result<End, NodeError> {
     let Running { node, mut actors } = running;
     let listening = listener.local_addr().ok();
     tracing::info!(id = node.0.context.id, ?listening, "the replica is up");
 
+    let context = &node.0.context;
+    let advertised = context
+        .shared
+        .url(context.id)
+        .and_then(|url| url.parse().ok());
+    let origins = origins.iter().cloned().chain(advertised).collect();
     let (stop_http, http_stopped) = oneshot::channel::<()>();
     let mut server = http.spawn(http::serve_over(
         Arc::clone(&env.transport),
+        origins,
         listener,
         Arc::new(node.clone()),
         HttpOptions::default(),

@@ -153,6 +153,7 @@ pub(super) async fn start_as(
     context.shared.note_ids(known_ids.chain([&id]));
     let (work_tx, work) = mpsc::channel(applier::WORK_CAPACITY);
     let (asks_tx, asks) = mpsc::channel(applier::READS_CAPACITY);
+    let (listeners_tx, listeners) = mpsc::channel(applier::LISTENERS_CAPACITY);
     let (transfers_tx, transfers) = mpsc::channel(transfers::QUEUE_CAPACITY);
     let (writer_tx, writer_queue) = mpsc::channel(writer::QUEUE_CAPACITY);
     let (applied_tx, applied) = watch::channel(Applied::default());
@@ -227,6 +228,7 @@ pub(super) async fn start_as(
         applier::Channels {
             work,
             asks,
+            listeners,
             applied: applied_tx,
             diverged: diverged_tx,
             images: images_tx,
@@ -273,6 +275,7 @@ pub(super) async fn start_as(
         context,
         cluster_id,
         asks: asks_tx,
+        listeners: listeners_tx,
         view,
         applied,
     });

@@ -127,6 +127,8 @@ pub(crate) struct Shared {
     replay_through: AtomicU64,
     /// Whether this replica knows the leader of its term. The consensus actor sets it.
     pub(crate) has_leader: AtomicBool,
+    /// When it last lost its leader, in nanoseconds.
+    lost_leader_at_ns: AtomicU64,
     /// The replicas' HTTP addresses, which they tell each other when they connect.
     urls: RwLock<BTreeMap<NodeId, String>>,
     /// The members of the cluster. The consensus actor sets them.
@@ -136,6 +138,24 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
+    pub(crate) fn set_has_leader(&self, has_leader: bool, now: Time) {
+        if !has_leader && self.has_leader.load(Ordering::Relaxed) {
+            self.lost_leader_at_ns
+                .store(now.as_nanos(), Ordering::Relaxed);
+        }
+        self.has_leader.store(has_leader, Ordering::Release);
+    }
+
+    /// How long this replica has known no leader; zero if it knows one.
+    pub(crate) fn leaderless_for(&self, now: Time) -> Duration {
+        if self.has_leader.load(Ordering::Acquire) {
+            return Duration::ZERO;
+        }
+        now.since(Time::from_nanos(
+            self.lost_leader_at_ns.load(Ordering::Relaxed),
+        ))
+    }
+
     /// The first index at which this replica's state differs from the leader's, if it does.
     pub(crate) fn diverged(&self) -> Option<LogIndex> {
         match self.diverged.load(Ordering::Relaxed) {

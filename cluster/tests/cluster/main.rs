@@ -32,3 +32,5 @@ mod raft_schedules;
 mod raft_scripts;
 mod reference;
 mod sim_world;
+mod socket_requests;
+mod socket_subscriptions;

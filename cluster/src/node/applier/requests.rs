@@ -2,7 +2,7 @@
 
 use super::{Applier, Ask, ReadyRead};
 use crate::chat::{Answer, Digest, DigestAt, Found};
-use crate::http::Refusal;
+use crate::http::{ReadAnswer, Refusal};
 use crate::raft::{LogIndex, NodeId};
 
 /// The most reads that wait until an entry is applied; more are refused with 503.
@@ -73,17 +73,22 @@ impl Applier {
             let _ = read.reply.send(Err(Refusal::Diverged { index }));
             return;
         }
-        let term_at = |index| self.chat.term_at(index);
         let answer = match self.chat.query(&read.query) {
             Err(error) => Ok(Err(error)),
-            Ok(Found::User(user_id)) => Ok(Ok(Answer::User(user_id).into())),
-            Ok(Found::Room(room_id)) => Ok(Ok(Answer::Room(room_id).into())),
-            Ok(Found::Members(members)) => Ok(Ok(Answer::Members(members).into())),
-            Ok(Found::Messages(messages)) => self.bodies.page(messages, None, term_at).map(Ok),
-            Ok(Found::Inbox { messages, cursor }) => {
-                self.bodies.page(messages, Some(cursor), term_at).map(Ok)
-            }
+            Ok(found) => self.with_texts(found).map(Ok),
         };
         let _ = read.reply.send(answer.map(|answer| (answer, applied)));
+    }
+
+    /// Adds the texts of the messages to what a query has found.
+    pub(super) fn with_texts(&self, found: Found) -> Result<ReadAnswer, Refusal> {
+        let term_at = |index| self.chat.term_at(index);
+        match found {
+            Found::User(user_id) => Ok(Answer::User(user_id).into()),
+            Found::Room(room_id) => Ok(Answer::Room(room_id).into()),
+            Found::Members(members) => Ok(Answer::Members(members).into()),
+            Found::Messages(messages) => self.bodies.page(messages, None, term_at),
+            Found::Inbox { messages, cursor } => self.bodies.page(messages, Some(cursor), term_at),
+        }
     }
 }

@@ -2,6 +2,9 @@
 #![allow(dead_code, reason = "each test uses only a part of this")]
 #![allow(clippy::unwrap_used, reason = "tests and their helpers may panic")]
 
+mod cluster;
+mod socket;
+
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,6 +23,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinHandle;
+
+#[allow(unused_imports, reason = "each test uses only a part of this")]
+pub(crate) use {
+    cluster::Cluster,
+    socket::{Socket, assert_problem},
+};
 
 /// After this time a test has hung.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);

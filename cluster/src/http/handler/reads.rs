@@ -1,0 +1,68 @@
+//! Answers reads: those of the chat, the digest and the status.
+
+use std::time::Duration;
+
+use super::Handler;
+use crate::chat::DigestAt;
+use crate::http::answer;
+use crate::http::api::{DigestAnswer, FullStatus, StatusAnswer};
+use crate::http::parameters::ReadRequest;
+use crate::http::problem::{self, Failure};
+use crate::http::read_answer::ReadAnswer;
+use crate::http::reply::{self, Reply};
+use crate::raft::LogIndex;
+
+impl Handler {
+    pub(in crate::http) async fn read(
+        &self,
+        read: ReadRequest,
+        deadline: Duration,
+    ) -> Result<Reply, Failure> {
+        let reading = self
+            .backend
+            .read(read.query, read.consistency, read.min_index, deadline);
+        let (answer, applied_index) = reading.await?;
+        self.encode(answer?, applied_index, deadline).await
+    }
+
+    /// Encodes the answer to a read. The first piece of a long page must be ready within `deadline`.
+    pub(in crate::http) async fn encode(
+        &self,
+        answer: ReadAnswer,
+        applied_index: LogIndex,
+        deadline: Duration,
+    ) -> Result<Reply, Failure> {
+        match answer {
+            ReadAnswer::Ready(answer) => self.pages.hold(answer::found(answer, applied_index)),
+            ReadAnswer::Page(page) => self.pages.answer(page, applied_index, deadline).await,
+        }
+    }
+
+    pub(super) async fn digest(&self, index: Option<LogIndex>) -> Result<Reply, Failure> {
+        match self.backend.digest(index).await? {
+            (index, DigestAt::Known(digest)) => {
+                let digest = digest.to_string();
+                Ok(reply::json(200, &DigestAnswer { index, digest }))
+            }
+            (index, DigestAt::NotYet) => Err(Failure::new(
+                problem::NOT_YET_APPLIED,
+                format!("index {index} is not applied here yet"),
+            )),
+            (index, DigestAt::Forgotten { oldest }) => Err(Failure::new(
+                problem::DIGEST_FORGOTTEN,
+                format!("the digest at index {index} is forgotten; the oldest kept is at {oldest}"),
+            )),
+        }
+    }
+
+    /// Reports the state of this replica, and the members that it knows.
+    pub(super) async fn status(&self) -> Result<Reply, Failure> {
+        let status = self.backend.status().await?;
+        let next_id = self.backend.next_id();
+        let status = FullStatus {
+            answer: StatusAnswer { status, next_id },
+            details: self.backend.status_details(),
+        };
+        Ok(reply::json(200, &status))
+    }
+}

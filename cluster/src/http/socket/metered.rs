@@ -1,0 +1,75 @@
+//! Bounds the memory of frames that are still arriving. The WebSocket crate bounds only each frame by itself.
+
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+
+use crate::http::limits::{MAX_BODY_BYTES, MAX_MESSAGE_BYTES};
+use crate::http::memory::{Held, Memory};
+
+/// Frames up to this length are not counted: the number of connections bounds them. The longest message fits, unless much
+/// of it is escaped.
+const UNCOUNTED_FRAME_BYTES: usize = MAX_MESSAGE_BYTES + (16 << 10);
+
+/// A connection that fails with [`io::ErrorKind::OutOfMemory`] if there is no room for its long frame.
+pub(super) struct Metered {
+    pub(super) stream: TcpStream,
+    /// The bytes that were read since the last complete frame.
+    unfinished_bytes: usize,
+    memory: Memory,
+    /// The socket keeps its share, because the crate's buffer never shrinks.
+    held: Option<Held>,
+}
+
+impl Metered {
+    pub(super) fn new(stream: TcpStream, memory: Memory) -> Self {
+        Metered {
+            stream,
+            unfinished_bytes: 0,
+            memory,
+            held: None,
+        }
+    }
+
+    pub(super) fn frame_completed(&mut self) {
+        self.unfinished_bytes = 0;
+    }
+}
+
+impl AsyncRead for Metered {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if self.unfinished_bytes > UNCOUNTED_FRAME_BYTES && self.held.is_none() {
+            let held = self.memory.take(MAX_BODY_BYTES);
+            self.held = Some(held.map_err(|_| io::ErrorKind::OutOfMemory)?);
+        }
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
+        self.unfinished_bytes += buffer.filled().len() - before;
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for Metered {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+}

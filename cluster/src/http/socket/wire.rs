@@ -1,0 +1,214 @@
+//! The WebSocket of a client: receives frames, turns answers into frames, and closes.
+
+use std::io::ErrorKind;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{FutureExt, SinkExt, StreamExt};
+use hyper::body::Body;
+use tokio::io::{AsyncWriteExt, copy, sink};
+use tokio::time::timeout;
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::protocol::frame::Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
+use tokio_tungstenite::tungstenite::{Error, Message};
+
+use super::metered::Metered;
+use super::request::RequestId;
+use crate::http::limits::MAX_BODY_BYTES;
+use crate::http::outgoing::Outgoing;
+use crate::http::reply::{Reply, SMALL, put_json};
+
+/// How much to read at once, in bytes. Each socket has a buffer of this size, also an idle one.
+const READ_BYTES: usize = 4 << 10;
+/// How many bytes of answers may gather before they are written. The buffer grows only as far as it is used.
+const WRITE_BYTES: usize = 32 << 10;
+/// The most unwritten bytes. Answers wait outside the buffer, so only a client that pings and never reads gets here.
+const MAX_UNWRITTEN_BYTES: usize = 256 << 10;
+/// How long a client may take to close its side of the connection.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Why a socket ends. The client gets the text with the closing frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Ending {
+    #[error("the connection has ended")]
+    Gone,
+    #[error("this replica is stopping")]
+    Stopping,
+    #[error("a time limit has passed")]
+    TimedOut,
+    #[error("a frame is longer than {MAX_BODY_BYTES} bytes")]
+    TooLong,
+    #[error("too many sockets send long frames")]
+    NoRoom,
+    #[error("a text frame is not UTF-8")]
+    NotUtf8,
+    #[error("a frame breaks the WebSocket protocol")]
+    Protocol,
+    #[error("the rest of a page cannot be read")]
+    BrokenOff,
+}
+
+impl Ending {
+    fn frame(self) -> CloseFrame {
+        let code = match self {
+            Ending::Gone | Ending::Stopping | Ending::TimedOut => CloseCode::Away,
+            Ending::TooLong => CloseCode::Size,
+            Ending::NoRoom => CloseCode::Again,
+            Ending::NotUtf8 => CloseCode::Invalid,
+            Ending::Protocol => CloseCode::Protocol,
+            Ending::BrokenOff => CloseCode::Error,
+        };
+        let reason = self.to_string().into();
+        CloseFrame { code, reason }
+    }
+}
+
+impl From<Error> for Ending {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Capacity(_) => Ending::TooLong,
+            Error::Io(error) if error.kind() == ErrorKind::OutOfMemory => Ending::NoRoom,
+            Error::Utf8(_) => Ending::NotUtf8,
+            Error::Protocol(_) => Ending::Protocol,
+            _ => Ending::Gone,
+        }
+    }
+}
+
+pub(super) struct Wire {
+    stream: WebSocketStream<Metered>,
+    /// The rest of a long answer. ⚠ The protocol allows no other answer between its fragments.
+    rest: Option<Outgoing>,
+    /// The bytes of all answers so far.
+    pub(super) written_bytes: usize,
+    /// Whether the last write had to wait for the client.
+    pub(super) is_blocked: bool,
+}
+
+impl Wire {
+    /// `read` is what the client has sent after its handshake.
+    pub(super) async fn new(stream: Metered, read: Bytes) -> Self {
+        let config = WebSocketConfig::default()
+            .read_buffer_size(READ_BYTES)
+            .write_buffer_size(WRITE_BYTES)
+            .max_write_buffer_size(MAX_UNWRITTEN_BYTES)
+            .max_frame_size(Some(MAX_BODY_BYTES))
+            .max_message_size(Some(MAX_BODY_BYTES));
+        let stream =
+            WebSocketStream::from_partially_read(stream, read.to_vec(), Role::Server, Some(config));
+        Wire {
+            stream: stream.await,
+            rest: None,
+            written_bytes: 0,
+            is_blocked: false,
+        }
+    }
+
+    /// Receives a frame. The WebSocket crate answers pings by itself.
+    pub(super) fn poll_receive(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Result<Message, Ending>> {
+        let message = ready!(self.stream.poll_next_unpin(context)).ok_or(Ending::Gone)??;
+        match message {
+            Message::Close(_) => return Poll::Ready(Err(Ending::Gone)),
+            // A ping may come between the fragments of a frame.
+            Message::Ping(_) | Message::Pong(_) => {}
+            _ => self.stream.get_mut().frame_completed(),
+        }
+        Poll::Ready(Ok(message))
+    }
+
+    /// Waits until the next answer may begin.
+    pub(super) fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Ending>> {
+        loop {
+            ready!(self.stream.poll_ready_unpin(context))?;
+            let Some(rest) = &mut self.rest else {
+                return Poll::Ready(Ok(()));
+            };
+            let frame = ready!(Pin::new(&mut *rest).poll_frame(context));
+            let frame = frame.transpose().map_err(|_| Ending::BrokenOff)?;
+            let bytes = frame.and_then(|frame| frame.into_data().ok());
+            self.rest.take_if(|rest| rest.is_end_stream());
+            self.put(bytes.unwrap_or_default(), Data::Continue)?;
+        }
+    }
+
+    /// Begins an answer: the JSON object of `reply`, with further fields at its front.
+    pub(super) fn begin(
+        &mut self,
+        id: Option<&RequestId>,
+        leader: Option<&str>,
+        reply: Reply,
+    ) -> Result<(), Ending> {
+        let status = reply.status();
+        let mut body = reply.into_body();
+        let first = body.next_frame();
+        let mut bytes = Vec::with_capacity(SMALL + first.len());
+        bytes.extend_from_slice(b"{\"id\":");
+        put_json(&mut bytes, &id);
+        let fields = first.strip_prefix(b"{");
+        // A problem document has its status already.
+        if status.is_success() || fields.is_none() {
+            bytes.extend_from_slice(b",\"status\":");
+            bytes.extend_from_slice(status.as_str().as_bytes());
+        }
+        if let Some(leader) = leader {
+            bytes.extend_from_slice(b",\"leader\":");
+            put_json(&mut bytes, &leader);
+        }
+        if let Some(fields) = fields {
+            bytes.push(b',');
+            bytes.extend_from_slice(fields);
+            self.rest = (!body.is_end_stream()).then_some(body);
+        } else {
+            bytes.push(b'}');
+        }
+        self.put(bytes.into(), Data::Text)
+    }
+
+    fn put(&mut self, bytes: Bytes, kind: Data) -> Result<(), Ending> {
+        self.written_bytes += bytes.len();
+        let frame = Frame::message(bytes, OpCode::Data(kind), self.rest.is_none());
+        Ok(self.stream.start_send_unpin(Message::Frame(frame))?)
+    }
+
+    /// Writes the buffer, as far as the client takes it.
+    pub(super) fn flush(&mut self, context: &mut Context<'_>) -> Result<(), Ending> {
+        self.is_blocked = self.stream.poll_flush_unpin(context)?.is_pending();
+        Ok(())
+    }
+
+    /// Whether all answers that have begun are written.
+    pub(super) fn is_flushed(&self) -> bool {
+        self.rest.is_none() && !self.is_blocked
+    }
+
+    /// Sends the closing frame, and waits for the client to close the connection.
+    pub(super) async fn close(&mut self, ending: Ending) {
+        let closing = async {
+            // This fails if the client has closed first. The flush then sends the reply.
+            let _ = self.stream.close(Some(ending.frame())).await;
+            let _ = self.stream.flush().await;
+            // Closing a socket with unread bytes resets the connection, and the client may lose the last answers.
+            let stream = &mut self.stream.get_mut().stream;
+            stream.shutdown().await?;
+            copy(stream, &mut sink()).await
+        };
+        let _ = timeout(CLOSE_TIMEOUT, closing).await;
+    }
+}
+
+impl Drop for Wire {
+    /// The server aborts the task of a connection that has timed out. Tells the client, if that is possible without waiting.
+    fn drop(&mut self) {
+        let _ = self
+            .stream
+            .close(Some(Ending::TimedOut.frame()))
+            .now_or_never();
+    }
+}

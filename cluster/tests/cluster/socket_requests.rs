@@ -1,0 +1,377 @@
+//! Requests on a WebSocket, against a scripted backend: the wire format, the bounds, and how a socket ends.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::SinkExt;
+use serde_json::{Value, json};
+use telegraft_cluster::chat::{Action, ChatMessage, Outcome, Page, Query, SessionKey};
+use telegraft_cluster::http::{
+    Consistency, HttpOptions, MAX_BODY_BYTES, MAX_MESSAGE_BYTES, MessageStream, Null, Refusal,
+};
+use tokio_tungstenite::tungstenite::Message;
+
+use crate::http_support::{Fake, Server, Socket, assert_problem, soon};
+
+fn send(id: usize, body: &str) -> Value {
+    json!({"id": id, "op": "send", "room_id": 1, "author": 1, "body": body})
+}
+
+/// A leader whose sends succeed.
+fn leader() -> Arc<Fake> {
+    let fake = Fake::new();
+    fake.writes(Ok(Outcome::Sent {
+        room_id: 1,
+        seq: 1,
+        index: 7,
+        term: 1,
+    }));
+    fake
+}
+
+/// A leader whose sends wait for permits of its gate.
+fn slow_leader() -> Arc<Fake> {
+    let fake = leader();
+    fake.gate.forget_permits(usize::MAX);
+    fake
+}
+
+async fn writes_arrived(fake: &Fake, count: u32) {
+    let arrived = soon("the writes arrive", fake.arrived.acquire_many(count)).await;
+    arrived.unwrap().forget();
+}
+
+#[tokio::test]
+async fn operations_reach_the_backend_as_their_routes_do() {
+    let fake = leader();
+    let server = Server::start(&fake).await;
+    let mut socket = Socket::open(&server).await;
+    let frame = r#"{"id":1,"op":"send","room_id":1,"author":1,"body":"hello","key":"2/1"}"#;
+    let sent = json!({"id": 1, "status": 201, "room_id": 1, "seq": 1, "index": 7, "term": 1});
+    assert_eq!(socket.ask(frame).await, sent);
+    let action = Action::SendMessage {
+        room_id: 1,
+        author: 1,
+        body: "hello".into(),
+    };
+    let key = SessionKey {
+        session_id: 2,
+        sequence: 1,
+    };
+    let deadline = HttpOptions::default().deadline;
+    assert_eq!(fake.take_writes(), [(action, Some(key), deadline)]);
+
+    let read = r#"{"id":"a","op":"read","room_id":3,"before":9,"limit":2,"consistency":"local","min_index":4}"#;
+    let page = json!({"id": "a", "status": 200, "messages": [], "applied_index": 5});
+    assert_eq!(socket.ask(read).await, page);
+    socket
+        .ask(r#"{"id":2,"op":"inbox","user_id":6,"after":"8"}"#)
+        .await;
+    let messages = Query::Messages {
+        room_id: 3,
+        page: Page::Before(9),
+        limit: 2,
+    };
+    let inbox = Query::Inbox {
+        user_id: 6,
+        after: 8,
+        limit: 100,
+    };
+    assert_eq!(
+        *fake.reads.lock().unwrap(),
+        [
+            (messages, Consistency::Local, 4, deadline),
+            (inbox, Consistency::Linearizable, 0, deadline)
+        ]
+    );
+
+    fake.writes(Err(Refusal::Unknown));
+    assert_problem(&socket.ask(send(3, "x")).await, 504, "unanswered");
+}
+
+#[tokio::test]
+async fn a_bad_frame_gets_an_answer_and_the_socket_stays_open() {
+    let fake = leader();
+    let server = Server::start(&fake).await;
+    let mut socket = Socket::open(&server).await;
+    let long_id = json!({"id": "x".repeat(65), "op": "unsubscribe"}).to_string();
+    for (frame, id, says) in [
+        ("hello", None, "JSON object"),
+        (r#"[1,"unsubscribe"]"#, None, "JSON object"),
+        (r#"{"id":1,"op":"#, None, "EOF"),
+        (r#"{"op":"unsubscribe"}"#, None, "missing field `id`"),
+        (r#"{"id":-1,"op":"unsubscribe"}"#, None, "whole number"),
+        (&long_id, None, "64 bytes"),
+        (
+            r#"{"id":1,"op":"shout"}"#,
+            Some(1),
+            "unknown variant `shout`",
+        ),
+        (
+            r#"{"colour":1,"id":2,"op":"read"}"#,
+            Some(2),
+            "unknown field `colour`",
+        ),
+        (r#"{"id":3,"op":"read"}"#, Some(3), "room_id is missing"),
+        (
+            r#"{"id":4,"op":"read","room_id":1,"limit":0}"#,
+            Some(4),
+            "limit is 0",
+        ),
+        (
+            r#"{"id":5,"op":"inbox","user_id":1,"before":1}"#,
+            Some(5),
+            "inbox does not take the field before",
+        ),
+        (
+            r#"{"id":6,"op":"subscribe","room_id":1,"user_id":1}"#,
+            Some(6),
+            "either",
+        ),
+        (
+            r#"{"id":7,"op":"send","room_id":1,"author":1,"body":""}"#,
+            Some(7),
+            "empty",
+        ),
+        (
+            r#"{"id":8,"op":"send","room_id":1,"author":1,"body":"x","key":"2"}"#,
+            Some(8),
+            "key is",
+        ),
+        (
+            r#"{"id":9,"op":"read","room_id":9007199254740992}"#,
+            Some(9),
+            "2^53",
+        ),
+    ] {
+        let answer = socket.ask(frame).await;
+        assert_problem(&answer, 400, "bad-request");
+        assert_eq!(answer["id"], json!(id), "{frame}");
+        assert!(
+            answer["detail"].as_str().unwrap().contains(says),
+            "{frame}: {answer}"
+        );
+    }
+    socket.0.send(Message::binary("{}")).await.unwrap();
+    assert_problem(&socket.receive().await, 400, "bad-request");
+    let too_long = send(1, &"x".repeat(MAX_MESSAGE_BYTES + 1));
+    assert_problem(&socket.ask(too_long).await, 413, "body-too-large");
+    assert_eq!(fake.take_writes(), []);
+    assert_eq!(socket.ask(send(1, "x")).await["status"], 201);
+}
+
+#[tokio::test]
+async fn sends_are_proposed_in_order_also_around_a_long_one() {
+    let fake = slow_leader();
+    let server = Server::start(&fake).await;
+    let mut socket = Socket::open(&server).await;
+    let mut bodies: Vec<String> = (0..1000).map(|nth| nth.to_string()).collect();
+    bodies[500] = "\u{1}".repeat(MAX_MESSAGE_BYTES);
+    socket
+        .send_all(bodies.iter().enumerate().map(|(id, body)| send(id, body)))
+        .await;
+    writes_arrived(&fake, 1000).await;
+    let proposed = fake
+        .take_writes()
+        .into_iter()
+        .map(|(action, ..)| match action {
+            Action::SendMessage { body, .. } => body,
+            other => panic!("{other:?}"),
+        });
+    assert!(proposed.eq(bodies));
+    // A read overtakes the open sends.
+    let read = socket.ask(r#"{"id":"read","op":"read","room_id":1}"#).await;
+    assert_eq!(read["id"], "read");
+}
+
+#[tokio::test]
+async fn a_full_socket_is_read_again_when_a_request_is_answered() {
+    let fake = slow_leader();
+    let server = Server::start(&fake).await;
+    let mut socket = Socket::open(&server).await;
+    socket.send_all((0..8192).map(|id| send(id, "x"))).await;
+    // The server answers this frame as soon as it reads it.
+    socket
+        .send_all([r#"{"id":"last","op":"unsubscribe"}"#])
+        .await;
+    writes_arrived(&fake, 8192).await;
+    assert_eq!(server.get("/healthz").await.status, 200);
+    fake.gate.add_permits(1);
+    assert_eq!(socket.receive().await["status"], 201);
+    assert_eq!(socket.receive().await["id"], "last");
+}
+
+#[tokio::test]
+async fn a_follower_forwards_a_bounded_number_of_sends_and_names_its_leader() {
+    let fake = slow_leader();
+    let leader = Server::start(&fake).await;
+    let patient = HttpOptions {
+        deadline: Duration::from_secs(60),
+        ..HttpOptions::default()
+    };
+    let follower = Server::with(&Fake::follower_of(Some(leader.url())), patient).await;
+    let mut socket = Socket::open(&follower).await;
+    let keyed = |id| json!({"id": id, "op": "send", "room_id": 1, "author": 1, "body": "\"ä\"", "key": "2/1"});
+    socket.send_all((0..100).map(keyed)).await;
+    writes_arrived(&fake, 64).await;
+    let read = socket.ask(r#"{"id":"read","op":"read","room_id":1}"#).await;
+    assert_eq!(read["leader"], leader.url());
+    let writes = fake.take_writes();
+    assert_eq!(writes.len(), 64);
+    let action = Action::SendMessage {
+        room_id: 1,
+        author: 1,
+        body: "\"ä\"".into(),
+    };
+    let key = SessionKey {
+        session_id: 2,
+        sequence: 1,
+    };
+    assert_eq!((&writes[0].0, writes[0].1), (&action, Some(key)));
+    fake.gate.add_permits(101);
+    for _ in 0..100 {
+        let answer = socket.receive().await;
+        assert_eq!(
+            (&answer["status"], &answer["leader"]),
+            (&json!(201), &json!(leader.url()))
+        );
+    }
+    fake.writes(Err(Refusal::DiskFull));
+    assert_problem(&socket.ask(send(1, "x")).await, 503, "disk-full");
+}
+
+/// Makes a page of long messages. The one at `broken` cannot be read.
+fn long_page(broken: u64) -> MessageStream {
+    let body = Bytes::from("ä".repeat(30_000));
+    let messages = (1..=20).map(move |seq| {
+        if seq == broken {
+            return Err(Refusal::Storage("a wrong checksum".to_owned()));
+        }
+        Ok(ChatMessage {
+            room_id: 1,
+            seq,
+            author: 1,
+            sent_at_ms: 0,
+            body: body.clone(),
+        })
+    });
+    MessageStream::new(messages, None)
+}
+
+#[tokio::test]
+async fn long_pages_arrive_whole_or_close_the_socket() {
+    let fake = leader();
+    *fake.page.lock().unwrap() = Some(Box::new(|| long_page(0)));
+    let server = Server::start(&fake).await;
+    let mut socket = Socket::open(&server).await;
+    let read = |id| json!({"id": id, "op": "read", "room_id": 1});
+    socket.send_all((0..4).map(read)).await;
+    for _ in 0..4 {
+        let page = socket.receive().await;
+        assert_eq!(page["messages"].as_array().unwrap().len(), 20);
+        assert_eq!(page["messages"][19]["body"], "ä".repeat(30_000));
+    }
+    *fake.page.lock().unwrap() = Some(Box::new(|| long_page(15)));
+    socket.send_all([read(4)]).await;
+    assert_eq!(socket.closed().await, 1011);
+}
+
+#[tokio::test]
+async fn a_frame_that_is_too_long_closes_the_socket_after_the_open_requests() {
+    let server = Server::start(&leader()).await;
+    let mut socket = Socket::open(&server).await;
+    socket
+        .send_all([send(1, "x"), send(2, &"x".repeat(MAX_BODY_BYTES))])
+        .await;
+    assert_eq!(socket.receive().await["status"], 201);
+    assert_eq!(socket.closed().await, 1009);
+}
+
+#[tokio::test]
+async fn only_programs_and_the_replicas_own_pages_get_a_socket() {
+    let server = Server::start(&leader()).await;
+    let port = server.address.port();
+    let handshake = |host: &str, origin: &str| {
+        format!(
+            "GET /v1/socket HTTP/1.1\r\nhost: {host}\r\norigin: {origin}\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
+             sec-websocket-version: 13\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+        )
+    };
+    for own in [server.url(), format!("http://localhost:{port}")] {
+        assert_eq!(server.send(handshake("a", &own)).await.status, 101, "{own}");
+    }
+    // After DNS rebinding, the page's origin and the host have the same name.
+    let host = format!("rebound.example:{port}");
+    for foreign in [
+        &format!("http://{host}"),
+        &format!("https://localhost:{port}"),
+        "http://localhost:1",
+        "null",
+    ] {
+        let reply = server.send(handshake(&host, foreign)).await;
+        reply.assert_problem(foreign, 403, "foreign-origin", &["--allow-origin"]);
+    }
+    let plain = server.get("/v1/socket").await;
+    plain.assert_problem("no handshake", 400, "bad-request", &["WebSocket"]);
+}
+
+#[tokio::test]
+async fn a_stopping_server_answers_the_open_requests_and_closes_its_sockets() {
+    let fake = slow_leader();
+    let mut server = Server::start(&fake).await;
+    let (mut busy, mut idle) = (Socket::open(&server).await, Socket::open(&server).await);
+    idle.ask(r#"{"id":1,"op":"unsubscribe"}"#).await;
+    busy.send_all([send(1, "x")]).await;
+    fake.write_arrived().await;
+    server.stop();
+    assert_eq!(idle.closed().await, 1001);
+    fake.gate.add_permits(1);
+    assert_eq!(busy.receive().await["status"], 201);
+    assert_eq!(busy.closed().await, 1001);
+    drop((busy, idle));
+    server.stopped().await;
+}
+
+#[tokio::test]
+async fn a_socket_counts_as_a_connection_and_times_out_only_while_it_is_idle() {
+    let fake = slow_leader();
+    let options = HttpOptions {
+        idle_timeout: Duration::from_secs(1),
+        max_connections: 2,
+        ..HttpOptions::default()
+    };
+    let server = Server::with(&fake, options).await;
+    let mut idle = Socket::open(&server).await;
+    idle.send_all([send(1, "x")]).await;
+    fake.write_arrived().await;
+    let mut busy = Socket::open(&server).await;
+    busy.send_all([send(1, "x")]).await;
+    fake.write_arrived().await;
+    let refused = tokio::net::TcpStream::connect(server.address)
+        .await
+        .unwrap();
+    let url = format!("ws://{}/v1/socket", server.address);
+    assert!(tokio_tungstenite::client_async(url, refused).await.is_err());
+    // The gate lets the older send pass.
+    fake.gate.add_permits(1);
+    assert_eq!(idle.receive().await["status"], 201);
+    assert_eq!(idle.closed().await, 1001);
+    fake.gate.add_permits(1);
+    assert_eq!(busy.receive().await["status"], 201);
+}
+
+#[tokio::test]
+async fn the_null_system_has_sends_and_reads_but_no_subscriptions() {
+    let server = Server::start(&Arc::new(Null::new("http://null"))).await;
+    server.post("/v1/users", r#"{"name":"ada"}"#).await;
+    server
+        .post("/v1/rooms", r#"{"name":"lobby","creator":1}"#)
+        .await;
+    let mut socket = Socket::open(&server).await;
+    assert_eq!(socket.ask(send(1, "x")).await["seq"], 1);
+    let inbox = socket.ask(r#"{"id":2,"op":"inbox","user_id":1}"#).await;
+    assert_eq!(inbox["messages"][0]["seq"], 1);
+    let refused = socket.ask(r#"{"id":3,"op":"subscribe","room_id":1}"#).await;
+    assert_problem(&refused, 400, "bad-request");
+}
