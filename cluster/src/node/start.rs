@@ -52,6 +52,9 @@ const SPARE_PACE: SparePace = SparePace {
     delay: Duration::from_millis(10),
     bytes_per_second: NonZeroU32::new(2 << 20),
 };
+/// How long after a commit an idle follower is told of it, so that its subscribers get the message. Under load, the next
+/// entries tell it before that.
+const ANNOUNCE_DELAY: Duration = Duration::from_millis(1);
 /// The most proposals that are not committed yet, or not durable on the leader's own disk, in bytes.
 /// These are 100,000 messages of 128 bytes, far more than all clients together have open. The bound
 /// limits the memory that a hanging disk takes. It is half of
@@ -240,6 +243,7 @@ pub(super) async fn start_as(
     let config = raft_config(id, settings.limits.raft_tail_bytes);
     let mut core = Raft::new(config, restored, seed, now);
     core.pace_spare_followers(SPARE_PACE);
+    core.announce_commits_after(ANNOUNCE_DELAY);
     if leads_first {
         core.hasten_first_election(FIRST_ELECTION_INTERVAL);
     }

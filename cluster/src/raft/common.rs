@@ -25,6 +25,8 @@ use crate::time::Time;
 pub(super) struct Common {
     pub(super) config: Config,
     pub(super) spare: SparePace,
+    /// How long after a commit a leader tells its idle followers; none if they wait for a heartbeat.
+    pub(super) announce_after: Option<Duration>,
     /// The members in force: those of the newest entry in the log that changes them, committed or not (§6).
     pub(super) members: Members,
     /// The members before the log's first entry, and those of each entry that changes them.
@@ -80,6 +82,7 @@ impl Common {
         };
         let mut common = Common {
             spare: SparePace::default(),
+            announce_after: None,
             members,
             changes,
             outbox: Outbox::default(),
@@ -119,6 +122,7 @@ impl Common {
         Common {
             config: self.config.clone(),
             spare: self.spare,
+            announce_after: self.announce_after,
             members: self.members.clone(),
             changes: self.changes.clone(),
             log: self.log.clone(),
@@ -399,8 +403,9 @@ impl Common {
     pub(super) fn fingerprint(&self, out: &mut Fingerprint) {
         let Common {
             config,
-            // It matters only with time.
+            // These matter only with time.
             spare: _,
+            announce_after: _,
             first_election: _,
             // The log and the first members determine these, and a model checker keeps the first ones.
             members: _,

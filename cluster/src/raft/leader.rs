@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::announce::Announced;
 use super::common::Common;
 use super::explore::Fingerprint;
 use super::io::{ProposeRefusal, ReadMode};
@@ -307,13 +308,13 @@ impl Leader {
     pub(super) fn poll_timeout(&self) -> Time {
         let heartbeat = (!self.peers.is_empty()).then_some(self.heartbeat_at);
         let transfer = self.transfer.as_ref().map(|transfer| transfer.until);
-        let entries = self.peers.values().filter_map(|peer| peer.send_by);
-        let next = heartbeat.into_iter().chain(transfer).chain(entries).min();
+        let sends = self.peers.values().filter_map(Progress::next_send);
+        let next = heartbeat.into_iter().chain(transfer).chain(sends).min();
         next.unwrap_or(Time::from_nanos(u64::MAX))
     }
 
     /// Sends each follower the entries that it lacks, in as few messages as possible. Adds a
-    /// heartbeat if one is due or if reads wait for a round.
+    /// heartbeat if one is due, if reads wait for a round, or to announce a commit.
     pub(super) fn flush(&mut self, common: &mut Common, now: Time) {
         let serves = self.serves(common);
         let beat = self.heartbeat_due || (serves && self.reads.want_round());
@@ -346,11 +347,10 @@ impl Leader {
             } else {
                 Duration::ZERO
             };
-            if peer.waits(common.log.last(), now, delay) {
-                continue;
+            if !peer.waits(common.log.last(), now, delay) {
+                send_what_is_missing(common, *id, peer, round);
             }
-            send_what_is_missing(common, *id, peer, round);
-            if beat {
+            if peer.is_announcement_due(common, now) || beat {
                 append_entries(common, *id, peer, round, Vec::new());
             }
         }
@@ -443,11 +443,12 @@ fn send_entries(
 fn append_entries(
     common: &mut Common,
     id: NodeId,
-    peer: &Progress,
+    peer: &mut Progress,
     round: u64,
     entries: Vec<Entry>,
 ) {
     let prev_index = peer.next_index - 1;
+    peer.announced = Announced::by_message(common, prev_index + entries.len() as LogIndex);
     let message = Body::AppendEntries {
         prev_index,
         prev_term: common

@@ -61,6 +61,7 @@
 //! | `mod` | dispatches input to the current role and changes roles |
 //! | `follower`, `election`, `leader` | the roles, one type each, with the state that only this role has |
 //! | `progress`, `reads` | what a leader knows of each follower; pending reads |
+//! | `announce` | tells followers of a commit before the next heartbeat |
 //! | `common` | the state that every role needs: term, vote, timers |
 //! | `members` | who decides |
 //! | `log` | the entries in memory, the terms of all entries, and what is durable |
@@ -68,6 +69,7 @@
 //! | `outbox` | delays messages until the term and vote that they depend on are durable |
 //! | `explore` | copies and hashes a core, for the exhaustive search in `proofs/model/` |
 
+mod announce;
 mod common;
 mod election;
 mod explore;

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::announce::Announced;
 use super::explore::Fingerprint;
 use super::log::RaftLog;
 use super::spare::Allowance;
@@ -49,6 +50,7 @@ pub(super) struct Progress {
     pace: Pace,
     /// When to send the entries that wait for further ones; none if none wait.
     pub(super) send_by: Option<Time>,
+    pub(super) announced: Announced,
     /// Limits what the follower gets while no majority needs it.
     pub(super) allowance: Allowance,
     /// The newest round that the follower answered.
@@ -81,6 +83,7 @@ impl Progress {
             needs_checkpoint: false,
             pace: Pace::Probe { waiting: false },
             send_by: None,
+            announced: Announced::default(),
             allowance: Allowance::unlimited(now),
             round: 0,
             round_sent_at: None,
@@ -113,6 +116,11 @@ impl Progress {
         let waits = now < send_by && self.next_index <= last && !self.is_probing();
         self.send_by = waits.then_some(send_by);
         waits
+    }
+
+    /// When the leader must send something, even without new input.
+    pub(super) fn next_send(&self) -> Option<Time> {
+        self.send_by.into_iter().chain(self.announced.due_at).min()
     }
 
     /// Records that entries from `next_index` to `last` were sent.
@@ -246,6 +254,7 @@ impl Progress {
             pace,
             // Times are not part of the fingerprint.
             send_by: _,
+            announced: _,
             allowance: _,
             round,
             round_sent_at: _,

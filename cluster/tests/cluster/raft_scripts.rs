@@ -56,6 +56,9 @@ enum Command {
         /// How many bytes such a follower gets in a second if it lacks many entries.
         #[arg(key, optional)]
         spare_rate: u32,
+        /// How long after a commit the leader tells its idle followers, in milliseconds.
+        #[arg(key)]
+        announce_after: Option<u64>,
     },
     /// Restarts a replica with a log of entries with these terms, and optionally with its own `base`.
     Boot {
@@ -211,6 +214,7 @@ impl goldenscript::Runner for Runner {
                 max_reads,
                 spare_delay,
                 spare_rate,
+                announce_after,
             } => {
                 *world = World::default();
                 world.manual_disk = disk.as_deref() == Some("manual");
@@ -218,6 +222,7 @@ impl goldenscript::Runner for Runner {
                     delay: Duration::from_millis(*spare_delay),
                     bytes_per_second: NonZeroU32::new(*spare_rate),
                 };
+                world.announce_after = announce_after.map(Duration::from_millis);
                 let limits = &mut world.config;
                 let set = |limit: &mut usize, value: &Option<usize>| {
                     *limit = value.unwrap_or(*limit);

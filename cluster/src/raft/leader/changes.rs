@@ -69,7 +69,7 @@ impl Leader {
             let peers = self.peers.keys().copied();
             let removed: Vec<NodeId> = peers.filter(|id| !common.members.contains(*id)).collect();
             for id in removed {
-                let peer = self.peers.remove(&id).expect("it is one of them");
+                let mut peer = self.peers.remove(&id).expect("it is one of them");
                 // No majority needed this follower, so it may lack the change itself.
                 let lacking = if peer.next_index >= common.log.tail_first() {
                     let max_bytes = common.config.max_append_bytes;
@@ -77,7 +77,7 @@ impl Leader {
                 } else {
                     Vec::new()
                 };
-                append_entries(common, id, &peer, self.rounds.newest(), lacking);
+                append_entries(common, id, &mut peer, self.rounds.newest(), lacking);
             }
         }
     }

@@ -416,8 +416,9 @@ impl<'a> World<'a> {
         });
         self.judge.started(id, &self.disks[&id], restarted, local);
         let mut core = Raft::new(config, restored, seed, local);
-        // In every other schedule, followers that no majority needs get their entries later.
+        // In every other schedule, followers that no majority needs get their entries later, and commits are announced.
         if self.plan.seed % 2 == 1 {
+            core.announce_commits_after(self.plan.config.heartbeat_interval / 10);
             core.pace_spare_followers(SparePace {
                 delay: self.plan.config.heartbeat_interval / 4,
                 bytes_per_second: NonZeroU32::new(10_000),

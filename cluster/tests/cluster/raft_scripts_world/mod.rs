@@ -56,6 +56,7 @@ pub(crate) struct World {
     network: VecDeque<Packet>,
     delayed: Vec<Packet>,
     pub(crate) spare_pace: SparePace,
+    pub(crate) announce_after: Option<Duration>,
     cuts: BTreeSet<(NodeId, NodeId)>,
     names: show::Names,
     /// All committed entries. No replica may commit another entry at the same index.
@@ -85,6 +86,7 @@ impl Default for World {
             network: VecDeque::new(),
             delayed: Vec::new(),
             spare_pace: SparePace::default(),
+            announce_after: None,
             cuts: BTreeSet::new(),
             names: show::Names::default(),
             committed: BTreeMap::new(),
@@ -186,6 +188,9 @@ impl World {
         let seed = id * 1000 + node.starts;
         let mut core = Raft::new(config, restored, seed, self.now);
         core.pace_spare_followers(self.spare_pace);
+        if let Some(delay) = self.announce_after {
+            core.announce_commits_after(delay);
+        }
         node.core = Some(core);
         self.settle(id);
     }
