@@ -105,6 +105,18 @@ mod tests {
     }
 
     #[test]
+    fn a_listed_origin_is_accepted_and_its_neighbours_are_not() {
+        let allowed = ["https://chat.example".parse().unwrap()];
+        let accepts = |origin: &str| {
+            let headers = HeaderMap::from_iter([(ORIGIN, origin.parse().unwrap())]);
+            check(&headers, "127.0.0.1:8351".parse().unwrap(), &allowed).is_ok()
+        };
+        assert!(accepts("https://chat.example"));
+        assert!(!accepts("https://chat.example:8443"));
+        assert!(!accepts("https://chat.example.org"));
+    }
+
+    #[test]
     fn patterns_and_urls_are_no_origins() {
         for text in [
             "",

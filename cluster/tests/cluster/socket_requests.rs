@@ -12,7 +12,7 @@ use telegraft_cluster::http::{
 };
 use tokio_tungstenite::tungstenite::Message;
 
-use crate::http_support::{Fake, Server, Socket, assert_problem, soon};
+use crate::http_support::{Fake, PATIENCE, Server, Socket, assert_problem, soon};
 
 fn send(id: usize, body: &str) -> Value {
     json!({"id": id, "op": "send", "room_id": 1, "author": 1, "body": body})
@@ -207,7 +207,8 @@ async fn a_follower_forwards_a_bounded_number_of_sends_and_names_its_leader() {
     let fake = slow_leader();
     let leader = Server::start(&fake).await;
     let patient = HttpOptions {
-        deadline: Duration::from_secs(60),
+        deadline: PATIENCE,
+        connect_timeout: PATIENCE,
         ..HttpOptions::default()
     };
     let follower = Server::with(&Fake::follower_of(Some(leader.url())), patient).await;

@@ -37,6 +37,15 @@ impl Metered {
     pub(super) fn frame_completed(&mut self) {
         self.unfinished_bytes = 0;
     }
+
+    /// Counts a ping or pong as complete. It may come between the fragments of a frame, which then still count.
+    pub(super) fn control_completed(&mut self, payload_bytes: usize) {
+        /// The header of a short frame, with the client's mask.
+        const HEADER_BYTES: usize = 6;
+        self.unfinished_bytes = self
+            .unfinished_bytes
+            .saturating_sub(HEADER_BYTES + payload_bytes);
+    }
 }
 
 impl AsyncRead for Metered {

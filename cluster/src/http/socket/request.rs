@@ -44,8 +44,21 @@ pub(super) struct NewSend {
     pub(super) key: Option<SessionKey>,
 }
 
-/// A valid frame, or the failure of an invalid one with its id, if it has one.
-pub(super) type Parsed = Result<(RequestId, Operation), (Option<RequestId>, Failure)>;
+/// Why a frame is invalid, and its id if it has one.
+#[derive(Debug)]
+pub(super) struct InvalidFrame {
+    pub(super) id: Option<RequestId>,
+    pub(super) failure: Box<Failure>,
+}
+
+impl InvalidFrame {
+    fn new(id: Option<RequestId>, failure: Failure) -> Self {
+        let failure = Box::new(failure);
+        InvalidFrame { id, failure }
+    }
+}
+
+pub(super) type Parsed = Result<(RequestId, Operation), InvalidFrame>;
 
 #[derive(Clone, Copy, Deserialize, strum::Display)]
 #[serde(rename_all = "lowercase")]
@@ -97,22 +110,23 @@ struct Fields<'a> {
 pub(super) fn parse(frame: &Utf8Bytes) -> Parsed {
     // Serde would also take an array for a struct.
     if !frame.trim_ascii_start().starts_with('{') {
-        return Err((None, Failure::bad_request("a frame must be a JSON object")));
+        return Err(InvalidFrame::new(
+            None,
+            Failure::bad_request("a frame must be a JSON object"),
+        ));
     }
     let mut fields: Fields = serde_json::from_str(frame).map_err(|error| {
-        let failure = Failure::bad_request(format!(
-            "the frame does not fit: {error:.400}",
-            error = error.to_string()
-        ));
-        (id_of(frame), failure)
+        // The error quotes the client's text, which may be long.
+        let detail = format!("the frame does not fit: {:.400}", error.to_string());
+        InvalidFrame::new(id_of(frame), Failure::bad_request(detail))
     })?;
     if !fields.id.is_short() {
         let detail = format!("the id is longer than {MAX_ID_BYTES} bytes");
-        return Err((None, Failure::bad_request(detail)));
+        return Err(InvalidFrame::new(None, Failure::bad_request(detail)));
     }
     match fields.take_operation(frame.as_ref()) {
         Ok(operation) => Ok((fields.id, operation)),
-        Err(failure) => Err((Some(fields.id), failure)),
+        Err(failure) => Err(InvalidFrame::new(Some(fields.id), failure)),
     }
 }
 

@@ -239,7 +239,7 @@ impl<'a> Socket<'a> {
         let (handler, forwards) = (self.handler, self.forwards);
         let (id, operation) = match parsed {
             Ok(request) => request,
-            Err((id, failure)) => return self.answer_now(id, Err(failure)),
+            Err(invalid) => return self.answer_now(invalid.id, Err(*invalid.failure)),
         };
         match operation {
             Operation::Send(send) => self.run(id, frame_bytes, move || {

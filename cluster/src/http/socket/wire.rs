@@ -114,10 +114,11 @@ impl Wire {
         context: &mut Context<'_>,
     ) -> Poll<Result<Message, Ending>> {
         let message = ready!(self.stream.poll_next_unpin(context)).ok_or(Ending::Gone)??;
-        match message {
+        match &message {
             Message::Close(_) => return Poll::Ready(Err(Ending::Gone)),
-            // A ping may come between the fragments of a frame.
-            Message::Ping(_) | Message::Pong(_) => {}
+            Message::Ping(payload) | Message::Pong(payload) => {
+                self.stream.get_mut().control_completed(payload.len())
+            }
             _ => self.stream.get_mut().frame_completed(),
         }
         Poll::Ready(Ok(message))
@@ -210,5 +211,43 @@ impl Drop for Wire {
             .stream
             .close(Some(Ending::TimedOut.frame()))
             .now_or_never();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::poll_fn;
+
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+    use crate::http::memory::Memory;
+
+    #[tokio::test]
+    async fn a_long_frame_needs_room_and_many_pongs_do_not() {
+        let memory = Memory::new(1, "full");
+        let _all = memory.take(1).unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap())
+            .await
+            .unwrap();
+        let (server, _) = listener.accept().await.unwrap();
+        let mut wire = Wire::new(Metered::new(server, memory), Bytes::new()).await;
+        let pongs = vec![Message::Pong(vec![0; 100].into()); 2000];
+        let texts = [64 << 10, 128 << 10].map(|length| Message::text("x".repeat(length)));
+        let frames = [&pongs[..], &texts].concat();
+        tokio::spawn(async move {
+            let mut client = WebSocketStream::from_raw_socket(client, Role::Client, None).await;
+            for frame in frames {
+                client.send(frame).await?;
+            }
+            Ok::<(), Error>(())
+        });
+        for frame in pongs.iter().chain(&texts[..1]) {
+            let received = poll_fn(|context| wire.poll_receive(context)).await;
+            assert_eq!(received.as_ref(), Ok(frame));
+        }
+        let refused = poll_fn(|context| wire.poll_receive(context)).await;
+        assert_eq!(refused.err(), Some(Ending::NoRoom));
     }
 }
