@@ -10,7 +10,9 @@ use telegraft_cluster::local;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_loadgen::results::BuildInfo;
-use telegraft_loadgen::suite::{ConditionOverrides, Overrides, System, Targets, load_system};
+use telegraft_loadgen::suite::{
+    ConditionOverrides, Overrides, System, Targets, Transport, load_system,
+};
 use telegraft_loadgen::workload::trace::Columns;
 use telegraft_loadgen::workload::units::{
     ValueError, parse_count, parse_duration, parse_number, parse_size,
@@ -51,6 +53,9 @@ pub(crate) struct RunArgs {
     /// Replicas that the clients send to.
     #[arg(long, value_name = "WHICH", value_parser = targets())]
     pub(crate) targets: Option<Targets>,
+    /// How sends and reads reach the replicas.
+    #[arg(long, value_name = "NAME", value_parser = transport())]
+    pub(crate) transport: Option<Transport>,
     /// Add a delay between clients and replicas: the time of a round trip, such as 10ms.
     #[arg(long, value_name = "TIME", value_parser = conditions::round_trip)]
     pub(crate) client_rtt: Option<Duration>,
@@ -66,6 +71,7 @@ impl RunArgs {
             seed: self.seed,
             consistency: self.consistency,
             targets: self.targets,
+            transport: self.transport,
             conditions: ConditionOverrides {
                 client_rtt: self.client_rtt,
                 ..ConditionOverrides::default()
@@ -238,6 +244,16 @@ pub(crate) fn targets() -> impl TypedValueParser<Value = Targets> {
         PossibleValue::new("round-robin").help("Each client sends to all replicas in turn"),
     ]);
     names.try_map(|name| name.parse::<Targets>())
+}
+
+/// Parses how sends and reads reach the replicas. Describes the choices in the help.
+pub(crate) fn transport() -> impl TypedValueParser<Value = Transport> {
+    let names = PossibleValuesParser::new([
+        PossibleValue::new("http").help("Each client has a connection of its own"),
+        PossibleValue::new("websocket")
+            .help("The clients of a thread share one socket to each replica"),
+    ]);
+    names.try_map(|name| name.parse::<Transport>())
 }
 
 /// Parses the order in which replicas handle messages. Describes the choices in the help.

@@ -30,6 +30,9 @@ Examples:
   Sweep a setting, and see the curve:
     telegraft bench --workload send-only --replicas 3 --clients 1,8,64
 
+  Compare HTTP with a shared WebSocket:
+    telegraft bench send-only --transport http,websocket --clients 64,1024
+
   See what replicas in several data centres with slower disks would reach:
     telegraft bench --network region --sync-time 5ms
 

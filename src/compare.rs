@@ -103,6 +103,8 @@ enum SettingArg {
     Replicas,
     /// Which replicas the clients talk to: leader, any, round-robin.
     Targets,
+    /// How sends and reads reach the replicas: http, websocket.
+    Transport,
     /// The number of clients.
     Clients,
     /// The rate of open loops.
@@ -126,6 +128,7 @@ impl From<SettingArg> for Setting {
             SettingArg::System => Setting::System,
             SettingArg::Replicas => Setting::Replicas,
             SettingArg::Targets => Setting::Targets,
+            SettingArg::Transport => Setting::Transport,
             SettingArg::Clients => Setting::Clients,
             SettingArg::Rate => Setting::Rate,
             SettingArg::MessageBytes => Setting::MessageBytes,

@@ -10,7 +10,7 @@ use telegraft_loadgen::suite::{Overrides, Setting};
 use crate::{args, conditions};
 
 /// The ids of the options.
-const IDS: [&str; 8] = [
+const IDS: [&str; 9] = [
     "clients",
     "rate",
     "message_bytes",
@@ -19,6 +19,7 @@ const IDS: [&str; 8] = [
     "consistency",
     "durability",
     "mailbox",
+    "transport",
 ];
 
 /// Lets an option take a list, if its setting can be swept.
@@ -32,6 +33,7 @@ pub(crate) fn take_list(arg: Arg) -> Arg {
         "consistency" => list(arg, args::consistency().map(Setting::Consistency)),
         "durability" => list(arg, args::durability().map(Setting::Durability)),
         "mailbox" => list(arg, args::mailbox().map(Setting::Mailbox)),
+        "transport" => list(arg, args::transport().map(Setting::Transport)),
         _ => arg,
     }
 }

@@ -23,6 +23,7 @@ mod json;
 mod later_versions;
 mod launched;
 mod limits;
+mod live;
 mod load;
 mod long_pages;
 mod members;

@@ -67,6 +67,7 @@ async fn a_run_with_faults_is_consistent_and_its_changed_history_is_not() {
         "{verdict:?}"
     );
     assert!(verdict.check.acknowledged > 100, "{verdict:?}");
+    assert!(verdict.delivered > 0, "{verdict:?}");
     assert!(verdict.check.digests_compared >= 3, "{verdict:?}");
     assert!(verdict.check.longest_outage_ns > 0, "{verdict:?}");
     let arguments = [

@@ -2,7 +2,8 @@
 
 use telegraft_loadgen::results::RunRow;
 
-use crate::groups::settings::{ADDED_RTT, SYNC_TIME, delay};
+use crate::groups::settings::{ADDED_RTT, NOTHING, SYNC_TIME, TRANSPORT, delay};
+use crate::input::system::transport;
 use crate::number::{count, plain};
 
 /// A setting whose values are compared within one suite.
@@ -35,6 +36,8 @@ pub enum Setting {
     /// The `[[also]]` table of a configuration that a suite has several times. Nothing else differs,
     /// so every difference is a false alarm.
     Part,
+    /// How sends and reads reach the replicas.
+    Transport,
 }
 
 impl Setting {
@@ -53,6 +56,7 @@ impl Setting {
             Setting::Rtt => "rtt",
             Setting::SyncTime => "sync-time",
             Setting::Part => "part",
+            Setting::Transport => TRANSPORT,
         }
     }
 
@@ -76,6 +80,7 @@ impl Setting {
             Setting::System => row.system.to_string(),
             Setting::Replicas => row.replicas.to_string(),
             Setting::Targets => row.targets.to_string(),
+            Setting::Transport => transport(row).unwrap_or(NOTHING).to_owned(),
             Setting::Clients if row.clients == 1 => "1 client".to_owned(),
             Setting::Clients => format!("{} clients", count(row.clients as u64)),
             Setting::Rate => match row.target_rate_per_s {

@@ -2,10 +2,11 @@
 
 use telegraft_loadgen::results::{ArrivalModel, RunRow};
 
+use crate::input::system::transport;
 use crate::number::plain;
 
 /// The names and values of [`settings`].
-pub(crate) type Settings = [(&'static str, String); 9 + CONDITIONS.len()];
+pub(crate) type Settings = [(&'static str, String); 10 + CONDITIONS.len()];
 
 /// The names of the settings for a slower network and disk than the machine has.
 pub(crate) const CONDITIONS: [&str; 5] = [
@@ -27,13 +28,16 @@ pub(crate) const NO_CONDITION: &str = "none";
 /// The value of a setting that the system does not have, such as the mailbox of the baseline.
 pub(crate) const NOTHING: &str = "-";
 
+/// The name of the setting for how requests reach the replicas.
+pub(crate) const TRANSPORT: &str = "transport";
+
 /// The name of the setting for the time before measuring begins.
 pub(crate) const WARM_UP: &str = "warm-up (s)";
 
 /// Returns a setting for a label. The name is left out if the value is clear without it.
 pub(super) fn setting_text(name: &str, value: &str) -> String {
     match name {
-        "consistency" | "mailbox" => value.to_owned(),
+        "consistency" | "mailbox" | TRANSPORT => value.to_owned(),
         "arrival" => value.replace("open at", "at"),
         "clients" if value == "1" => "1 client".to_owned(),
         "clients" | "connections" => format!("{value} {name}"),
@@ -72,6 +76,7 @@ pub(crate) fn settings(row: &RunRow) -> Settings {
         (BANDWIDTH, rate.unwrap_or_else(|| NO_CONDITION.to_owned())),
         (SYNC_TIME, delay(row.sync_time_us)),
         (ADDED_CLIENT_RTT, delay(row.client_rtt_us)),
+        (TRANSPORT, transport(row).unwrap_or(NOTHING).to_owned()),
     ]
 }
 

@@ -1,13 +1,18 @@
 //! The operations of runs, which are the keys of most tables and plots.
 
 use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{Operation, OrOther};
+use telegraft_loadgen::results::{Operation, OrOther, SEEN};
 
 /// An operation, or all operations of a run together.
 pub(crate) type Op = OrOther<Operation>;
 
 /// All operations of a run together.
 pub(crate) const ALL: &Op = &OrOther::Known(Operation::All);
+
+/// Returns the operation from a send until a member has the message. It is no request, so [`ALL`] does not include it.
+pub(crate) fn seen() -> Op {
+    SEEN.into()
+}
 
 /// Sending messages.
 pub(crate) const SEND: &Op = &OrOther::Known(Operation::Kind(Kind::Send));

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use telegraft_loadgen::results::{
-    AuditResult, EventRow, Latencies, LogStorage, OrOther, RunRow, RunVerdict, StageRow, Word as _,
+    AuditResult, EventRow, Latencies, LogStorage, OrOther, RunRow, RunVerdict, SEEN, StageRow,
+    Word as _,
 };
 use telegraft_loadgen::suite::System;
 
@@ -208,10 +209,12 @@ impl Run {
         }
     }
 
-    /// Returns the rows of single operations. If there is only one row, it is returned in any case.
+    /// Returns the rows of single operations. If there is only one row, it is returned in any case. Deliveries are no
+    /// operations of the clients.
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
         let alone = self.rows.len() == 1;
-        self.rows.iter().filter(move |row| alone || row.op != *ALL)
+        let is_single = |row: &RunRow| row.op != *ALL && row.op.as_str() != SEEN;
+        self.rows.iter().filter(move |row| alone || is_single(row))
     }
 
     /// Returns the latencies of an operation. Those of all operations may be the sum over single

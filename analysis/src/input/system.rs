@@ -18,6 +18,19 @@ pub(crate) fn has_system_file(row: &RunRow) -> bool {
     row.promises().has(Promise::Numbers) && !row.promises().has(Promise::Metrics)
 }
 
+/// Returns how the requests reached the system; `None` if it has a protocol of its own.
+pub(crate) fn transport(row: &RunRow) -> Option<&str> {
+    let speaks_http = is_baseline(row) || row.promises().has(Promise::Numbers);
+    match &row.transport {
+        Some(transport) => Some(transport.as_str()),
+        // Older results have no such column.
+        None => speaks_http.then_some(USUAL_TRANSPORT),
+    }
+}
+
+/// The transport that readers assume.
+pub(crate) const USUAL_TRANSPORT: &str = "http";
+
 /// Whether the system has one kind of reads, whatever a suite asks for.
 pub(crate) fn has_only_local_reads(row: &RunRow) -> bool {
     !is_baseline(row) && !row.promises().has(Promise::FreshReads)

@@ -5,8 +5,8 @@ use super::conditions::conditions;
 use super::context::Context;
 use super::document::{Block, Document, Figure, Section};
 use super::results::{
-    consistency, efficiency, failover, find_max, floor, growth, latency, replicas, settings, slos,
-    speed, stages, stress, systems,
+    consistency, delivery, efficiency, failover, find_max, floor, growth, latency, replicas,
+    settings, slos, speed, stages, stress, systems,
 };
 use super::setting::Setting;
 use super::summary::{Question, Summary};
@@ -199,6 +199,7 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
 
     let mut latency = Section::new("latency", "How long does an operation take?");
     latency.answer(answer(Question::Latency));
+    latency.table(delivery::table(context));
     latency.list(latency::findings(context));
     latency.figures(figures::offered(context));
     latency.table(latency::response(context));

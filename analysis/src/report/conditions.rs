@@ -4,9 +4,11 @@ use telegraft_loadgen::results::Environment;
 
 use super::lists::listed;
 use super::text::one_line;
+use crate::groups::settings::TRANSPORT;
 use crate::groups::settings::{CONDITIONS, NO_CONDITION, NOTHING, settings};
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
+use crate::input::system::USUAL_TRANSPORT;
 use crate::input::system::has_proxies;
 use crate::number::sig3;
 
@@ -28,12 +30,17 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
     ]
     .into_iter()
     .chain(CONDITIONS)
+    .chain([TRANSPORT])
     {
         let value = of_runs(runs, |run| {
             let found = settings(run.any()).into_iter().find(|(n, _)| *n == name);
             found.map_or(String::new(), |(_, value)| value)
         });
-        if !value.is_empty() && (value != NO_CONDITION || !CONDITIONS.contains(&name)) {
+        let is_assumed = name == TRANSPORT && value == USUAL_TRANSPORT;
+        if !value.is_empty()
+            && !is_assumed
+            && (value != NO_CONDITION || !CONDITIONS.contains(&name))
+        {
             parts.push(format!("{name} {value}"));
         }
     }

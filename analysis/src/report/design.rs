@@ -11,11 +11,12 @@ use super::table::{Cell, Column, Table};
 use super::text::Text;
 use crate::groups::settings::{
     ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CONDITIONS, NO_CONDITION, NOTHING,
-    SYNC_TIME, settings,
+    SYNC_TIME, TRANSPORT, settings,
 };
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
+use crate::input::system::USUAL_TRANSPORT;
 use crate::number::{plain, sig3, spread};
 
 /// The properties of a directory's environment.
@@ -37,7 +38,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         Column::text("workload", "workload"),
         Column::text("system", "system"),
     ];
-    const SETTINGS: [Column; 14] = [
+    const SETTINGS: [Column; 15] = [
         Column::text("durability", "durability"),
         Column::text("consistency", "consistency"),
         Column::text("mailbox", "mailbox"),
@@ -52,6 +53,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         Column::text("bandwidth", BANDWIDTH),
         Column::text("sync_time", SYNC_TIME),
         Column::text("client_rtt", ADDED_CLIENT_RTT),
+        Column::text("transport", TRANSPORT),
     ];
     columns.extend(SETTINGS);
     columns.extend([
@@ -139,6 +141,7 @@ fn take_common(table: &mut Table) -> Vec<String> {
         let plain = |value: &String| value == NO_CONDITION && CONDITIONS.contains(&column.head);
         match values.as_slice() {
             [value] if plain(value) => {}
+            all if column.head == TRANSPORT && all.iter().all(|it| it == USUAL_TRANSPORT) => {}
             [value] if !own => common.push(format!("{} {value}", column.head)),
             _ if own => {}
             _ => {

@@ -9,7 +9,7 @@ use super::cells::{count_f64, ms};
 use crate::groups::settings::{
     ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CLOSED, NO_CONDITION, NOTHING, SYNC_TIME,
 };
-use crate::input::system::has_only_local_reads;
+use crate::input::system::{USUAL_TRANSPORT, has_only_local_reads, transport};
 use crate::number::plain;
 
 /// The clients of the built-in closed loops.
@@ -35,6 +35,7 @@ pub(crate) enum Setting {
     Targets,
     Durability,
     Mailbox,
+    Transport,
 }
 
 /// The value of a setting.
@@ -68,7 +69,7 @@ pub(crate) struct SettingNames {
 }
 
 impl Setting {
-    pub(crate) const ALL: [Setting; 14] = [
+    pub(crate) const ALL: [Setting; 15] = [
         Setting::System,
         Setting::Replicas,
         Setting::Clients,
@@ -83,6 +84,7 @@ impl Setting {
         Setting::Targets,
         Setting::Durability,
         Setting::Mailbox,
+        Setting::Transport,
     ];
 
     /// Returns all settings but the system and its replicas, which every row and sentence names anyway.
@@ -112,6 +114,7 @@ impl Setting {
             Setting::Targets => same("targets"),
             Setting::Durability => same("durability"),
             Setting::Mailbox => same("mailbox"),
+            Setting::Transport => same("transport"),
         };
         SettingNames {
             key,
@@ -168,6 +171,7 @@ impl Setting {
             Setting::Targets => word(row.targets.as_str()),
             Setting::Durability => word(row.durability.as_str()),
             Setting::Mailbox => word(row.mailbox.as_str()),
+            Setting::Transport => word(transport(row)?),
         }
     }
 
@@ -189,6 +193,7 @@ impl Setting {
             Setting::Targets => !is("leader"),
             Setting::Durability => row.durability == LogStorage::NotSynced,
             Setting::Mailbox => is("fifo"),
+            Setting::Transport => !is(USUAL_TRANSPORT),
         }
     }
 
@@ -228,7 +233,7 @@ impl Setting {
     /// Returns the same as a part of a group's label.
     pub(crate) fn label(self, row: &RunRow) -> String {
         match self {
-            Setting::Consistency | Setting::Mailbox => self.amount(row),
+            Setting::Consistency | Setting::Mailbox | Setting::Transport => self.amount(row),
             Setting::Clients if row.clients > 1 => format!("{} clients", row.clients),
             Setting::MessageBytes => format!("message bytes {}", row.message_bytes),
             Setting::Rate => format!("at {} ops/s", self.amount(row)),

@@ -22,6 +22,7 @@ use super::{
     Applied, Driver, Endpoint, MessageSink, Populated, Promise, Promises, ReadBackError, Scene,
     SetUpError,
 };
+use crate::workload::{Transport, Workload};
 
 /// The words of `has`, each with what it promises.
 pub(crate) const OPTIONAL_PARTS: [(&str, Promise); 6] = [
@@ -84,7 +85,9 @@ impl SystemFile {
     /// Says that the file does not list the part with this promise.
     pub(crate) fn lacks(&self, promise: Promise) -> String {
         let part = OPTIONAL_PARTS.iter().find(|(_, of)| *of == promise);
-        let (part, _) = part.expect("the promise is that of an optional part");
+        let Some((part, _)) = part else {
+            return "only Telegraft's own replicas can do that".to_owned();
+        };
         format!("`has` in {} does not list \"{part}\"", self.path.display())
     }
 
@@ -93,9 +96,15 @@ impl SystemFile {
         &self,
         durability: Durability,
         mailbox: Mailbox,
-        consistency: Consistency,
+        workload: &Workload,
     ) -> Option<String> {
-        let name = &self.name;
+        let (name, consistency) = (&self.name, workload.consistency);
+        if workload.transport != Transport::Http {
+            return Some(format!(
+                "--transport {} cannot reach {name}: a system file describes a program that serves HTTP",
+                workload.transport
+            ));
+        }
         if durability != Durability::default() {
             return Some(format!(
                 "--durability {durability} cannot reach {name}: give it an argument of its own, in a second system file"

@@ -43,7 +43,7 @@ pub use promises::{Promise, Promises};
 pub use read_back::{Applied, MessageSink, ReadBackError};
 pub(crate) use retry::{ATTEMPT_LIMIT, OPERATION_DEADLINE};
 pub use retry::{Failed, Limits, Tries, Trouble};
-pub use session::{InboxRead, NewMessage, Page, Pool, Sent, Session};
+pub use session::{Delivered, InboxRead, NewMessage, Page, Pool, Sent, Session};
 pub(crate) use set_up::distribute;
 pub use set_up::{Endpoint, Populated, Scene, SetUpError};
 pub use system::System;

@@ -22,7 +22,7 @@ impl Driver for Null {
     }
 
     fn promises(&self) -> Promises {
-        Promises::of(&[Promise::Accounts, Promise::Inbox])
+        Promises::of(&[Promise::Accounts, Promise::Inbox, Promise::Socket])
     }
 
     fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {

@@ -47,6 +47,10 @@ pub enum Promise {
     AnyReplica,
     /// Replicas have a digest of their state.
     Digest,
+    /// It takes sends and reads on a WebSocket.
+    Socket,
+    /// It delivers new messages to subscribers.
+    Subscriptions,
 }
 
 /// A set of promises. Files have it as words with spaces between them: `stores order once`.
@@ -70,6 +74,7 @@ impl Promises {
         let is_replay = matches!(workload.arrival, Arrival::Trace { .. });
         let mut faults = workload.faults.iter();
         let needs = [
+            (Promise::Subscriptions, workload.measures_seen()),
             (
                 Promise::Accounts,
                 is_replay || !workload.kinds().iter().all(is_simple),

@@ -44,11 +44,22 @@ pub struct Page {
     pub limit: usize,
 }
 
+/// A message in an inbox.
+#[derive(Clone, Copy, Debug)]
+pub struct Delivered {
+    /// The id of its room.
+    pub room_id: u64,
+    /// Its number in the room.
+    pub seq: u64,
+    /// The message that its text claims to be; none if no load has sent it.
+    pub id: Option<MessageId>,
+}
+
 /// A page of an inbox.
 #[derive(Debug)]
 pub struct InboxRead {
-    /// The room id and the `seq` of each message.
-    pub messages: Vec<(u64, u64)>,
+    /// Its messages, in order.
+    pub messages: Vec<Delivered>,
     /// Where the next page begins.
     pub cursor: String,
 }

@@ -11,8 +11,8 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
 
 use super::{Failed, Session};
-use crate::workload::Targets;
 use crate::workload::plan::{People, Share};
+use crate::workload::{Targets, Transport};
 
 /// The most clients that create the population at the same time. More would not be quicker.
 const MAX_WORKERS: usize = 64;
@@ -49,6 +49,8 @@ pub struct Scene {
     pub consistency: Consistency,
     /// The replicas that the clients send to.
     pub targets: Targets,
+    /// How their sends and reads get there, if the system has a choice.
+    pub transport: Transport,
     /// The size of each message that a room begins with, in bytes.
     pub prefill_bytes: usize,
     /// This machine's share of the clients and users.

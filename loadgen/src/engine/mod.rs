@@ -8,8 +8,11 @@
 
 pub mod client;
 pub mod collect;
+pub(crate) mod deliveries;
 pub mod findings;
+mod inbox;
 pub mod ledger;
+pub mod listeners;
 mod queue;
 pub mod recorder;
 mod set_up;

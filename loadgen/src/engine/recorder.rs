@@ -452,7 +452,7 @@ impl Recorder {
 }
 
 /// Records a time, but at most [`results::MAX_LATENCY_US`].
-fn put(histogram: &mut Histogram<u64>, time: Duration) {
+pub(super) fn put(histogram: &mut Histogram<u64>, time: Duration) {
     let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
     histogram
         .record(micros.min(results::MAX_LATENCY_US))

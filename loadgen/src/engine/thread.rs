@@ -247,6 +247,7 @@ async fn closed_loop(
         let step = plan.next(shared.nanos(taken));
         shared.record_step(&step);
         *open = Some((step, taken));
+        client.due = Some(taken);
         let outcome = client.perform(&step).await;
         free = Instant::now();
         let times = Times {
@@ -286,6 +287,7 @@ async fn open_loop(
         locked(&shared.recorder).taken(due, free, taken, waiting);
         shared.record_step(&step);
         *open = Some((step, due));
+        client.due = Some(due);
         let outcome = client.perform(&step).await;
         free = Instant::now();
         let times = Times {

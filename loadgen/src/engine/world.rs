@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use telegraft_cluster::http::Consistency;
 
+use super::deliveries::Deliveries;
 use crate::driver::{Promise, Promises};
 use crate::workload::plan::People;
 
@@ -69,6 +70,8 @@ pub struct World {
     pub rooms: Vec<u64>,
     /// Whether clients of other machines act for the same users.
     pub users_are_shared: bool,
+    /// Who still waits for which message; set when a load begins that measures this.
+    pub(crate) deliveries: OnceLock<Deliveries>,
     /// For each room, the highest `seq` that any client has read or that was acknowledged to it.
     seen: Vec<AtomicU64>,
     states: Vec<Mutex<UserState>>,
@@ -97,6 +100,7 @@ impl World {
             users,
             rooms,
             users_are_shared: false,
+            deliveries: OnceLock::new(),
             states,
         }
     }

@@ -51,6 +51,7 @@ pub use rows::{
 pub use table::{BadValue, Row, Rows};
 
 pub use crate::driver::{Promise, Promises};
+pub use crate::workload::SEEN;
 
 /// The format version of every file. Files of later versions are refused.
 pub const SCHEMA_VERSION: u32 = 1;

@@ -9,7 +9,8 @@ use telegraft_cluster::node::Mailbox;
 
 use super::sweep::Combination;
 use super::{
-    Conditions, Overrides, Suite, SuiteError, Sweep, System, Targets, Workload, overrides,
+    Conditions, ListenOn, Overrides, Suite, SuiteError, Sweep, System, Targets, Transport,
+    Workload, overrides,
 };
 use crate::driver::Promise;
 use crate::workload::bounds::MAX_RUNS;
@@ -298,9 +299,22 @@ impl Product<'_> {
         let durability = changes.durability.unwrap_or(self.durability);
         let mailbox = changes.mailbox.unwrap_or(self.mailbox);
         let file = system.file();
-        if let Some(why) = file.and_then(|it| it.refusal(durability, mailbox, workload.consistency))
-        {
+        if let Some(why) = file.and_then(|it| it.refusal(durability, mailbox, &workload)) {
             return Err(SuiteError::Override(why));
+        }
+        if !system.promises().has(Promise::Socket) {
+            // Its driver has only one way to reach it.
+            workload.transport = Transport::default();
+        }
+        if replicas == 1
+            && workload
+                .listening
+                .is_some_and(|it| it.on == ListenOn::Followers)
+        {
+            return Err(SuiteError::Override(format!(
+                "the users of workload {} listen at followers, and one replica has none",
+                workload.name
+            )));
         }
         Ok(Configuration {
             name: configuration_name(system, replicas, &workload.name, self.part) + suffix,

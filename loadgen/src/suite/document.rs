@@ -212,6 +212,12 @@ impl<'a> Item<'a> {
         self.value.is_integer() || self.value.is_str()
     }
 
+    /// Reads `true` or `false`.
+    pub(super) fn flag(&self) -> Result<bool, Invalid> {
+        let flag = self.value.as_bool();
+        flag.ok_or_else(|| self.wrong_type("true or false, without quotes"))
+    }
+
     /// Whether the value is `[]`.
     pub(super) fn is_empty_list(&self) -> bool {
         matches!(self.value, DeValue::Array(list) if list.is_empty())

@@ -9,7 +9,7 @@ use super::forecast::{Rates, members, shares};
 use crate::workload::units::duration_text;
 use crate::workload::{
     Arrival, Fault, FaultAction, FaultTarget, Popularity, Population, ReadPage, Sizes, Slo,
-    Spacing, Think, Workload, counted, printable,
+    Spacing, Think, Transport, Workload, counted, printable,
 };
 
 /// Describes the population, the operations and their rates, the goals and the faults of a workload, for
@@ -254,6 +254,17 @@ impl Explanation {
                 "  {online} their inbox every {}.",
                 duration_text(polling.every)
             ));
+            if polling.catch_up {
+                self.line("  Each goes on until a page is short.");
+            }
+        }
+        if let Some(listening) = workload.listening {
+            self.line(format_args!(
+                "  {} subscribe to their inbox (on: {}); {} of them read.",
+                counted(listening.users, "user"),
+                listening.on,
+                listening.readers()
+            ));
         }
         if !warmup.is_zero() {
             let first = match &workload.arrival {
@@ -370,6 +381,9 @@ impl Explanation {
             "  Reads are {how}; targets: {}.",
             workload.targets
         ));
+        if workload.transport == Transport::WebSocket {
+            self.line("  Sends and reads share one WebSocket for each thread and replica.");
+        }
     }
 
     fn limits(&mut self, workload: &Workload) {

@@ -37,7 +37,14 @@ const KEYS: [&str; 15] = [
 /// The tables of a suite's file.
 const TABLES: [&str; 3] = [INLINE, parts::KEY, short::KEY];
 /// Further keys of a suite's file, which replace settings of its workloads or its network.
-const SWEPT_ONLY: [&str; 5] = ["clients", "rate", "message_bytes", "rtt", "consistency"];
+const SWEPT_ONLY: [&str; 6] = [
+    "clients",
+    "rate",
+    "message_bytes",
+    "rtt",
+    "consistency",
+    "transport",
+];
 
 /// The default time before measuring begins.
 const WARMUP: Duration = Duration::from_secs(1);

@@ -48,9 +48,9 @@ pub use crate::driver::System;
 use crate::workload::names;
 use crate::workload::trace::Columns;
 pub use crate::workload::{
-    Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, Operations, Polling, Popularity,
-    Population, Read, ReadPage, Sizes, Slo, Spacing, Stage, Targets, Think, UnknownName, Weight,
-    Workload,
+    Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, ListenOn, Listening, Operations,
+    Polling, Popularity, Population, Read, ReadPage, Sizes, Slo, Spacing, Stage, Targets, Think,
+    Transport, UnknownName, Weight, Workload,
 };
 
 /// Settings that replace those in the files. `None` keeps what the file says.
@@ -94,6 +94,8 @@ pub struct Overrides {
     pub mailbox: Option<Mailbox>,
     /// The replicas that the clients of every workload send to.
     pub targets: Option<Targets>,
+    /// How the sends and reads of every workload reach the replicas.
+    pub transport: Option<Transport>,
     /// The network and the disks.
     pub conditions: ConditionOverrides,
     /// Lists of values. They replace the single values above, and only [`load`] takes them.

@@ -10,7 +10,7 @@ use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::conditions::BANDWIDTH;
 use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
-use super::{Overrides, Suite, SuiteError, Sweep, Targets};
+use super::{Overrides, Suite, SuiteError, Sweep, Targets, Transport};
 use crate::workload::bounds::{
     BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MESSAGE_BYTES, MIN_DURATION, MIN_RATE,
     REPLICAS, SPEED, TRIALS,
@@ -220,6 +220,7 @@ fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), Suite
     for workload in workloads {
         set(&mut workload.consistency, &overrides.consistency);
         set(&mut workload.targets, &overrides.targets);
+        set(&mut workload.transport, &overrides.transport);
         if let Some(rate) = overrides.rate {
             open_loop(workload, rate)?;
         }
@@ -294,6 +295,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
         description: format!("What {} recorded", file.display()),
         consistency: Consistency::default(),
         targets: Targets::default(),
+        transport: Transport::default(),
         message_bytes: Sizes::Fixed(RECORDED_BYTES),
         max_errors: Some(MAX_ERRORS),
         population: Population::placeholder(),
@@ -305,6 +307,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
         selection: Selection::default(),
         operations: Operations::default(),
         polling: None,
+        listening: None,
         slo: BTreeMap::new(),
         faults: Vec::new(),
     })

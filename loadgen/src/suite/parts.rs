@@ -13,7 +13,7 @@ use crate::workload::names::check_plain;
 /// The key of the parts in a suite's file.
 pub(super) const KEY: &str = "also";
 
-const KEYS: [&str; 16] = [
+const KEYS: [&str; 17] = [
     "name",
     "systems",
     "replicas",
@@ -23,6 +23,7 @@ const KEYS: [&str; 16] = [
     "mailbox",
     "consistency",
     "targets",
+    "transport",
     "clients",
     "rate",
     "message_bytes",

@@ -18,6 +18,8 @@ pub(super) const KEY: &str = "short";
 const MIN_WAVES: u32 = 40;
 /// With more clients, a short warm-up ends before all have connected.
 const MAX_CLIENTS: usize = 256;
+/// The same, for trials of a second or longer.
+const MAX_CLIENTS_IN_A_SECOND: usize = 1024;
 /// The most writes before the load. With more, a trial would be mostly set-up.
 const MAX_SET_UP_WRITES: usize = 10_000;
 
@@ -66,12 +68,13 @@ impl Short {
             conditions,
             ..
         } = configuration;
+        let most = match self.duration.as_secs() {
+            0 => MAX_CLIENTS,
+            _ => MAX_CLIENTS_IN_A_SECOND,
+        };
         let never_pauses = matches!(
             workload.arrival,
-            Arrival::Closed {
-                clients: ..=MAX_CLIENTS,
-                think: Think::None
-            }
+            Arrival::Closed { clients, think: Think::None } if clients <= most
         );
         let network = conditions.cluster.network;
         let delays = network.round_trip

@@ -12,7 +12,7 @@ use super::document::Invalid;
 use crate::workload::{names, text};
 
 /// The suites that are built into the binary, so that their names work in any directory.
-pub(super) const SUITES: [(&str, &str); 8] = [
+pub(super) const SUITES: [(&str, &str); 9] = [
     ("default", include_str!("../../workloads/default.toml")),
     ("replicas", include_str!("../../workloads/replicas.toml")),
     ("full", include_str!("../../workloads/full.toml")),
@@ -21,6 +21,7 @@ pub(super) const SUITES: [(&str, &str); 8] = [
         include_str!("../../workloads/conditions.toml"),
     ),
     ("peers", include_str!("../../workloads/peers.toml")),
+    ("delivery", include_str!("../../workloads/delivery.toml")),
     ("failover", include_str!("../../workloads/failover.toml")),
     ("growth", include_str!("../../workloads/growth.toml")),
     ("original", include_str!("../../workloads/original.toml")),

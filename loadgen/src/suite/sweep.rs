@@ -9,13 +9,13 @@ use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::document::{Invalid, Item, Table};
 use super::listed::distinct;
-use super::{Overrides, System};
+use super::{Overrides, System, Transport};
 use crate::driver::Promise;
 use crate::workload::bounds::{CONNECTIONS, MAX_RATE, MESSAGE_BYTES, MIN_RATE};
 use crate::workload::units::{duration_text, size_text};
 
 /// The keys of the settings that can be swept.
-pub(super) const KEYS: [&str; 8] = [
+pub(super) const KEYS: [&str; 9] = [
     "clients",
     "rate",
     "message_bytes",
@@ -24,6 +24,7 @@ pub(super) const KEYS: [&str; 8] = [
     "consistency",
     "durability",
     "mailbox",
+    "transport",
 ];
 
 /// A setting with one value.
@@ -46,6 +47,8 @@ pub enum Setting {
     Durability(Durability),
     /// As [`Overrides::mailbox`].
     Mailbox(Mailbox),
+    /// As [`Overrides::transport`].
+    Transport(Transport),
 }
 
 impl Setting {
@@ -60,6 +63,7 @@ impl Setting {
             Setting::Consistency(_) => "consistency",
             Setting::Durability(_) => "durability",
             Setting::Mailbox(_) => "mailbox",
+            Setting::Transport(_) => "transport",
         }
     }
 
@@ -73,6 +77,7 @@ impl Setting {
             Setting::Consistency(level) => level.to_string(),
             Setting::Durability(mode) => mode.to_string(),
             Setting::Mailbox(order) => order.to_string(),
+            Setting::Transport(transport) => transport.to_string(),
         }
     }
 
@@ -87,6 +92,7 @@ impl Setting {
             Setting::Consistency(level) => overrides.consistency = Some(level),
             Setting::Durability(mode) => overrides.durability = Some(mode),
             Setting::Mailbox(order) => overrides.mailbox = Some(order),
+            Setting::Transport(transport) => overrides.transport = Some(transport),
         }
     }
 
@@ -103,6 +109,7 @@ impl Setting {
                 Setting::Consistency(_) => overrides.consistency.is_some(),
                 Setting::Durability(_) => overrides.durability.is_some(),
                 Setting::Mailbox(_) => overrides.mailbox.is_some(),
+                Setting::Transport(_) => overrides.transport.is_some(),
             }
     }
 
@@ -110,8 +117,9 @@ impl Setting {
     fn concerns(self, system: System) -> bool {
         let promises = system.promises();
         match self {
-            // The suite refuses it for a system file.
+            // The suite refuses these two for a system file.
             Setting::Mailbox(_) => promises.has(Promise::Mailbox) || system.file().is_some(),
+            Setting::Transport(_) => promises.has(Promise::Socket) || system.file().is_some(),
             Setting::Rtt(_) | Setting::SyncTime(_) | Setting::Durability(_) => {
                 promises.has(Promise::Stores)
             }
@@ -132,6 +140,7 @@ impl Setting {
             "consistency" => Setting::Consistency(item.name(key)?),
             "durability" => Setting::Durability(item.name(key)?),
             "mailbox" => Setting::Mailbox(item.name(key)?),
+            "transport" => Setting::Transport(item.name(key)?),
             _ => unreachable!("{key} is none of KEYS"),
         })
     }
@@ -256,6 +265,7 @@ fn example(key: &str) -> &'static str {
         "consistency" => "[\"linearizable\", \"lease\"]",
         "durability" => "[\"fsync\", \"none\"]",
         "mailbox" => "[\"lanes\", \"fifo\"]",
+        "transport" => "[\"http\", \"websocket\"]",
         _ => "[\"0ms\", \"5ms\"]",
     }
 }

@@ -9,7 +9,7 @@ use crate::workload::trace::Selection;
 use crate::workload::units::{duration_text, size_text};
 use crate::workload::{
     Arrival, ArrivalModel, Fault, FaultAction, Operations, Polling, Popularity, Population, Sizes,
-    Slo, Stage, Think, Workload,
+    Slo, Stage, Think, Transport, Workload,
 };
 
 /// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
@@ -181,6 +181,9 @@ impl TomlText {
         self.key("message_bytes", sizes(&workload.message_bytes));
         self.key("consistency", quoted(workload.consistency));
         self.key("targets", quoted(workload.targets));
+        if workload.transport != Transport::default() {
+            self.key("transport", quoted(workload.transport));
+        }
         if let Some(share) = workload.max_errors {
             self.key("max_errors", share);
         }
@@ -193,6 +196,12 @@ impl TomlText {
         }
         if let Some(polling) = &workload.polling {
             self.polling(&path, polling);
+        }
+        if let Some(listening) = workload.listening {
+            self.table(format_args!("{path}.listening"));
+            self.key("users", listening.users);
+            self.key("on", quoted(listening.on));
+            self.key("slow", listening.slow);
         }
         for (operation, slo) in &workload.slo {
             self.slo(&format!("{path}.slo.{operation}"), slo);
@@ -325,6 +334,11 @@ impl TomlText {
             self.key("users", users);
         }
         self.key("limit", polling.limit);
+        for (key, is_set) in [("catch_up", polling.catch_up), ("seen", polling.seen)] {
+            if is_set {
+                self.key(key, true);
+            }
+        }
     }
 
     fn slo(&mut self, path: &str, slo: &Slo) {

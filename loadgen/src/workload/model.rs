@@ -27,6 +27,9 @@ pub struct Workload {
     pub consistency: Consistency,
     /// The replicas that clients send to.
     pub targets: Targets,
+    /// How sends and reads reach the replicas. The default is not serialized, as for `selection`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub transport: Transport,
     /// The size of a message's body, in bytes.
     pub message_bytes: Sizes,
     /// The largest share of due operations that may fail, stay unknown or stay unfinished. A run with
@@ -45,6 +48,9 @@ pub struct Workload {
     pub operations: Operations,
     /// Periodic reads of inboxes, in addition to the arrivals.
     pub polling: Option<Polling>,
+    /// Users who get new messages by a subscription.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub listening: Option<Listening>,
     /// The goals of a run, by the name of an operation, or `all`.
     pub slo: BTreeMap<String, Slo>,
     /// The faults, in order of time.
@@ -59,6 +65,16 @@ impl Workload {
             Arrival::Closed { clients, .. } => *clients,
             Arrival::Open { connections, .. } | Arrival::Trace { connections, .. } => *connections,
         }
+    }
+
+    /// Returns the number of listeners. Each has a connection of its own.
+    pub(crate) fn listeners(&self) -> usize {
+        self.listening.map_or(0, |listening| listening.users)
+    }
+
+    /// Whether it measures the time until online users have a message.
+    pub(crate) fn measures_seen(&self) -> bool {
+        self.listening.is_some() || self.polling.is_some_and(|polling| polling.seen)
     }
 
     /// Returns a copy without the parts that do not change the load: the description, and the path of
@@ -127,6 +143,42 @@ impl Targets {
     pub fn name(self) -> &'static str {
         self.into()
     }
+}
+
+/// The name of the operation from a send's due time until an online member of the room has the message.
+pub const SEEN: &str = "seen";
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// How sends and reads reach the replicas.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    Serialize,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantNames,
+)]
+#[serde(rename_all = "lowercase")]
+#[strum(
+    serialize_all = "lowercase",
+    parse_err_ty = UnknownName,
+    parse_err_fn = UnknownName::among::<Transport>
+)]
+#[non_exhaustive]
+pub enum Transport {
+    /// HTTP/1.1, with a connection for each client.
+    #[default]
+    Http,
+    /// The clients of a thread share one WebSocket to each replica.
+    WebSocket,
 }
 
 /// The distribution of message sizes, in bytes.
@@ -393,12 +445,58 @@ pub struct Polling {
     pub users: Option<usize>,
     /// The largest number of messages in an answer.
     pub limit: usize,
+    /// Whether each read of an inbox goes on until a page is short.
+    #[serde(skip_serializing_if = "is_default")]
+    pub catch_up: bool,
+    /// Whether to measure the time until the online users have each message.
+    #[serde(skip_serializing_if = "is_default")]
+    pub seen: bool,
+}
+
+/// Users who subscribe to their inboxes, each on a socket of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct Listening {
+    /// Their number. They are the first ones of the population.
+    pub users: usize,
+    /// The replicas that they connect to.
+    pub on: ListenOn,
+    /// The share of them that never read their socket. They are the last ones.
+    pub slow: f64,
+}
+
+impl Listening {
+    /// Returns the number of those who read.
+    pub(crate) fn readers(self) -> usize {
+        self.users - (self.users as f64 * self.slow).round() as usize
+    }
+}
+
+/// The replicas over which listeners are spread.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Display, EnumString, VariantNames,
+)]
+#[strum(serialize_all = "lowercase")]
+#[non_exhaustive]
+pub enum ListenOn {
+    /// All of them.
+    #[default]
+    Any,
+    /// The one that leads before the load.
+    Leader,
+    /// The others.
+    Followers,
 }
 
 impl Polling {
+    /// Returns the number of online users.
+    pub(crate) fn online(&self, population: &Population) -> usize {
+        self.users.unwrap_or(population.users)
+    }
+
     /// Returns the polls per second of all online users together.
     pub fn rate(&self, population: &Population) -> f64 {
-        self.users.unwrap_or(population.users) as f64 / self.every.as_secs_f64()
+        self.online(population) as f64 / self.every.as_secs_f64()
     }
 }
 

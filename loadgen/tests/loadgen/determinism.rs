@@ -53,6 +53,8 @@ fn open() -> Workload {
         ..open.operations
     };
     open.polling = Some(Polling {
+        catch_up: false,
+        seen: false,
         every: Duration::from_millis(100),
         users: Some(20),
         limit: 5,

@@ -175,6 +175,7 @@ async fn filled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
     let state = Arc::default();
     let driver = Box::leak(Box::new(Memory { bug, state }));
     let scene = Scene {
+        transport: Default::default(),
         nonce: NONCE.to_owned(),
         people: Arc::new(People::new(&workload(1).population, 1).unwrap()),
         connections: 1,

@@ -86,6 +86,7 @@ fn run_row(run_id: &str, op: &str) -> RunRow {
         election_min_ms: Some(1000),
         election_max_ms: Some(2000),
         attempt_limit_ms: Some(6000),
+        transport: Some("websocket".into()),
     }
 }
 
@@ -267,7 +268,7 @@ fn the_columns_are_the_documented_ones() {
          generator_delay_p99_us,steady,slo,audited_replicas,generator_busy,machine_busy,\
          machine_stolen,rtt_us,jitter_us,bandwidth_bytes_per_s,sync_time_us,client_rtt_us,\
          flushes_per_write,system_version,promises,delay_by,election_min_ms,election_max_ms,\
-         attempt_limit_ms"
+         attempt_limit_ms,transport"
     );
     assert_eq!(
         head("intervals.csv"),
@@ -391,7 +392,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         (
             "verdict",
             "valid,1,2",
-            "it has 68 fields, and the head of the file has 66",
+            "it has 69 fields, and the head of the file has 67",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
@@ -596,7 +597,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     );
 
     // An early version did not write the last columns.
-    fs::write(&path, without_last_columns(&text, 22)).unwrap();
+    fs::write(&path, without_last_columns(&text, 23)).unwrap();
     let without = RunRow {
         failover_ms: None,
         shard: Shard::default(),
@@ -620,6 +621,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         election_min_ms: None,
         election_max_ms: None,
         attempt_limit_ms: None,
+        transport: None,
         ..plain
     };
     assert_eq!(read(&dir), (vec![(2, without)], vec![]));

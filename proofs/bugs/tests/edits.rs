@@ -19,7 +19,7 @@ fn every_known_bug_has_a_description_and_its_own_switch() {
     for bug in project().bugs() {
         let (name, about) = (&bug.name, &bug.about);
         assert!(about.ends_with('.'), "{name}: {about:?} is no sentence");
-        assert!((1..=36).contains(&bug.fault), "{name}: fault {}", bug.fault);
+        assert!((1..=37).contains(&bug.fault), "{name}: fault {}", bug.fault);
         assert!(!bug.caught_by.is_empty(), "{name}");
 
         let path = project_root().join(format!("proofs/bugs/known/{name}.toml"));

@@ -1,6 +1,7 @@
 //! The results, one module per question.
 
 pub(super) mod consistency;
+pub(super) mod delivery;
 pub(super) mod efficiency;
 pub(super) mod failover;
 pub(super) mod find_max;

@@ -26,11 +26,12 @@ replica answers at once, so the answer may be old. Throughput of the typical tri
 percentiles over all valid trials together.";
 
 /// The settings whose effects are reported.
-const COMPARED: [&str; 6] = [
+const COMPARED: [&str; 7] = [
     "durability",
     "consistency",
     "mailbox",
     "targets",
+    "transport",
     "clients",
     "message bytes",
 ];

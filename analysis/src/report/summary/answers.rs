@@ -16,7 +16,7 @@ use crate::report::phrases::{
     self, Change, change, ended, ended_after, mix, number, operations, replicas, settings, several,
     share_of_sends, verb_ending, whole,
 };
-use crate::report::results::{failover, floor, growth, sweep, systems};
+use crate::report::results::{delivery, failover, floor, growth, sweep, systems};
 use crate::report::setting::Setting;
 use crate::stats::{self, Estimate};
 
@@ -64,6 +64,8 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
         Some(growth) => format!("{usual} {growth}"),
         None => usual,
     });
+    // Where deliveries are measured, they are the latency that users feel.
+    let latency = delivery::answer(context).or(latency);
     let is_swept = |setting| context.swept().any(|varied| varied.setting == setting);
     let mut others = vec![
         (Question::Speed, speed(context)),

@@ -3,9 +3,10 @@
 use super::Table;
 
 /// All tables that a report can have: the names of their files, with their titles.
-pub(crate) const TITLES: [(&str, &str); 31] = [
+pub(crate) const TITLES: [(&str, &str); 32] = [
     ("configurations", "Configurations"),
     ("consistency", "Lag of the followers"),
+    ("delivery", "Time from sent until seen"),
     ("directories", "Result directories"),
     ("efficiency", "Cost of an operation"),
     ("environment", "Machine and build"),

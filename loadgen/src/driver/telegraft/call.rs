@@ -8,12 +8,14 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper::Method;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
-use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, Problem};
+use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, LEADER_HEADER, Problem};
 
 use super::connections::Connections;
 use super::routes::{ReplicaIndex, Routes};
+use super::socket::Operation;
 use crate::driver::retry::{Retry, travel};
 use crate::driver::{Failed, Limits, Tries, Trouble};
+use crate::workload::Transport;
 use crate::workload::text::excerpt;
 
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
@@ -27,6 +29,26 @@ pub(crate) struct FailedTry {
     names_leader: bool,
     /// Empty if there was no answer.
     pub(crate) body: Bytes,
+}
+
+impl FailedTry {
+    pub(super) fn new(trouble: Trouble, names_leader: bool, body: Bytes) -> Self {
+        let failed = Failed {
+            detail: detail(&body),
+            ..trouble.into()
+        };
+        FailedTry {
+            failed,
+            names_leader,
+            body,
+        }
+    }
+}
+
+impl From<Trouble> for FailedTry {
+    fn from(trouble: Trouble) -> Self {
+        FailedTry::new(trouble, false, Bytes::new())
+    }
 }
 
 /// A request that can be sent several times.
@@ -101,6 +123,8 @@ pub struct Caller {
     pub limits: Limits,
     /// An additional delay of each request, and of each answer.
     pub delay: Duration,
+    /// How sends and reads travel. All other requests use HTTP.
+    pub transport: Transport,
 }
 
 impl Caller {
@@ -113,6 +137,7 @@ impl Caller {
             operations: 0,
             limits: Limits::default(),
             delay: Duration::ZERO,
+            transport: Transport::Http,
         }
     }
 
@@ -178,30 +203,48 @@ impl Caller {
         retry: &Retry,
         tries: &mut Tries,
     ) -> Result<Bytes, FailedTry> {
-        let (trouble, names_leader, body) =
-            match retry.attempt(tries, self.exchange(request, place)).await {
-                Ok(answer) => match answer.trouble {
-                    None => return Ok(answer.body),
-                    Some(trouble) => {
-                        tries.troubles.push(trouble);
-                        (trouble, answer.names_leader, answer.body)
-                    }
-                },
-                Err(trouble) => (trouble, false, Bytes::new()),
-            };
-        let failed = Failed {
-            detail: detail(&body),
-            ..trouble.into()
+        let answer = retry.attempt(tries, self.exchange(request, place)).await?;
+        let Some(trouble) = answer.trouble else {
+            return Ok(answer.body);
         };
-        Err(FailedTry {
-            failed,
-            names_leader,
-            body,
-        })
+        tries.troubles.push(trouble);
+        Err(FailedTry::new(trouble, answer.names_leader, answer.body))
     }
 
     /// Sends the request and reads the answer.
     async fn exchange(&self, request: &Request<'_>, place: ReplicaIndex) -> Result<Reply, Trouble> {
+        travel(self.delay).await;
+        let reply = if self.transport == Transport::WebSocket
+            && let Some(operation) = Operation::of(request)
+        {
+            let sockets = &self.connections.sockets;
+            let answer = sockets.exchange(&self.routes, place, &operation).await?;
+            let leader = answer.leader.as_deref().map(str::as_bytes);
+            self.reply(place, answer.status, leader, answer.body)
+        } else {
+            self.over_http(request, place).await?
+        };
+        travel(self.delay).await;
+        Ok(reply)
+    }
+
+    /// Describes an answer, and learns from it which replica leads.
+    fn reply(&self, place: ReplicaIndex, status: u16, leader: Option<&[u8]>, body: Bytes) -> Reply {
+        if let Some(named) = leader {
+            self.routes.learn(place, named);
+        }
+        Reply {
+            trouble: (!(200..300).contains(&status)).then_some(Trouble::Status(status)),
+            names_leader: leader.is_some(),
+            body,
+        }
+    }
+
+    async fn over_http(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+    ) -> Result<Reply, Trouble> {
         let mut sent = self.routes.request(place, request.path);
         *sent.method_mut() = request.method.clone();
         if let Some(body) = &request.body {
@@ -212,17 +255,9 @@ impl Caller {
             sent.headers_mut().insert(IDEMPOTENCY, key.clone());
         }
         let address = self.routes.address(place);
-        travel(self.delay).await;
         let (head, body) = self.connections.exchange(address, sent).await?;
-        travel(self.delay).await;
-        let status = head.status;
-        self.routes.learn(place, &head.headers);
-        let names_leader = Routes::names_leader(&head.headers);
-        Ok(Reply {
-            trouble: (!status.is_success()).then_some(Trouble::Status(status.as_u16())),
-            names_leader,
-            body,
-        })
+        let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
+        Ok(self.reply(place, head.status.as_u16(), leader, body))
     }
 }
 

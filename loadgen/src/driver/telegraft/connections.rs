@@ -16,10 +16,11 @@ use telegraft_cluster::http::{MAX_BODY_BYTES, MAX_LIMIT};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use super::socket::Sockets;
 use crate::driver::retry::{CONNECT_TIMEOUT, Trouble};
 
 /// The longest answer, in bytes. A full page of the longest messages fits.
-const MAX_ANSWER_BYTES: usize = MAX_LIMIT * MAX_BODY_BYTES;
+pub(super) const MAX_ANSWER_BYTES: usize = MAX_LIMIT * MAX_BODY_BYTES;
 
 type Sender = SendRequest<Full<Bytes>>;
 /// Idle connections by the address of their replica. There are only a few replicas.
@@ -32,6 +33,7 @@ type Idle = Vec<(String, Vec<Sender>)>;
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
     idle: Arc<Mutex<Idle>>,
+    pub(super) sockets: Sockets,
 }
 
 impl Connections {
@@ -85,10 +87,14 @@ impl Connections {
     }
 }
 
-async fn connect(address: &str) -> io::Result<Sender> {
+pub(super) async fn dial(address: &str) -> io::Result<TcpStream> {
     let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
     stream.set_nodelay(true)?;
-    let shaken = http1::handshake(TokioIo::new(stream)).await;
+    Ok(stream)
+}
+
+async fn connect(address: &str) -> io::Result<Sender> {
+    let shaken = http1::handshake(TokioIo::new(dial(address).await?)).await;
     let (sender, connection) = shaken.map_err(io::Error::other)?;
     // The task ends with the connection. The sender learns of an error, too.
     tokio::spawn(async { drop(connection.await) });

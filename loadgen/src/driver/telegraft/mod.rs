@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `session.rs`, `call.rs` | a client's operations as requests, and their attempts |
 //! | `routes.rs`, `connections.rs` | which replica a request goes to, and on which connection |
+//! | `socket.rs`, `subscription.rs` | requests on a shared WebSocket, and the pages of a subscription |
 //! | `populate.rs`, `builder.rs` | users, rooms and sessions before the load |
 //! | `read_back.rs` | all messages after the load |
 //! | `inspector.rs`, `members.rs` | the replicas' status, and changes of the members |
@@ -18,6 +19,8 @@ pub(super) mod populate;
 pub(super) mod read_back;
 pub mod routes;
 pub mod session;
+mod socket;
+pub(crate) mod subscription;
 pub mod target;
 
 use std::ops::RangeInclusive;

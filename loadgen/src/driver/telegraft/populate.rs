@@ -40,7 +40,8 @@ pub(in crate::driver) async fn populate(
         unused_room = Some(scene.people.rooms() as u64 + 1);
     }
 
-    let sessions = builders.into_iter().map(|Builder { caller, keys }| {
+    let sessions = builders.into_iter().map(|Builder { mut caller, keys }| {
+        caller.transport = scene.transport;
         let mut session = HttpSession::new(caller, keys, scene.consistency);
         session.unused_room = unused_room;
         Box::new(session) as Box<dyn Session>

@@ -6,11 +6,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderValue};
+use hyper::header::{AUTHORIZATION, HOST, HeaderValue};
 use hyper::{Request, Uri};
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
-use telegraft_cluster::http::api::LEADER_HEADER;
 
 use crate::driver::Endpoint;
 pub use crate::driver::set_up::RoutesError;
@@ -155,17 +154,13 @@ impl Routes {
         }
     }
 
-    /// Learns from the headers of an answer, which the replica at `place` gave, which one leads.
-    pub fn learn(&self, place: ReplicaIndex, headers: &HeaderMap) {
+    /// Learns which replica leads: the one that the replica at `place` has `named` by its URL.
+    pub fn learn(&self, place: ReplicaIndex, named: &[u8]) {
         if self.targets != Targets::Leader {
             return;
         }
-        let Some(named) = headers.get(LEADER_HEADER) else {
-            return;
-        };
         // Almost always the leader itself has answered, and nothing changes.
         let leader = self.leader.load(Ordering::Relaxed);
-        let named = named.as_bytes();
         if named == self.advertised[leader].as_bytes() {
             return;
         }
@@ -188,11 +183,6 @@ impl Routes {
         self.outsider.get().map(String::as_str)
     }
 
-    /// Whether the headers of an answer name a leader.
-    pub fn names_leader(headers: &HeaderMap) -> bool {
-        headers.contains_key(LEADER_HEADER)
-    }
-
     /// Returns the replica to which a request goes next after it failed at `place`. If the replica
     /// has answered and `named_leader`, the request goes to the leader that it named.
     pub fn after_failure(&self, place: ReplicaIndex, named_leader: bool) -> ReplicaIndex {
@@ -213,7 +203,6 @@ impl Routes {
 
 #[cfg(test)]
 mod tests {
-    use reqwest::header::HeaderValue;
 
     use super::*;
 
@@ -222,21 +211,13 @@ mod tests {
         Routes::new(&urls.map(str::to_owned), targets).expect("URLs")
     }
 
-    fn naming(url: &'static str) -> HeaderMap {
-        HeaderMap::from_iter([(
-            reqwest::header::HeaderName::from_static(LEADER_HEADER),
-            HeaderValue::from_static(url),
-        )])
-    }
-
     #[test]
     fn requests_follow_the_leader() {
         let routes = routes(Targets::Leader);
         assert_eq!(routes.first(5, 9), 0);
-        routes.learn(0, &naming("http://h:3"));
+        routes.learn(0, b"http://h:3");
         assert_eq!(routes.first(5, 10), 2);
-        routes.learn(2, &naming("http://elsewhere:1"));
-        routes.learn(2, &HeaderMap::new());
+        routes.learn(2, b"http://elsewhere:1");
         assert_eq!(routes.first(5, 11), 2, "an unknown leader is ignored");
         assert_eq!(routes.outsider(), Some("http://elsewhere:1"));
         assert_eq!(routes.after_failure(2, true), 2, "the leader is busy");
@@ -279,7 +260,7 @@ mod tests {
             advertised: url.replace("localhost", "10.0.0.7"),
         });
         let routes = Routes::to(&endpoints, Targets::Leader).expect("URLs");
-        routes.learn(0, &naming("http://10.0.0.7:2"));
+        routes.learn(0, b"http://10.0.0.7:2");
         assert_eq!(routes.first(5, 9), 1);
         assert_eq!(routes.url(1, "/v1/x").as_str(), "http://localhost:2/v1/x");
         assert_eq!(routes.outsider(), None);
@@ -288,7 +269,7 @@ mod tests {
     #[test]
     fn other_targets_spread_requests_over_the_replicas() {
         let any = routes(Targets::Any);
-        any.learn(0, &naming("http://h:3"));
+        any.learn(0, b"http://h:3");
         let places: Vec<ReplicaIndex> = (0..6).map(|client| any.first(client, 77)).collect();
         assert_eq!(places, [0, 1, 2, 0, 1, 2]);
         let round = routes(Targets::RoundRobin);

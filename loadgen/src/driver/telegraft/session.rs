@@ -9,7 +9,10 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewRoom, RoomCreated};
 
 use super::call::{Caller, Keys, Request};
-use crate::driver::{Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, Tries, Trouble};
+use crate::driver::{
+    Delivered, Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, Tries, Trouble,
+};
+use crate::workload::body;
 
 /// A session with replicas that speak Telegraft's HTTP interface.
 #[derive(Debug)]
@@ -137,12 +140,7 @@ impl Session for HttpSession {
                 path.push_str(cursor);
             }
             let answer = self.caller.call(&Request::get(&path), tries).await?;
-            let page: InboxPage<'_> = parsed("inbox", &answer, tries)?;
-            let messages = page.messages.iter();
-            Ok(InboxRead {
-                messages: messages.map(|each| (each.room_id, each.seq)).collect(),
-                cursor: page.cursor,
-            })
+            parsed::<InboxPage<'_>>("inbox", &answer, tries).map(InboxRead::from)
         })
     }
 
@@ -157,6 +155,23 @@ impl Session for HttpSession {
             let request = self.write(Method::PUT, &path, None);
             self.caller.call(&request, tries).await.map(drop)
         })
+    }
+}
+
+impl From<InboxPage<'_>> for InboxRead {
+    fn from(page: InboxPage<'_>) -> Self {
+        let delivered = page.messages.iter().map(|message| {
+            let nonce = message.body.split('-').next().unwrap_or_default();
+            Delivered {
+                room_id: message.room_id,
+                seq: message.seq,
+                id: body::id(&message.body, nonce).map(|(id, _)| id),
+            }
+        });
+        InboxRead {
+            messages: delivered.collect(),
+            cursor: page.cursor,
+        }
     }
 }
 

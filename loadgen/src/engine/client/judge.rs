@@ -1,22 +1,8 @@
 //! Compares answers with what clients have read before.
 
-use std::collections::BTreeMap;
-
 use super::Client;
 use crate::driver::{Failed, Page, Sent, Trouble};
-use crate::engine::world::{Checks, World};
-
-/// A user's inbox, as far as it has been read.
-pub(super) struct InboxSoFar<'a> {
-    pub(super) user_id: u64,
-    pub(super) world: &'a World,
-    /// The numbers of the rooms that the user was in from the start.
-    pub(super) own: &'a [u32],
-    /// The ids of the rooms that the user may have joined since.
-    pub(super) joined: Vec<u64>,
-    /// The last `seq` that the inbox has had of each room, by room id.
-    pub(super) lasts: BTreeMap<u64, u64>,
-}
+use crate::engine::world::Checks;
 
 impl Client {
     /// Checks the acknowledgement of a message. `seen` is the highest `seq` of the room that was known
@@ -128,37 +114,6 @@ impl Client {
             }));
         }
         Ok(last)
-    }
-
-    /// Checks the next message in a user's inbox.
-    pub(super) fn check_inbox_message(
-        &mut self,
-        inbox: &mut InboxSoFar<'_>,
-        room_id: u64,
-        seq: u64,
-    ) -> Result<(), Failed> {
-        let (user_id, world) = (inbox.user_id, inbox.world);
-        let mut own = inbox.own.iter();
-        let next = match inbox.lasts.insert(room_id, seq) {
-            Some(before) => before.saturating_add(1),
-            None if own.any(|room| world.rooms[*room as usize] == room_id) => 1,
-            // In a room that the user has joined during the run, maybe by a client of another machine,
-            // the inbox may begin with any message.
-            None if world.users_are_shared || inbox.joined.contains(&room_id) => seq,
-            None => {
-                return Err(self.wrong(|| {
-                    format!("the inbox of user {user_id} has a message of room {room_id}")
-                }));
-            }
-        };
-        if seq == next {
-            return Ok(());
-        }
-        Err(self.wrong(|| {
-            format!(
-                "the inbox of user {user_id} has seq {seq} of room {room_id} where {next} is due"
-            )
-        }))
     }
 
     /// Notes a finding: an answer that contradicts an earlier one. Returns the failure of the operation.

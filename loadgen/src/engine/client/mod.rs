@@ -8,14 +8,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use judge::InboxSoFar;
+use tokio::time::Instant;
 
 use super::findings::Findings;
+use super::inbox::InboxSoFar;
 use super::ledger::{Ledger, Receipt};
 use super::world::World;
 use crate::driver::{Failed, NewMessage, Page, Pool, Sent, Session, Tries};
 use crate::workload::body::{self, MessageId};
 use crate::workload::plan::{Kind, Step};
+
+/// The most pages of one read that catches up. A reader that is slower than the writers must end too.
+const MAX_PAGES: usize = 100;
 
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +46,10 @@ pub struct Client {
     pub tries: Tries,
     /// The ids of the rooms that it created during the load.
     pub created: Vec<u64>,
+    /// When the current operation was due; none outside a load.
+    pub(super) due: Option<Instant>,
+    /// Whether a read of an inbox goes on until a page is short.
+    pub(crate) catches_up: bool,
     /// The number of rooms that it began to create.
     creations: u32,
     /// The number of the message that is being sent.
@@ -60,6 +68,8 @@ impl Client {
             findings: Findings::default(),
             tries: Tries::default(),
             created: Vec::new(),
+            due: None,
+            catches_up: false,
             creations: 0,
             open: None,
             buffer: Vec::new(),
@@ -124,7 +134,17 @@ impl Client {
     pub async fn send(&mut self, user: u32, room: u32, bytes: usize) -> Result<(), Failed> {
         let seen = self.world.seen(room);
         let room_id = self.world.rooms[room as usize];
+        let id = MessageId {
+            client: self.number,
+            number: self.ledger.sent,
+        };
+        if let (Some(deliveries), Some(due)) = (self.world.deliveries.get(), self.due) {
+            deliveries.sending(id, room, due);
+        }
         let sent = self.send_to(user, room_id, bytes).await?;
+        if let Some(deliveries) = self.world.deliveries.get() {
+            deliveries.acknowledged(id);
+        }
         self.check_sent(room, seen, &sent)
     }
 
@@ -201,8 +221,21 @@ impl Client {
         Ok(())
     }
 
-    /// Reads the next page of a user's inbox.
+    /// Reads the next page of a user's inbox, or all that are new.
     async fn inbox(&mut self, user: u32, limit: usize) -> Result<(), Failed> {
+        for _ in 1..MAX_PAGES {
+            let is_full = self.inbox_page(user, limit).await?;
+            if !is_full || !self.catches_up {
+                return Ok(());
+            }
+            // The next page is no retry.
+            self.tries.attempts -= 1;
+        }
+        self.inbox_page(user, limit).await.map(drop)
+    }
+
+    /// Reads one page of a user's inbox, and returns whether it is full.
+    async fn inbox_page(&mut self, user: u32, limit: usize) -> Result<bool, Failed> {
         let user_id = self.world.users[user as usize];
         let world = Arc::clone(&self.world);
         let own = world.people.rooms_of(user);
@@ -216,20 +249,15 @@ impl Client {
             .inbox(user_id, cursor.as_deref(), limit, &mut self.tries);
         let page = reading.await?;
         let mut inbox = InboxSoFar {
-            user_id,
             world: &world,
-            own,
-            joined: Vec::new(),
+            user,
             lasts,
         };
+        let complete = page.messages.len() < limit;
+        let mut ids = Vec::new();
         if world.checked() {
-            // Copy the joined rooms only now: another of the user's clients may have joined one while
-            // the page was read.
-            inbox.joined = world.state(user).joined.clone();
-            for (room_id, seq) in &page.messages {
-                self.check_inbox_message(&mut inbox, *room_id, *seq)?;
-            }
-            let complete = page.messages.len() < limit;
+            let checked = inbox.next(&page.messages);
+            ids = checked.map_err(|why| self.wrong(|| why.clone()))?;
             for (room, seen) in own.iter().zip(seen) {
                 let room_id = world.rooms[*room as usize];
                 let last = inbox.lasts.get(&room_id).copied().unwrap_or(0);
@@ -249,8 +277,11 @@ impl Client {
         if state.cursor == cursor {
             state.cursor = Some(page.cursor);
             state.inbox = inbox.lasts;
+            if let Some(deliveries) = world.deliveries.get().filter(|it| it.is_poller(user)) {
+                deliveries.arrived(&ids);
+            }
         }
-        Ok(())
+        Ok(!complete)
     }
 
     /// Makes a user a member of a room.

@@ -151,6 +151,10 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
             "it only sends generated messages and reads rooms",
         ),
         (Promise::Inbox, "it has no inboxes"),
+        (
+            Promise::Subscriptions,
+            "only Telegraft measures when a message is seen",
+        ),
         (Promise::Members, "Telegraft cannot add replicas to it"),
     ];
     reasons.into_iter().filter_map(move |(promise, why)| {
@@ -159,7 +163,7 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
             workloads.filter(|each| system.promises().missing_for(each) == Some(promise));
         let names: Vec<&str> = left_out.map(|each| each.name.as_str()).collect();
         let why = match system.file() {
-            Some(file) if promise != Promise::Members => {
+            Some(file) if matches!(promise, Promise::Accounts | Promise::Inbox) => {
                 format!("{why}, because {}", file.lacks(promise))
             }
             _ => why.to_owned(),
@@ -236,7 +240,10 @@ async fn run_all(
     for run in &runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
-        let enough = descriptors::check(run.workload.connections(), SERVER_RESERVE);
+        let enough = descriptors::check(
+            run.workload.connections() + run.workload.listeners(),
+            SERVER_RESERVE,
+        );
         enough.map_err(JobError::in_run(&run.id))?;
     }
     if job.record.is_some() && runs.len() != 1 {
@@ -358,6 +365,7 @@ fn trial<'a>(run: &'a Planned, done: &'a Done) -> Trial<'a> {
     Trial {
         id: &run.id,
         counts: &done.measured.collected.total,
+        seen: &done.measured.seen,
         length: done.measured.window.length(),
         is_disturbed: done.measured.disturbance().is_some(),
         misses: &done.judgement.misses,

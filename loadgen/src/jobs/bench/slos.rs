@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::check::slo::Miss;
-use crate::engine::recorder::{self, ByKind};
+use crate::engine::recorder::{self, ByKind, Counts};
 use crate::jobs::run::misses;
 use crate::suite::Workload;
 
@@ -12,6 +12,7 @@ use crate::suite::Workload;
 pub(super) struct Trial<'a> {
     pub(super) id: &'a str,
     pub(super) counts: &'a ByKind,
+    pub(super) seen: &'a Counts,
     pub(super) length: Duration,
     /// Whether the host of this virtual machine took much of the run's time.
     pub(super) is_disturbed: bool,
@@ -27,6 +28,7 @@ struct Trials {
     workload: Workload,
     /// The operations of the undisturbed trials, and their measured time.
     counts: ByKind,
+    seen: Counts,
     length: Duration,
     undisturbed: usize,
     /// The notes on the goals that single trials miss.
@@ -42,6 +44,7 @@ impl Slos {
         let trials = trials.or_insert_with(|| Trials {
             workload: workload.clone(),
             counts: ByKind::default(),
+            seen: Counts::default(),
             length: Duration::ZERO,
             undisturbed: 0,
             alone: Vec::new(),
@@ -50,6 +53,7 @@ impl Slos {
         trials.alone.extend(trial.misses.iter().map(note));
         if !trial.is_disturbed {
             recorder::add(&mut trials.counts, trial.counts);
+            trials.seen.add(trial.seen);
             trials.length += trial.length;
             trials.undisturbed += 1;
         }
@@ -64,7 +68,12 @@ impl Slos {
                 1 => String::new(),
                 count => format!(" ({count} trials together)"),
             };
-            let misses = misses(&trials.workload, &trials.counts, trials.length);
+            let misses = misses(
+                &trials.workload,
+                &trials.counts,
+                &trials.seen,
+                trials.length,
+            );
             let note = |miss| format!("{name}: SLO missed: {miss}{together}");
             misses.iter().map(note).collect()
         });
@@ -93,9 +102,10 @@ mod tests {
             let trial = Trial {
                 id: &format!("chat-t{}", nth + 1),
                 counts: &counts,
+                seen: &Counts::default(),
                 length,
                 is_disturbed: *is_disturbed,
-                misses: &misses(&workload, &counts, length),
+                misses: &misses(&workload, &counts, &Counts::default(), length),
             };
             slos.add("chat", &workload, &trial);
         }

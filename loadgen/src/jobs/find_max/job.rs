@@ -18,13 +18,14 @@ use crate::driver::telegraft::target::TargetCluster;
 use crate::engine::Stop;
 use crate::jobs::bench::fresh::Bench;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
-use crate::jobs::load::single_run_suite;
+use crate::jobs::load::{check_seen, single_run_suite};
 use crate::jobs::{
     JobError, Progress, SearchError, create_data_dir, environment, new_nonce, result_dir,
     system_files,
 };
 use crate::results::BuildInfo;
 use crate::suite::{self, Arrival, Overrides, Slo, Suite, SuiteError, System};
+use crate::workload::plan::Share;
 
 /// The default length of a probe, without its warm-up.
 pub const DURATION: Duration = Duration::from_secs(5);
@@ -126,6 +127,7 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     overrides.rate = Some(start_per_s);
     let mut suite = single_run_suite(&job.workload, &overrides)?;
     suite.systems = vec![job.system];
+    check_seen(&own, job.system, Share::WHOLE)?;
     if let Some(file) = job.system.file() {
         suite.replicas = vec![job.replicas];
         if let Some(promise) = job.system.promises().missing_for(&own) {
@@ -167,7 +169,7 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     } else {
         GENERATOR_RESERVE
     };
-    let enough = descriptors::check(workload.connections(), reserve);
+    let enough = descriptors::check(workload.connections() + workload.listeners(), reserve);
     enough.map_err(JobError::in_run(&suite.name))?;
     let cluster = if job.targets.is_empty() {
         None

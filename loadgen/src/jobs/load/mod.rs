@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::check::audit;
+use crate::driver::Promise;
 use crate::driver::telegraft::target::TargetCluster;
 use crate::engine::Stop;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
@@ -98,6 +99,27 @@ pub fn single_run_suite(name: &str, overrides: &Overrides) -> Result<Suite, suit
     Ok(suite)
 }
 
+/// Refuses a workload that measures when messages are seen, unless the system and the generator can do that.
+pub(crate) fn check_seen(
+    workload: &Workload,
+    system: System,
+    share: Share,
+) -> Result<(), suite::SuiteError> {
+    let why = if !workload.measures_seen() {
+        return Ok(());
+    } else if !system.promises().has(Promise::Subscriptions) {
+        format!("{system} cannot show that")
+    } else if share != Share::WHOLE {
+        "a shard does not know when the messages of the others were due".to_owned()
+    } else {
+        return Ok(());
+    };
+    Err(suite::SuiteError::Override(format!(
+        "workload {} measures when messages are seen, and {why}",
+        workload.name
+    )))
+}
+
 /// Loads the cluster. When `interrupt` completes, the run ends early.
 ///
 /// # Errors
@@ -121,6 +143,7 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     if !workload.faults.is_empty() {
         return Err(JobError::Faults(workload.name));
     }
+    check_seen(&workload, job.system, job.share)?;
     let trace = Scenario::read_trace(&workload).map_err(JobError::Scenario)?;
     let mut scenario =
         Scenario::new(workload.clone(), suite.seed, trace).map_err(JobError::Scenario)?;
@@ -130,7 +153,8 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     let start_at = job.start_at.map(to_instant).transpose();
     let start_at = start_at.map_err(JobError::in_run(&id))?;
     let own = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
-    descriptors::check(own.count(), GENERATOR_RESERVE).map_err(JobError::in_run(&id))?;
+    descriptors::check(own.count() + workload.listeners(), GENERATOR_RESERVE)
+        .map_err(JobError::in_run(&id))?;
     let cluster = TargetCluster::identify(&job.targets, job.system).await;
     let cluster = cluster.map_err(JobError::in_run(&id))?;
     if let Some(note) = cluster.left_out(workload.targets, job.audited) {

@@ -10,6 +10,7 @@ use crate::driver::SetUpError;
 use crate::driver::telegraft::routes::RoutesError;
 use crate::driver::telegraft::target::TargetError;
 use crate::engine::LoadError;
+use crate::engine::listeners::ListenError;
 use crate::faults::FaultError;
 use crate::results::ResultsError;
 use crate::workload::trace::RecordError;
@@ -72,6 +73,10 @@ pub enum RunError {
     /// The users, rooms and sessions could not be created.
     #[error(transparent)]
     SetUp(#[from] SetUpError),
+    /// The listeners could not begin.
+    #[doc(hidden)]
+    #[error(transparent)]
+    Listen(#[from] ListenError),
     /// The generator failed.
     #[error(transparent)]
     Load(#[from] LoadError),

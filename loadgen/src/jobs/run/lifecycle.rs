@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -9,6 +10,7 @@ use super::summary::caveat;
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Scenario, Site};
 use crate::check::{audit, flushes};
 use crate::driver::Endpoint;
+use crate::engine::listeners::Listeners;
 use crate::engine::recorder::Window;
 use crate::faults::FaultError;
 use crate::faults::planned::{Steered, steer};
@@ -17,6 +19,9 @@ use crate::launch::Launcher;
 use crate::results::{ClusterRow, DelayBy, ResultsError};
 use crate::workload::body;
 use crate::workload::plan::Kind;
+
+/// How long the listeners may take for their last pages after an interruption.
+const LAST_PAGES: Duration = Duration::from_millis(200);
 
 /// The steps that not every run has.
 #[derive(Clone, Copy, Debug, Default)]
@@ -59,12 +64,19 @@ impl Run {
                 }
                 None => None,
             };
-            Ok::<_, RunError>((clients, flushes))
+            let listeners = match scenario.workload().listening {
+                Some(listening) => {
+                    let (world, driver) = (clients[0].world(), self.system.driver());
+                    Some(Listeners::start(listening, world, driver, site.endpoints).await?)
+                }
+                None => None,
+            };
+            Ok::<_, RunError>((clients, flushes, listeners))
         };
         let Some(prepared) = site.stop.unless_stopped(preparing).await else {
             return Ok(None);
         };
-        let (clients, flushes_per_write) = prepared?;
+        let (clients, flushes_per_write, listeners) = prepared?;
         let start = match steps.start_at {
             None => Instant::now() + LEAD,
             Some(at) if Instant::now() <= at => at,
@@ -99,6 +111,18 @@ impl Run {
         let (measured, steered) = tokio::join!(loading, steering);
         let (mut measured, steered) = (measured?, steered?);
         measured.flushes_per_write = flushes_per_write;
+        let first = &mut measured.clients[0];
+        if let Some(listeners) = listeners {
+            let limit = if site.stop.is_stopped() {
+                LAST_PAGES
+            } else {
+                self.drain
+            };
+            first.findings.merge(listeners.finish(limit).await);
+        }
+        if let Some(deliveries) = first.world().deliveries.get() {
+            measured.seen = deliveries.counts();
+        }
         if steps.audited {
             progress.stage("auditing");
         }

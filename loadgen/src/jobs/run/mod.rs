@@ -42,9 +42,10 @@ use crate::check::audit::{self, Expected, audit};
 use crate::driver::{Endpoint, Promise, Scene, SetUpError};
 use crate::engine::client::Client;
 use crate::engine::collect::{Collected, Collector, Tick};
+use crate::engine::deliveries::Deliveries;
 use crate::engine::findings::Findings;
 use crate::engine::ledger::Ledger;
-use crate::engine::recorder::{Timing, Window, Writes};
+use crate::engine::recorder::{Counts, Timing, Window, Writes};
 use crate::engine::world::Checks;
 use crate::engine::{Load, SECONDS_CAPACITY, Stop, Work, set_up};
 use crate::results::{DelayBy, EventRow, LogStorage, ReplicaMailbox, ResultDir, ResultsError};
@@ -104,6 +105,8 @@ pub struct Measured {
     pub clients: Vec<Client>,
     /// Counts and latencies.
     pub collected: Collected,
+    /// The deliveries to online members; empty if the workload does not measure them.
+    pub seen: Counts,
     /// When writes succeeded.
     pub writes: Writes,
     /// How punctual the generator was.
@@ -204,6 +207,7 @@ impl Run {
             connections: workload.connections(),
             consistency: workload.consistency,
             targets: workload.targets,
+            transport: workload.transport,
             prefill_bytes: workload.message_bytes.typical(),
             share: self.share,
             all_users: workload.is_closed(),
@@ -244,10 +248,15 @@ impl Run {
         record: Option<&Path>,
         mut look: impl FnMut(Tick, Option<u64>),
     ) -> Result<Measured, RunError> {
+        let (workload, window) = (scenario.workload(), self.window(start));
         for client in &mut clients {
             client.set_round_trip(self.client_rtt);
+            client.catches_up = workload.polling.is_some_and(|polling| polling.catch_up);
         }
-        let window = self.window(start);
+        if let Some(client) = clients.first().filter(|_| workload.measures_seen()) {
+            let deliveries = || Deliveries::new(workload, scenario.people(), window);
+            client.world().deliveries.get_or_init(deliveries);
+        }
         let until_start = start.saturating_duration_since(Instant::now());
         let began = SystemTime::now() + until_start + self.warmup;
         let threads = thread::available_parallelism().map_or(1, usize::from);
@@ -315,6 +324,7 @@ impl Run {
         let mut measured = Measured {
             clients: loaded.clients,
             collected,
+            seen: Counts::default(),
             writes: loaded.writes,
             timing: loaded.timing,
             window: window.until(site.stop),

@@ -18,7 +18,7 @@ use crate::results::{
     ArrivalModel, DelayBy, Operation, ReadConsistency, ResultDir, ResultsError, RunRow, Word as _,
     utc,
 };
-use crate::suite::Workload;
+use crate::workload::{SEEN, Workload};
 
 /// Everything that must be equal in trials of one configuration.
 #[derive(Serialize)]
@@ -64,6 +64,10 @@ pub(super) fn write(
             counts,
         )?;
     }
+    if scenario.workload().measures_seen() {
+        let length = measured.window.length();
+        log.write(SEEN, Duration::ZERO, length, &measured.seen.response)?;
+    }
     log.finish()?;
     results.append_intervals(&measured.collected.rows)?;
     let scraped = &measured.scraped;
@@ -95,8 +99,13 @@ impl RunFacts<'_> {
     fn all(&self) -> Vec<RunRow> {
         let total = &self.measured.collected.total;
         let kinds = self.scenario.kinds().iter();
+        let seen = self.scenario.workload().measures_seen().then(|| RunRow {
+            op: SEEN.into(),
+            ..self.row(Operation::All, &self.measured.seen)
+        });
         kinds
             .map(|kind| self.row(Operation::Kind(*kind), &total[kind.index()]))
+            .chain(seen)
             .chain([self.row(Operation::All, &all(total))])
             .collect()
     }
@@ -114,6 +123,7 @@ impl RunFacts<'_> {
             run.system.promises(),
             run.system.driver().election_timeout(),
         );
+        let speaks_http = run.system.driver().package().is_none();
         let timing = &measured.timing;
         let cluster = &run.cluster_conditions;
         let seconds = measured.window.length().as_secs_f64().max(1e-3);
@@ -172,6 +182,7 @@ impl RunFacts<'_> {
             election_min_ms: election.as_ref().map(|range| micros(*range.start()) / 1000),
             election_max_ms: election.as_ref().map(|range| micros(*range.end()) / 1000),
             attempt_limit_ms: Some(micros(ATTEMPT_LIMIT) / 1000),
+            transport: speaks_http.then_some(workload.transport.into()),
             ..counts.run_row(op, seconds)
         }
     }

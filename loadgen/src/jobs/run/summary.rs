@@ -25,6 +25,12 @@ pub(crate) fn summary(
         line.push_str(": ");
         line.push_str(&judgement.reason);
     }
+    let seen = &measured.seen;
+    if seen.ok > 0 {
+        let p50 = LatencyUs::at(&seen.response, 500, seen.missed());
+        let (p50, never) = (latency_text(p50), seen.unfinished);
+        line.push_str(&format!("; seen after {p50} (p50), {never} times never"));
+    }
     if let Some(ms) = failover_ms(measured, facts) {
         let text = format!(
             "; {:.2} s without a successful write after a fault",

@@ -10,6 +10,7 @@ use crate::engine::Stop;
 use crate::engine::recorder::{ByKind, Counts};
 use crate::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult};
 use crate::suite::{Arrival, Workload};
+use crate::workload::SEEN;
 use crate::workload::plan::Kind;
 
 /// The largest share of operations that may fail, if the workload sets no other. With more
@@ -186,6 +187,7 @@ pub fn judge(
         misses(
             workload,
             &measured.collected.total,
+            &measured.seen,
             measured.window.length(),
         )
     } else {
@@ -230,13 +232,19 @@ fn nothing_due(scenario: &Scenario, run: &Run) -> String {
 }
 
 /// Returns the goals of the workload's SLOs that the operations of a measured time miss.
-pub(crate) fn misses(workload: &Workload, total: &ByKind, length: Duration) -> Vec<Miss> {
+pub(crate) fn misses(
+    workload: &Workload,
+    total: &ByKind,
+    seen: &Counts,
+    length: Duration,
+) -> Vec<Miss> {
     let seconds = length.as_secs_f64().max(1e-3);
     let mut misses = Vec::new();
     for (operation, slo) in &workload.slo {
         let kind = Kind::ALL.into_iter().find(|kind| kind.name() == operation);
         let counts = match kind {
             Some(kind) => total[kind.index()].clone(),
+            None if operation == SEEN => seen.clone(),
             None => all(total),
         };
         let at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());

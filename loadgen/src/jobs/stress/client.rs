@@ -27,6 +27,7 @@ use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
 use crate::driver::{Failed, Limits, Promise, Tries, Trouble};
 use crate::engine::client::Outcome;
 use crate::engine::recorder::Times;
+use crate::workload::Transport;
 use crate::workload::body::{self, MIN_BYTES, MessageId};
 use crate::workload::draw::Draws;
 use crate::workload::plan::Kind;
@@ -124,7 +125,8 @@ pub(super) struct StressClient {
 }
 
 impl StressClient {
-    /// Creates a client. `nth` is its number among the clients with the same `routes`.
+    /// Creates a client. `nth` is its number among the clients with the same `routes`. Every second client uses a
+    /// WebSocket, if the system has them.
     pub(super) fn new(
         world: Arc<StressWorld>,
         number: u32,
@@ -134,10 +136,14 @@ impl StressClient {
         session: Option<Keys>,
     ) -> Self {
         let process = world.journal.process();
+        let mut caller = Caller::new(connections, routes, nth);
+        if number % 2 == 1 && world.promises.has(Promise::Socket) {
+            caller.transport = Transport::WebSocket;
+        }
         StressClient {
             draws: Draws::new(world.seed, STREAM, u64::from(number)),
             process,
-            caller: Caller::new(connections, routes, nth),
+            caller,
             world,
             number,
             nth,
@@ -298,9 +304,11 @@ impl StressClient {
             }
         };
         self.done(Kind::Send, &op, &completion, began, &tries);
-        let Completion::Sent { .. } = completion else {
+        let (Completion::Sent { seq, .. }, Op::Send { id, .. }) = (completion, &op) else {
             return false;
         };
+        // The check of the history finds two acknowledgements with one seq.
+        room.note(seq, id);
         if let (Some(sequence), Some(Ok(answer)), Some(_)) = (sequence, answer, nth) {
             // Keep the first one until it is repeated, so that it is old by then.
             self.acknowledged.get_or_insert(Acknowledged {

@@ -152,6 +152,9 @@ pub enum RunFailure {
         /// The log index.
         index: u64,
     },
+    /// A listener did not get the last messages of its room from the healed cluster.
+    #[error("a listener did not reach the end of its room within {} s", .0.as_secs())]
+    ListenersBehind(Duration),
     /// Clients did not end after the load.
     #[error("clients did not end")]
     ClientsHang,

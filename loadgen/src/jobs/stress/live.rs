@@ -21,6 +21,8 @@ pub(super) struct LiveState {
     pub(super) below_window: AtomicU64,
     /// The number of reads that were refused because their messages were dropped.
     pub(super) dropped: AtomicU64,
+    /// The number of messages that subscriptions have delivered.
+    pub(super) delivered: AtomicU64,
     /// The number of retries.
     pub(super) retries: AtomicU64,
     /// The number of large messages that clients still have to send, so that a replica notices its full

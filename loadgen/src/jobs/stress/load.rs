@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout};
 use super::client::StressClient;
 use super::files::RunFiles;
 use super::journal::Journal;
+use super::listener::Listener;
 use super::live::LiveState;
 use super::monitor::{count_checkpoints, watch};
 use super::nemesis::{Nemesis, NemesisState};
@@ -21,7 +22,7 @@ use super::settle::{Readers, settled};
 use super::world::{Room, StressWorld, set_up};
 use super::{RunFailure, StressError, verdict};
 use crate::driver::Promise;
-use crate::driver::telegraft::call::Keys;
+use crate::driver::telegraft::call::{Caller, Keys};
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::inspector::Inspector;
 use crate::driver::telegraft::routes::{Routes, RoutesError};
@@ -35,6 +36,11 @@ use crate::suite::Targets;
 
 /// How long clients may take to end after the load: a little longer than the longest operation.
 const LAST_OPERATIONS: Duration = Duration::from_secs(15);
+
+/// How long the listeners may take to reach the end of their rooms once the cluster has healed.
+const LAST_PAGES: Duration = Duration::from_secs(30);
+/// The number of clients for each listener.
+const CLIENTS_PER_LISTENER: usize = 4;
 
 /// The outcome of the load.
 pub(super) struct StressOutput {
@@ -149,6 +155,7 @@ impl Running<'_> {
         };
         let (ballast, filler) = people.ballast;
         let world = Arc::new(StressWorld {
+            drops_messages: plan.retain_messages.is_some(),
             promises,
             nonce: files.nonce.clone(),
             seed: plan.seed,
@@ -162,6 +169,8 @@ impl Running<'_> {
             until: window.to,
         });
         let mut clients = start_clients(&world, &connections, &urls, &people.sessions)?;
+        let no_more_messages = Stop::default();
+        let listeners = start_listeners(&world, &readers, job.clients, &no_more_messages);
         progress.stage(&format!(
             "{} clients, {} faults",
             job.clients,
@@ -223,7 +232,15 @@ impl Running<'_> {
         let generator_cpu_s = own_cpu_s() - cpu_before;
         let mut heal = None;
         if !stop.is_stopped() {
-            let reading = self.read_everything(recovery, &inspector, &readers, &mut heal);
+            let reading = async {
+                self.read_everything(recovery, &inspector, &readers, &mut heal)
+                    .await?;
+                no_more_messages.stop();
+                let ended = timeout(LAST_PAGES, listeners.join_all()).await;
+                ended
+                    .map(drop)
+                    .map_err(|_| RunFailure::ListenersBehind(LAST_PAGES))
+            };
             if let Some(Err(failure)) = stop.unless_stopped(reading).await {
                 failures.push(failure.to_string());
             }
@@ -323,6 +340,27 @@ fn start_clients(
         clients.spawn(client.run());
     }
     Ok(clients)
+}
+
+/// Starts the listeners, if the system has subscriptions. After `end`, each runs until it has the last message of its room.
+fn start_listeners(
+    world: &Arc<StressWorld>,
+    readers: &Readers,
+    clients: usize,
+    end: &Stop,
+) -> JoinSet<()> {
+    let mut listeners = JoinSet::new();
+    if world.promises.has(Promise::Subscriptions) {
+        for number in 0..clients.div_ceil(CLIENTS_PER_LISTENER) {
+            let caller = Caller::new(
+                readers.connections.clone(),
+                Arc::clone(&readers.routes),
+                number,
+            );
+            listeners.spawn(Listener::new(Arc::clone(world), number, caller, end.clone()).run());
+        }
+    }
+    listeners
 }
 
 /// Returns the processor time of this process, in seconds.

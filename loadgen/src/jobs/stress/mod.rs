@@ -6,6 +6,7 @@
 //! | `plan.rs`, `config.rs` | the plan of a run, and its `suite.toml` |
 //! | `lifecycle.rs`, `load.rs`, `files.rs` | a run from its start to its verdict |
 //! | `world.rs`, `client.rs`, `pages.rs` | the clients, and how their answers enter the history |
+//! | `listener.rs` | subscriptions that move between the replicas |
 //! | `nemesis.rs`, `tally.rs` | carrying out the faults, and counting those that had an effect |
 //! | `monitor.rs` | polling the replicas for the leader and for their digests |
 //! | `journal.rs` | writing the history |
@@ -21,6 +22,7 @@ mod error;
 mod files;
 mod journal;
 mod lifecycle;
+mod listener;
 mod live;
 mod load;
 mod monitor;

@@ -44,6 +44,10 @@ pub(super) fn text(
         lines.push(field("First seen", &text));
     }
     history(&verdict.check, plan, &mut lines);
+    if plan.has(Promise::Subscriptions) {
+        let text = format!("{} messages delivered by subscriptions", verdict.delivered);
+        lines.push(field("Listeners", &text));
+    }
     if plan.has(Promise::Once) {
         let text = format!(
             "{}; {} writes below their session's window, refused as they must be",

@@ -158,6 +158,9 @@ pub struct StressVerdict {
     /// The number of checkpoints that replicas received because they lacked dropped entries.
     #[serde(default)]
     pub checkpoints_received: u64,
+    /// The number of messages that subscriptions delivered to the listeners.
+    #[serde(default)]
+    pub delivered: u64,
     /// The result of checking the history: violations, counts, staleness, the longest outage, digests.
     pub check: telegraft_history::Verdict,
 }
@@ -249,6 +252,7 @@ impl Facts<'_> {
             refused_below_window: self.live.below_window.load(Ordering::Relaxed),
             refused_as_dropped: self.live.dropped.load(Ordering::Relaxed),
             checkpoints_received: self.checkpoints_received,
+            delivered: self.live.delivered.load(Ordering::Relaxed),
             check,
         }
     }

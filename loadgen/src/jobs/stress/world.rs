@@ -1,7 +1,8 @@
 //! Creates the users and rooms of a run, and has the state that all clients share.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -20,6 +21,8 @@ use crate::suite::Targets;
 
 /// The number of users for each room, without the one who fills disks.
 const USERS_PER_ROOM: usize = 2;
+/// The messages of a room whose ids are remembered: those of about half a minute.
+const REMEMBERED: usize = 1024;
 /// The time limit of a set-up operation. It is long, because no fault has begun yet.
 const SET_UP: Duration = Duration::from_secs(20);
 
@@ -29,6 +32,8 @@ pub(super) struct Room {
     pub(super) id: u64,
     /// The highest `seq` that any client has read or that was acknowledged to it.
     pub(super) known: AtomicU64,
+    /// The ids of the newest messages by seq, as acknowledgements and subscriptions had them.
+    newest: Mutex<BTreeMap<u64, String>>,
 }
 
 /// A user, and the indexes of its rooms.
@@ -42,6 +47,8 @@ pub(super) struct User {
 #[derive(Debug)]
 pub(super) struct StressWorld {
     pub(super) promises: Promises,
+    /// Whether the cluster keeps only some messages.
+    pub(super) drops_messages: bool,
     pub(super) nonce: String,
     pub(super) seed: u64,
     pub(super) rooms: Vec<Room>,
@@ -73,7 +80,19 @@ impl Room {
         Room {
             id,
             known: AtomicU64::new(0),
+            newest: Mutex::default(),
         }
+    }
+
+    /// Notes which message has `seq`. Returns the id of another one, if that had it before.
+    pub(super) fn note(&self, seq: u64, id: &str) -> Option<String> {
+        let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let first = newest.entry(seq).or_insert_with(|| id.to_owned());
+        let other = (first != id).then(|| first.clone());
+        if newest.len() > REMEMBERED {
+            newest.pop_first();
+        }
+        other
     }
 
     /// Notes that a client knows the message `seq`.

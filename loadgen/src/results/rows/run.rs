@@ -10,7 +10,7 @@ use crate::results::keywords::{
     ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
 };
 use crate::results::table::{BadValue, Row, finite, plain_name};
-use crate::workload::Targets;
+use crate::workload::{Targets, Transport};
 
 /// One row of `runs.csv`: one operation of a run, or all its operations together.
 ///
@@ -153,6 +153,8 @@ pub struct RunRow {
     pub election_max_ms: Option<u64>,
     /// How long a client waited for an answer before it tried again.
     pub attempt_limit_ms: Option<u64>,
+    /// How sends and reads reached the replicas; none for other protocols, and for stress runs. Older results used HTTP.
+    pub transport: Option<OrOther<Transport>>,
 }
 
 impl RunRow {

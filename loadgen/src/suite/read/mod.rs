@@ -17,16 +17,18 @@ use crate::workload::trace::DEFAULT_SEND_BYTES;
 use crate::workload::{Arrival, Operations, Population, Sizes, Workload};
 
 /// The top-level keys of a workload's file.
-pub(super) const KEYS: [&str; 11] = [
+pub(super) const KEYS: [&str; 13] = [
     "description",
     "consistency",
     "targets",
+    "transport",
     "message_bytes",
     "max_errors",
     "arrival",
     "population",
     "operations",
     "polling",
+    "listening",
     "slo",
     "faults",
 ];
@@ -74,6 +76,9 @@ pub(super) fn workload(
         description: description.unwrap_or_default().to_owned(),
         consistency: consistency.unwrap_or_default(),
         targets: targets.unwrap_or_default(),
+        transport: table
+            .read("transport", |item| item.name("transport"))?
+            .unwrap_or_default(),
         message_bytes: message_bytes(table, &arrival)?,
         max_errors: table
             .read("max_errors", Item::share)?
@@ -82,12 +87,18 @@ pub(super) fn workload(
         polling: table.read("polling", |item| {
             operations::polling(item, &arrival, &population)
         })?,
+        listening: table.read("listening", |item| operations::listening(item, &population))?,
         arrival,
         selection,
         operations,
         slo: BTreeMap::new(),
         faults,
     };
+    if workload.measures_seen() && workload.operations.send.is_none() {
+        let why = "nobody sends a message that could be seen: add [operations.send]";
+        let item = table.get("listening").or_else(|| table.get("polling"));
+        return Err(item.expect("one of them asks for it").invalid(why));
+    }
     if let Some(item) = table.get("slo") {
         workload.slo = slo::slo(&item, &workload)?;
     }
@@ -96,7 +107,7 @@ pub(super) fn workload(
 
 /// Refuses the tables that a trace takes from its recording.
 fn refuse_recorded_tables(table: &Table<'_>) -> Result<(), Invalid> {
-    for key in ["population", "operations", "polling"] {
+    for key in ["population", "operations", "polling", "listening"] {
         if let Some(item) = table.get(key) {
             return Err(item.invalid(format!(
                 "a trace has no [{key}]: who did what, and when, is in the recording"

@@ -1,11 +1,15 @@
-//! `[operations]` and `[polling]`: what clients do.
+//! `[operations]`, `[polling]` and `[listening]`: what clients do.
 
 use telegraft_cluster::http::MAX_LIMIT;
 
 use crate::suite::document::{Invalid, Item, Table};
-use crate::workload::bounds::{MAX_DURATION, MAX_RATE, MAX_SEQUENCE, MAX_WEIGHT, MIN_DURATION};
+use crate::workload::bounds::{
+    CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEQUENCE, MAX_WEIGHT, MIN_DURATION,
+};
 use crate::workload::plan::Kind;
-use crate::workload::{Arrival, Inbox, Operations, Polling, Population, Read, ReadPage, Weight};
+use crate::workload::{
+    Arrival, Inbox, Listening, Operations, Polling, Population, Read, ReadPage, Weight,
+};
 
 /// The default number of messages in an answer.
 const DEFAULT_LIMIT: usize = 50;
@@ -111,7 +115,7 @@ pub(super) fn polling(
     population: &Population,
 ) -> Result<Polling, Invalid> {
     let table = item.table("a table, as [polling] with every = \"5s\"")?;
-    table.only(&["every", "users", "limit"])?;
+    table.only(&["every", "users", "limit", "catch_up", "seen"])?;
     if !matches!(arrival, Arrival::Open { .. }) {
         return Err(table.invalid(
             "polling needs model = \"open\" in [arrival]: a closed loop has no set times (for \
@@ -125,6 +129,8 @@ pub(super) fn polling(
             item.count(1..=population.users, ": there are no more users")
         })?,
         limit: table.read("limit", limit)?.unwrap_or(DEFAULT_LIMIT),
+        catch_up: table.read("catch_up", Item::flag)?.unwrap_or(false),
+        seen: table.read("seen", Item::flag)?.unwrap_or(false),
     };
     let rate = polling.rate(population);
     if rate > MAX_RATE {
@@ -133,4 +139,30 @@ pub(super) fn polling(
         )));
     }
     Ok(polling)
+}
+
+pub(super) fn listening(item: &Item<'_>, population: &Population) -> Result<Listening, Invalid> {
+    let table = item.table("a table, as [listening] with on = \"followers\"")?;
+    table.only(&["users", "on", "slow"])?;
+    let users = table.read("users", |item| {
+        item.count(1..=population.users, ": there are no more users")
+    })?;
+    let listening = Listening {
+        users: users.unwrap_or(population.users),
+        on: table
+            .read("on", |item| item.name("on"))?
+            .unwrap_or_default(),
+        slow: table.read("slow", Item::share)?.unwrap_or(0.0),
+    };
+    if listening.users > *CONNECTIONS.end() {
+        return Err(table.invalid(format!(
+            "{} users would listen, each on a socket of its own: set `users` to {} at most",
+            listening.users,
+            CONNECTIONS.end()
+        )));
+    }
+    if listening.readers() == 0 {
+        return Err(table.invalid("no listener would read: take a lower share for `slow`"));
+    }
+    Ok(listening)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::suite::document::{Invalid, Item};
 use crate::workload::bounds::{MAX_DURATION, MAX_RATE, MIN_RATE};
 use crate::workload::plan::Kind;
-use crate::workload::{Arrival, Slo, Workload};
+use crate::workload::{Arrival, SEEN, Slo, Workload};
 
 /// The name of all operations together.
 const ALL: &str = "all";
@@ -19,14 +19,18 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
     let table = item.table(FORM)?;
     let mut known = vec![ALL];
     known.extend(Kind::ALL.map(Kind::name));
-    table.only(&known)?;
-    let done: Vec<&str> = match workload.arrival {
+    table.only(&[known.as_slice(), &[SEEN]].concat())?;
+    let mut done: Vec<&str> = match workload.arrival {
         // The recording is read later, so any operation may be in it.
         Arrival::Trace { .. } => known,
         _ => workload.kinds().into_iter().map(Kind::name).collect(),
     };
+    done.extend(workload.measures_seen().then_some(SEEN));
     let mut slos = BTreeMap::new();
     for (name, item) in table.items() {
+        if name == SEEN && !workload.measures_seen() {
+            return Err(item.invalid("[slo.seen] needs [listening], or seen = true in [polling]"));
+        }
         if name != ALL && !done.contains(&name) {
             return Err(item.invalid(format!(
                 "[slo.{name}] asks for what this workload does not do: it does {}",

@@ -28,6 +28,8 @@ fn population(users: usize, rooms: usize, each: usize, sizes: Popularity) -> Pop
 
 fn workload() -> Workload {
     Workload {
+        transport: Default::default(),
+        listening: None,
         name: "planned".to_owned(),
         description: String::new(),
         consistency: telegraft_cluster::http::Consistency::Linearizable,
@@ -86,6 +88,8 @@ fn timeline(workload: &Workload, spacing: Spacing, stages: &[Stage], seconds: u6
 fn busy() -> Timeline {
     let mut workload = workload();
     workload.polling = Some(Polling {
+        catch_up: false,
+        seen: false,
         every: Duration::from_millis(100),
         users: Some(10),
         limit: 7,
@@ -208,6 +212,8 @@ fn online_users_poll_at_the_same_interval_but_different_times() {
     let every = Duration::from_millis(250);
     let mut workload = workload();
     workload.polling = Some(Polling {
+        catch_up: false,
+        seen: false,
         every,
         users: Some(9),
         limit: 7,

@@ -189,6 +189,8 @@ pub async fn start_null() -> String {
 /// Returns a small closed-loop workload that sends messages, reads rooms and reads inboxes.
 pub fn workload(clients: usize) -> Workload {
     Workload {
+        transport: Default::default(),
+        listening: None,
         name: "small".to_owned(),
         description: String::new(),
         consistency: Consistency::Linearizable,
@@ -271,6 +273,7 @@ pub fn client(urls: &[&str], workload: &Workload, set: impl FnOnce(&mut Caller))
 pub async fn set_up_clients(scenario: &Scenario, url: &str) -> Vec<Client> {
     let workload = scenario.workload();
     let scene = Scene {
+        transport: Default::default(),
         nonce: NONCE.to_owned(),
         people: Arc::clone(scenario.people()),
         connections: workload.connections(),

@@ -1,0 +1,91 @@
+//! The time from a send until the online members of its room have the message.
+
+use telegraft_loadgen::results::LatencyUs;
+
+use crate::groups::group::Group;
+use crate::input::op::{SEND, seen};
+use crate::input::run::sum;
+use crate::number::sig3;
+use crate::report::cells::{self, ms};
+use crate::report::context::Context;
+use crate::report::lists::listed;
+use crate::report::table::{Cell, Column, Table};
+
+const CAPTION: &str = "\
+From the moment when a send was due until a member of its room has the message, by polling or by a subscription. Each \
+message counts once for each online member, over all valid trials together. *Never*: deliveries that had not happened at the \
+end of the run; they count as slower than all others. *Send*: the response time of the sends themselves.";
+
+const COLUMNS: [Column; 10] = [
+    Column::text("workload", "workload"),
+    Column::text("system", "system"),
+    Column::number("seen_p50_ms", "p50", "ms"),
+    Column::number("seen_p99_ms", "p99", "ms"),
+    Column::number("seen_max_ms", "max", "ms"),
+    Column::number("send_p50_ms", "send p50", "ms"),
+    Column::number("deliveries", "deliveries", ""),
+    Column::number("never", "never", ""),
+    Column::number("cluster_cpu_cores", "cluster CPU", "cores"),
+    Column::text("trials", "trials"),
+];
+
+/// The most configurations in the answer.
+const MAX_NAMED: usize = 6;
+
+fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let has_seen = |group: &&Group<'_>| group.runs.iter().any(|run| run.row(&seen()).is_some());
+    context.groups.iter().filter(has_seen).collect()
+}
+
+/// Names the median of each configuration.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let groups = measured(context);
+    let median = |group: &&Group<'_>| {
+        let workload = &group.any().workload;
+        let is_alone = groups
+            .iter()
+            .filter(|it| it.any().workload == *workload)
+            .count()
+            == 1;
+        let name = if is_alone {
+            workload.clone()
+        } else {
+            format!("{workload}, {}", group.system())
+        };
+        match group.latencies(&seen(), "")?.at(500) {
+            LatencyUs::Known(us) => Some(format!("{} ms ({name})", sig3(ms(us)))),
+            LatencyUs::BeyondTimeout => Some(format!("more than the run took ({name})")),
+            LatencyUs::None => None,
+        }
+    };
+    let medians: Vec<String> = groups.iter().filter_map(median).take(MAX_NAMED).collect();
+    let text = format!(
+        "From sent until seen, the median is {}.",
+        listed(&medians, "and")
+    );
+    (!medians.is_empty()).then_some(text)
+}
+
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let groups = measured(context);
+    let mut table = context.table("delivery", CAPTION, &groups, &COLUMNS);
+    let op = seen();
+    for group in groups {
+        let (times, sends) = (group.latencies(&op, ""), group.latencies(SEND, ""));
+        let rows = || group.valid().filter_map(|run| run.row(&op));
+        table.row(vec![
+            Cell::text(&group.any().workload),
+            cells::system(group),
+            cells::pooled(times.as_deref(), 500),
+            cells::pooled(times.as_deref(), 990),
+            cells::pooled(times.as_deref(), 1000),
+            cells::pooled(sends.as_deref(), 500),
+            Cell::count(sum(rows().map(|row| row.ok))),
+            Cell::count(sum(rows().map(|row| row.unfinished))),
+            cells::mean(&group.per_trial(|run| Some(run.any().cluster_cpu_cores))),
+            cells::trials(group),
+        ]);
+    }
+    table.notes = context.left_out();
+    table
+}
