@@ -50,7 +50,7 @@ pub enum InterfaceError {
     )]
     Replica {
         /// Which one, and what it does.
-        mistake: Mistake,
+        mistake: Box<Mistake>,
         /// The end of its log.
         output: String,
         /// The directory of the cluster.
@@ -155,7 +155,7 @@ pub(crate) async fn check(
     let mistake = cluster::ended(&*launcher).unwrap_or(mistake);
     Err(InterfaceError::Replica {
         output: launcher.last_log_lines(mistake.replica),
-        mistake,
+        mistake: Box::new(mistake),
         kept: directory.keep(),
     })
 }

@@ -159,13 +159,15 @@ struct Call {
 /// A socket that the first client to need it opens.
 #[derive(Debug, Default)]
 struct Slot {
+    /// The replica's address.
+    address: String,
     calls: OnceCell<mpsc::Sender<Call>>,
     next_id: AtomicU64,
 }
 
-/// The sockets of a thread, by the addresses of their replicas. Clones share them. A socket closes with the last clone.
+/// The sockets of a thread. Clones share them. A socket closes with the last clone.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Sockets(Arc<Mutex<Vec<(String, Arc<Slot>)>>>);
+pub(super) struct Sockets(Arc<Mutex<Vec<Arc<Slot>>>>);
 
 impl Sockets {
     /// Sends a request, and waits for its answer. If this future is dropped, the request may still take effect.
@@ -192,12 +194,15 @@ impl Sockets {
     /// Returns the slot of a replica; a new one if its socket has ended.
     fn slot(&self, address: &str) -> Arc<Slot> {
         let mut slots = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        slots.retain(|(_, slot)| !slot.calls.get().is_some_and(mpsc::Sender::is_closed));
-        if let Some((_, slot)) = slots.iter().find(|(to, _)| to == address) {
+        slots.retain(|slot| !slot.calls.get().is_some_and(mpsc::Sender::is_closed));
+        if let Some(slot) = slots.iter().find(|slot| slot.address == address) {
             return Arc::clone(slot);
         }
-        let slot = Arc::<Slot>::default();
-        slots.push((address.to_owned(), Arc::clone(&slot)));
+        let slot = Arc::new(Slot {
+            address: address.to_owned(),
+            ..Slot::default()
+        });
+        slots.push(Arc::clone(&slot));
         slot
     }
 }
