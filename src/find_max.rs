@@ -95,7 +95,7 @@ pub(crate) struct Args {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Search")]
 struct SearchArgs {
-    /// Longest response time for 99 % of each operation, such as 20ms.
+    /// Longest response time for 99 % of each operation except seen, such as 20ms.
     ///
     /// Needed if the workload has no SLO.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]

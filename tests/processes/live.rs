@@ -84,11 +84,20 @@ async fn pollers_fall_behind_unless_they_catch_up() {
         assert_eq!(seen.ok + seen.unfinished, 5 * 20, "{seen:?}");
         let has_median = matches!(seen.response_p50_us, LatencyUs::Known(_));
         assert_eq!(has_median, catch_up, "{seen:?}");
+        assert!(
+            catch_up || ended.stdout.contains("did not arrive"),
+            "{ended:?}"
+        );
     }
 }
 
 #[tokio::test]
-async fn a_single_replica_has_no_followers_to_listen_at() {
+async fn runs_in_which_nothing_could_be_seen_are_refused() {
+    let workload = format!("{ROOM}polling = {{ every = \"2s\", seen = true }}");
+    let (_dir, ended) = bench(&workload, "--duration 2s").await;
+    ended
+        .exits_with(2)
+        .says(&["--duration of more than 2500ms"]);
     let workload = format!("{ROOM}listening.on = \"followers\"");
     let (_dir, ended) = bench(&workload, "--replicas 1").await;
     ended.exits_with(2).says(&["one replica has none"]);

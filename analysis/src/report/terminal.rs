@@ -9,7 +9,7 @@ use super::table::{MARK, Table};
 use super::text::{Text, one_line};
 
 /// The tables for the terminal.
-const SHOWN: [&str; 19] = [
+const SHOWN: [&str; 20] = [
     "directories",
     "shards",
     "stress-runs",
@@ -19,6 +19,7 @@ const SHOWN: [&str; 19] = [
     "stress-violations",
     "throughput",
     "latency",
+    "delivery",
     "not-counted",
     "open-loop",
     "replicas",

@@ -4,7 +4,7 @@ use super::cells::{has_many_invalid, warning};
 use super::context::Context;
 use super::design::turns;
 use super::lists::{distinct, listed};
-use super::results::slos;
+use super::results::{delivery, slos};
 use super::text::Text;
 use crate::groups::group::Group;
 use crate::groups::pairing::{Pairs, pairs};
@@ -69,6 +69,7 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     }
     found.extend(runs.iter().filter_map(apart));
     found.extend(no_fail_over(runs));
+    found.extend(delivery::missed(context));
     let judged = slos::judged(context);
     let missed = judged.iter().filter(|it| !it.misses.is_empty()).count();
     if missed > 0 {

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -11,9 +10,6 @@ use crate::workload::Workload;
 use crate::workload::body::MessageId;
 use crate::workload::plan::People;
 
-/// How long a message may take until a poll can find it. Messages that are due later than this before the last polls do
-/// not count, because nobody would ask for them any more.
-const UNTIL_READABLE: Duration = Duration::from_millis(500);
 /// The most messages that wait for a member; about 200 MB. Further ones count as never seen.
 const MAX_OPEN: usize = 4_000_000;
 
@@ -49,12 +45,7 @@ impl Deliveries {
     pub(crate) fn new(workload: &Workload, people: &People, mut window: Window) -> Self {
         let polling = workload.polling.filter(|polling| polling.seen);
         let pollers = polling.map_or(0, |polling| polling.online(&workload.population));
-        if let Some(polling) = polling {
-            let length = window
-                .length()
-                .saturating_sub(polling.every + UNTIL_READABLE);
-            window.to = window.from + length;
-        }
+        window.to = window.from + window.length().saturating_sub(workload.unpolled());
         let listeners = workload.listening.map_or(0, |it| it.readers());
         let mut online = vec![0; people.rooms()];
         for user in (0..).take(pollers).chain((0..).take(listeners)) {
@@ -144,6 +135,8 @@ impl Deliveries {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     #[tokio::test(start_paused = true)]

@@ -316,6 +316,9 @@ impl Product<'_> {
                 workload.name
             )));
         }
+        if let Some(why) = workload.too_short_for_seen(self.suite.duration) {
+            return Err(SuiteError::Override(why));
+        }
         Ok(Configuration {
             name: configuration_name(system, replicas, &workload.name, self.part) + suffix,
             system,

@@ -77,6 +77,26 @@ impl Workload {
         self.listening.is_some() || self.polling.is_some_and(|polling| polling.seen)
     }
 
+    /// Returns the time at the end of a run whose messages do not count in `seen`, because no poll would ask for them.
+    pub(crate) fn unpolled(&self) -> Duration {
+        /// How long a message may take until a poll can find it.
+        const UNTIL_READABLE: Duration = Duration::from_millis(500);
+        let polling = self.polling.filter(|polling| polling.seen);
+        polling.map_or(Duration::ZERO, |polling| polling.every + UNTIL_READABLE)
+    }
+
+    /// Says why a run of this length would measure no `seen`, if that is so.
+    pub(crate) fn too_short_for_seen(&self, duration: Duration) -> Option<String> {
+        let unpolled = self.unpolled();
+        (!unpolled.is_zero() && duration <= unpolled).then(|| {
+            format!(
+                "workload {} needs a --duration of more than {}: the messages after the last polls cannot be seen",
+                self.name,
+                super::units::duration_text(unpolled)
+            )
+        })
+    }
+
     /// Returns a copy without the parts that do not change the load: the description, and the path of
     /// the recording, which differs from machine to machine.
     pub fn essence(&self) -> Workload {

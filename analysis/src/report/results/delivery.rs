@@ -5,11 +5,12 @@ use telegraft_loadgen::results::LatencyUs;
 use crate::groups::group::Group;
 use crate::input::op::{SEND, seen};
 use crate::input::run::sum;
-use crate::number::sig3;
+use crate::number::{count, sig3};
 use crate::report::cells::{self, ms};
 use crate::report::context::Context;
 use crate::report::lists::listed;
 use crate::report::table::{Cell, Column, Table};
+use crate::report::text::Text;
 
 const CAPTION: &str = "\
 From the moment when a send was due until a member of its room has the message, by polling or by a subscription. Each \
@@ -52,11 +53,16 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         } else {
             format!("{workload}, {}", group.system())
         };
-        match group.latencies(&seen(), "")?.at(500) {
-            LatencyUs::Known(us) => Some(format!("{} ms ({name})", sig3(ms(us)))),
-            LatencyUs::BeyondTimeout => Some(format!("more than the run took ({name})")),
+        let times = group.latencies(&seen(), "")?;
+        let at = |per_mille| match times.at(per_mille) {
+            LatencyUs::Known(us) => Some(format!("{} ms", sig3(ms(us)))),
+            LatencyUs::BeyondTimeout => Some("longer than the run".to_owned()),
             LatencyUs::None => None,
-        }
+        };
+        Some(match groups.len() {
+            1 => format!("{}, and the 99th percentile is {}", at(500)?, at(990)?),
+            _ => format!("{} ({name})", at(500)?),
+        })
     };
     let medians: Vec<String> = groups.iter().filter_map(median).take(MAX_NAMED).collect();
     let text = format!(
@@ -64,6 +70,20 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         listed(&medians, "and")
     );
     (!medians.is_empty()).then_some(text)
+}
+
+/// Warns if online members never got some messages.
+pub(crate) fn missed(context: &Context<'_>) -> Option<Text> {
+    let op = seen();
+    let rows = || context.data.runs.iter().filter_map(|run| run.row(&op));
+    let never = sum(rows().map(|row| row.unfinished));
+    (never > 0).then(|| {
+        cells::warning(format!(
+            "{} of {} deliveries did not arrive in their run. Pollers that fall behind need catch_up = true.",
+            count(never),
+            count(sum([never, sum(rows().map(|row| row.ok))].into_iter()))
+        ))
+    })
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {

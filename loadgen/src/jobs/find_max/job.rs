@@ -127,7 +127,7 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     overrides.rate = Some(start_per_s);
     let mut suite = single_run_suite(&job.workload, &overrides)?;
     suite.systems = vec![job.system];
-    check_seen(&own, job.system, Share::WHOLE)?;
+    check_seen(&own, job.system, Share::WHOLE, suite.duration)?;
     if let Some(file) = job.system.file() {
         suite.replicas = vec![job.replicas];
         if let Some(promise) = job.system.promises().missing_for(&own) {

@@ -104,7 +104,11 @@ pub(crate) fn check_seen(
     workload: &Workload,
     system: System,
     share: Share,
+    duration: Duration,
 ) -> Result<(), suite::SuiteError> {
+    if let Some(why) = workload.too_short_for_seen(duration) {
+        return Err(suite::SuiteError::Override(why));
+    }
     let why = if !workload.measures_seen() {
         return Ok(());
     } else if !system.promises().has(Promise::Subscriptions) {
@@ -143,7 +147,7 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     if !workload.faults.is_empty() {
         return Err(JobError::Faults(workload.name));
     }
-    check_seen(&workload, job.system, job.share)?;
+    check_seen(&workload, job.system, job.share, suite.duration)?;
     let trace = Scenario::read_trace(&workload).map_err(JobError::Scenario)?;
     let mut scenario =
         Scenario::new(workload.clone(), suite.seed, trace).map_err(JobError::Scenario)?;

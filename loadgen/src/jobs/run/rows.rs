@@ -99,8 +99,15 @@ impl RunFacts<'_> {
     fn all(&self) -> Vec<RunRow> {
         let total = &self.measured.collected.total;
         let kinds = self.scenario.kinds().iter();
-        let seen = self.scenario.workload().measures_seen().then(|| RunRow {
+        let workload = self.scenario.workload();
+        let counted = self
+            .measured
+            .window
+            .length()
+            .saturating_sub(workload.unpolled());
+        let seen = workload.measures_seen().then(|| RunRow {
             op: SEEN.into(),
+            ok_per_s: self.measured.seen.ok as f64 / counted.as_secs_f64().max(1e-3),
             ..self.row(Operation::All, &self.measured.seen)
         });
         kinds

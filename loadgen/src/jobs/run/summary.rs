@@ -26,10 +26,13 @@ pub(crate) fn summary(
         line.push_str(&judgement.reason);
     }
     let seen = &measured.seen;
-    if seen.ok > 0 {
-        let p50 = LatencyUs::at(&seen.response, 500, seen.missed());
-        let (p50, never) = (latency_text(p50), seen.unfinished);
-        line.push_str(&format!("; seen after {p50} (p50), {never} times never"));
+    if seen.ok + seen.unfinished > 0 {
+        let at = |per_mille| LatencyUs::at(&seen.response, per_mille, seen.missed());
+        let [p50, p99] = [500, 990].map(at).map(latency_text);
+        line.push_str(&format!(
+            "; seen: p50 {p50}, p99 {p99}, {} missed",
+            seen.unfinished
+        ));
     }
     if let Some(ms) = failover_ms(measured, facts) {
         let text = format!(

@@ -37,7 +37,13 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
                 done.join(", ")
             )));
         }
-        slos.insert(name.to_owned(), goals(&item)?);
+        let goals = goals(&item)?;
+        if name == SEEN && goals.ok_per_s.is_some() {
+            let why =
+                "[slo.seen] has no ok_per_s, because deliveries follow the sends: use `failed`";
+            return Err(item.invalid(why));
+        }
+        slos.insert(name.to_owned(), goals);
     }
     if slos.is_empty() {
         return Err(item.invalid(format!("[slo] is empty: it takes {FORM}")));
