@@ -127,9 +127,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("synced", "synced"),
         Column::text("not_used_here", "not used here"),
     ];
+    // Another system ran this workload. Its best setting may be another one than that of the default system.
     let is_compared = |group: &&Group<'_>| {
-        !group.is_baseline()
-            && (!is_default(group.any()) || beside(context, group).next().is_some())
+        let rows = context
+            .groups
+            .iter()
+            .filter(|it| !it.is_baseline())
+            .map(Group::any);
+        let mut others = rows.filter(|row| !is_default(row));
+        !group.is_baseline() && others.any(|row| row.workload == group.any().workload)
     };
     let groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
     let groups = side_by_side(&groups).concat();

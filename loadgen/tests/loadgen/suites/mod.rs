@@ -80,12 +80,13 @@ fn shipped_files() -> Vec<String> {
         .collect()
 }
 
-const SUITES: [&str; 8] = [
+const SUITES: [&str; 9] = [
     "default",
     "replicas",
     "full",
     "conditions",
     "peers",
+    "delivery",
     "failover",
     "growth",
     "original",
