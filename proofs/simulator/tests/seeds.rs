@@ -29,9 +29,11 @@ fn totals(seeds: std::ops::Range<u64>, nodes: u64, twice: bool) -> Totals {
     totals
 }
 
+/// The rarest situations occur in about 3 % of the seeds. So after a change of the replicas' timing, these seeds may miss one by
+/// chance. Take others only if `scripts/simulate --seeds 0..5000` shows that it has not become rarer.
 #[test]
 fn a_hundred_seeds_break_nothing_and_see_everything() {
-    let totals = totals(0..100, 5, false);
+    let totals = totals(100..200, 5, false);
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
     assert_eq!(totals.too_rare(), Vec::<&str>::new());
     assert!(totals.fewest_operations >= 2_000);
