@@ -37,7 +37,7 @@ pub enum InterfaceError {
     #[error("cannot make a temporary directory: {0}")]
     Directory(io::Error),
     /// The processes cannot be started.
-    #[error("{0}{hint}", hint = start_hint(.0))]
+    #[error(transparent)]
     Start(#[from] LocalError),
     /// A replica does something wrong.
     #[error(
@@ -85,18 +85,12 @@ enum Wrong {
     },
 }
 
-fn start_hint(error: &LocalError) -> &'static str {
-    match error {
-        LocalError::Io { source, .. } if source.kind() == io::ErrorKind::NotFound => {
-            ". If it is a script that exists, check the interpreter in its first line, and save it without Windows line endings"
-        }
-        _ => "",
-    }
-}
-
+/// Names the usual cause of an error in a replica's output.
 fn output_hint(output: &str) -> &'static str {
-    if output.to_lowercase().contains("address already in use") {
+    if output.contains("EADDRINUSE") || output.to_lowercase().contains("address already in use") {
         "Bind only {listen} and {peer_listen}. The addresses in {peers} may be those of proxies.\n"
+    } else if output.starts_with("telegraft: cannot start") && output.contains("No such file") {
+        "If it is a script that exists, check the interpreter in its first line, and save it without Windows line endings.\n"
     } else {
         ""
     }
