@@ -11,7 +11,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_loadgen::results::BuildInfo;
 use telegraft_loadgen::suite::{
-    ConditionOverrides, Overrides, System, Targets, Transport, load_system,
+    ConditionOverrides, Overrides, System, Targets, Tls, Transport, load_system,
 };
 use telegraft_loadgen::workload::trace::Columns;
 use telegraft_loadgen::workload::units::{
@@ -254,6 +254,15 @@ pub(crate) fn transport() -> impl TypedValueParser<Value = Transport> {
             .help("The clients of a thread share one socket to each replica"),
     ]);
     names.try_map(|name| name.parse::<Transport>())
+}
+
+/// Parses whether a cluster uses TLS. Describes the choices in the help.
+pub(crate) fn tls() -> impl TypedValueParser<Value = Tls> {
+    let names = PossibleValuesParser::new([
+        PossibleValue::new("off").help("Nothing is encrypted"),
+        PossibleValue::new("on").help("All connections are encrypted, and clients send a token"),
+    ]);
+    names.try_map(|name| name.parse::<Tls>())
 }
 
 /// Parses the order in which replicas handle messages. Describes the choices in the help.

@@ -1,11 +1,12 @@
-//! `telegraft bench`: runs a suite of benchmarks on local clusters.
+//! `telegraft bench`: runs a suite of benchmarks on fresh clusters.
 
 use std::path::PathBuf;
 
 use telegraft_loadgen::driver::Programs;
 use telegraft_loadgen::jobs::bench::{self, Job, Outcome};
-use telegraft_loadgen::suite::{Overrides, System};
+use telegraft_loadgen::suite::{Overrides, System, Tls};
 
+use crate::agent::HostArgs;
 use crate::args::{self, LoadArgs, ReplicaArgs};
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
@@ -36,6 +37,12 @@ Examples:
   See what replicas in several data centres with slower disks would reach:
     telegraft bench --network region --sync-time 5ms
 
+  Run the replicas on three machines that ssh can reach:
+    telegraft bench --hosts h1,h2,h3
+
+  Measure what TLS costs:
+    telegraft bench write-heavy --replicas 3 --tls off,on
+
   Compare Telegraft with etcd and NATS, if these are installed:
     telegraft bench peers
 
@@ -53,10 +60,10 @@ Examples:
     telegraft bench --out results/mine
     telegraft bench --resume results/mine";
 
-/// Start local clusters, load them, and report.
+/// Start clusters, load them, and report.
 ///
 /// A suite lists systems, numbers of replicas, workloads and trials. For each combination, telegraft
-/// starts a new cluster on this machine, loads it, checks that every replica has every acknowledged
+/// starts a new cluster, here or on --hosts, loads it, checks that every replica has every acknowledged
 /// message, and stops it. Then it prints a summary and writes the report into the result directory.
 ///
 /// Options with ",…" take a list, and the suite runs each value. Several lists multiply.
@@ -103,6 +110,12 @@ pub(crate) struct Args {
     load: LoadArgs,
     #[command(flatten)]
     cluster: ReplicaArgs,
+    /// Whether clients and replicas use TLS [default: on with --hosts].
+    #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER, value_parser = args::tls())]
+    #[arg(conflicts_with_all = ["resume", "system_file"])]
+    tls: Option<Tls>,
+    #[command(flatten)]
+    hosts: HostArgs,
     #[command(flatten)]
     conditions: ConditionArgs,
     #[command(flatten)]
@@ -160,7 +173,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     }
     let systems = job.overrides.systems.iter().flatten();
     let files = systems.filter_map(|system| Some(format!(" {}", system.file()?.option())));
-    let files: String = files.collect();
+    let hosts = job.hosts.iter().map(|hosts| format!(" {}", hosts.options));
+    let files: String = files.chain(hosts).collect();
     let runtime = runtime::launcher()?;
     let outcome = runtime.block_on(async {
         let interrupt = runtime::interrupt()?;
@@ -176,9 +190,15 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     )
 }
 
-/// Returns what the user should know beside the report. `files` are the options that name system files.
+/// Returns what the user should know beside the report. `files` are the options that name system files and hosts.
 fn notes(outcome: &Outcome, files: &str, quiet: bool) -> Vec<String> {
     let mut notes = outcome.notes.clone();
+    notes.extend(
+        outcome
+            .lost_host
+            .iter()
+            .map(|lost| format!("telegraft: {lost}")),
+    );
     if quiet {
         return notes;
     }
@@ -214,6 +234,8 @@ fn notes(outcome: &Outcome, files: &str, quiet: bool) -> Vec<String> {
 fn exit(outcome: &Outcome) -> Exit {
     if outcome.violated > 0 {
         Exit::Inconsistent
+    } else if outcome.lost_host.is_some() {
+        Exit::Failed
     } else if outcome.interrupted {
         Exit::Interrupted
     } else if outcome.not_audited + outcome.failed > 0 {
@@ -248,6 +270,7 @@ impl Args {
             resume: self.resume,
             record,
             binary: args::binary()?,
+            hosts: self.hosts.load()?,
             programs: Programs {
                 etcd: self.programs.etcd_bin,
                 nats: self.programs.nats_bin,

@@ -4,8 +4,8 @@ use clap::{Parser, Subcommand};
 
 use crate::exit::{Exit, Failure};
 use crate::{
-    admin, bench, check, cluster, companion, compare, completions, find_max, help, load, man, node,
-    null, recover, report, stress,
+    admin, agent, bench, certs, check, cluster, companion, compare, completions, find_max, help,
+    load, man, node, null, recover, report, stress,
 };
 
 /// Measure a replicated chat on Raft, and check that it keeps its promises.
@@ -60,6 +60,8 @@ enum Command {
     Node(node::Args),
     Admin(admin::Args),
     Recover(recover::Args),
+    Certs(certs::Args),
+    Agent(agent::Args),
     Null(null::Args),
     Companion(companion::Args),
     Report(report::Args),
@@ -81,6 +83,8 @@ impl Cli {
             Command::Node(args) => node::run(args),
             Command::Admin(args) => admin::run(args),
             Command::Recover(args) => recover::run(args),
+            Command::Certs(args) => certs::run(&args),
+            Command::Agent(args) => agent::run(&args),
             Command::Null(args) => null::run(args),
             Command::Companion(args) => companion::run(&args),
             Command::Report(args) => report::run(args),

@@ -5,10 +5,11 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use telegraft_cluster::local::{Links, LocalCluster, LocalOptions, Replica, System};
+use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replica, System};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
+use telegraft_cluster::tls::ReplicaCerts;
 
 use crate::args::{self, Format};
 use crate::conditions::ConditionArgs;
@@ -82,6 +83,9 @@ pub(crate) struct Args {
     /// Clients get ports from this number plus 1, and peers from this number plus 1001.
     #[arg(long, value_name = "PORT", help_heading = heading::CLUSTER, default_value_t = 8350)]
     base_port: u16,
+    /// Use TLS and ask clients for a token, with the files of `telegraft certs`.
+    #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER)]
+    certs: Option<PathBuf>,
     /// How the replicas are printed.
     #[arg(long, help_heading = heading::OUTPUT, value_enum, default_value_t)]
     format: Format,
@@ -125,10 +129,16 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         conditions: args.conditions.into(),
         program: None,
     };
+    // Each replica would print the same error.
+    args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
+    let extras = Extras {
+        certs: args.certs.clone(),
+        ..Extras::default()
+    };
     let mut cluster = tokio::select! {
         // Dropping the unfinished start kills the replicas that it has started.
         () = interrupts.next() => return Ok(Exit::Done),
-        started = LocalCluster::start(options) => started?,
+        started = LocalCluster::start_with(options, extras) => started?,
     };
     let printed = print_head(args.format).and_then(|()| print(&cluster.replicas(), args.format));
     printed.map_err(Failure::io("print the replicas"))?;

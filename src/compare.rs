@@ -105,6 +105,8 @@ enum SettingArg {
     Targets,
     /// How sends and reads reach the replicas: http, websocket.
     Transport,
+    /// Whether clients and replicas use TLS: off, on.
+    Tls,
     /// The number of clients.
     Clients,
     /// The rate of open loops.
@@ -129,6 +131,7 @@ impl From<SettingArg> for Setting {
             SettingArg::Replicas => Setting::Replicas,
             SettingArg::Targets => Setting::Targets,
             SettingArg::Transport => Setting::Transport,
+            SettingArg::Tls => Setting::Tls,
             SettingArg::Clients => Setting::Clients,
             SettingArg::Rate => Setting::Rate,
             SettingArg::MessageBytes => Setting::MessageBytes,

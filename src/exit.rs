@@ -8,6 +8,7 @@ use telegraft_analysis::write_up::WriteUpError;
 use telegraft_cluster::local::LocalError;
 use telegraft_cluster::node::NodeError;
 use telegraft_cluster::say;
+use telegraft_cluster::tls::CertsError;
 use telegraft_history::export::ExportError;
 use telegraft_loadgen::jobs::JobError;
 use telegraft_loadgen::jobs::stress::StressError;
@@ -74,6 +75,8 @@ pub(crate) enum Failure {
     #[error(transparent)]
     Node(#[from] NodeError),
     #[error(transparent)]
+    Certs(#[from] CertsError),
+    #[error(transparent)]
     Job(#[from] JobError),
     #[error(transparent)]
     Stress(#[from] StressError),
@@ -107,6 +110,7 @@ impl Failure {
         match self {
             Failure::Usage(_)
             | Failure::Node(NodeError::Options(_))
+            | Failure::Certs(CertsError::Host(_))
             | Failure::Stress(StressError::Usage(_))
             | Failure::Job(
                 JobError::Suite(_)

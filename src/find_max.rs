@@ -4,20 +4,22 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use telegraft_analysis::report::Draft;
+use telegraft_cluster::tls::Right;
 use telegraft_loadgen::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs::find_max::Limit;
 use telegraft_loadgen::jobs::find_max::job::{self, Job, Outcome};
 use telegraft_loadgen::suite::System;
 use telegraft_loadgen::workload::units::parse_duration;
 
+use crate::agent::HostArgs;
 use crate::args::{self, Format, ReplicaArgs, RunArgs};
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
 use crate::help::{self, heading};
 use crate::output::OutputArgs;
 use crate::publish::{self, ReportArgs};
-use crate::runtime;
 use crate::tracing_setup;
+use crate::{certs, runtime};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -46,7 +48,7 @@ Exit codes:
 /// rate until a limit is exceeded, and then tries rates in between. It is repeated, and the answer is
 /// the median.
 ///
-/// Each probe loads a new local cluster at one rate, for 5 seconds after a warm-up of one second, and
+/// Each probe loads a new cluster at one rate, for 5 seconds after a warm-up of one second, and
 /// checks its messages. Shorter probes give too high a rate, because a cluster can fall behind for a moment. The
 /// workload's own rates and the `ok_per_s` of its SLO are ignored. Users who
 /// poll for new messages add to the rate.
@@ -70,6 +72,8 @@ pub(crate) struct Args {
     cluster: ReplicaArgs,
     #[command(flatten)]
     conditions: ConditionArgs,
+    #[command(flatten)]
+    hosts: HostArgs,
     /// System to load.
     #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER)]
     #[arg(default_value = "telegraft", value_parser = args::system())]
@@ -83,8 +87,11 @@ pub(crate) struct Args {
     /// Addresses of all replicas of a running cluster, instead of new ones.
     #[arg(long, value_name = "URL,…", help_heading = heading::CLUSTER)]
     #[arg(value_delimiter = ',', value_parser = parse_target)]
-    #[arg(conflicts_with_all = ["replicas", "ReplicaArgs", "ConditionArgs"])]
+    #[arg(conflicts_with_all = ["replicas", "ReplicaArgs", "ConditionArgs", "hosts"])]
     target: Vec<String>,
+    /// Use TLS and the token in this directory, which `telegraft certs` has made.
+    #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER, requires = "target")]
+    certs: Option<PathBuf>,
     #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
@@ -137,7 +144,12 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         })
     };
     let exit = exit(&outcome);
-    publish::finish(exit, &outcome.directory, &outcome.notes, quiet, text)
+    let lost = outcome
+        .lost_host
+        .iter()
+        .map(|lost| format!("telegraft: {lost}"));
+    let notes: Vec<String> = outcome.notes.iter().cloned().chain(lost).collect();
+    publish::finish(exit, &outcome.directory, &notes, quiet, text)
 }
 
 /// Puts the members of two JSON objects into one object.
@@ -152,6 +164,7 @@ fn joined(first: &str, second: &str) -> String {
 fn exit(outcome: &Outcome) -> Exit {
     match &outcome.found {
         _ if outcome.violated => Exit::Inconsistent,
+        _ if outcome.lost_host.is_some() => Exit::Failed,
         _ if outcome.interrupted => Exit::Interrupted,
         _ if outcome.not_audited > 0 => Exit::Failed,
         Some(found) if found.max_rate > 0.0 => Exit::Done,
@@ -177,9 +190,10 @@ impl Args {
                 Some(path) => args::system_file(path)?,
                 None => self.system,
             },
-            targets: self.target,
+            targets: certs::targets(self.target, self.certs.as_deref(), Right::Chat)?,
             replicas: self.replicas,
             binary: args::binary()?,
+            hosts: self.hosts.load()?,
             out: self.output.out,
             build: args::build(),
             quiet: self.output.quiet,

@@ -1,7 +1,9 @@
 //! `telegraft load`: one run against a running cluster.
 
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use telegraft_cluster::tls::Right;
 use telegraft_loadgen::check::audit;
 use telegraft_loadgen::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs;
@@ -15,8 +17,8 @@ use crate::exit::{Exit, Failure};
 use crate::help::{self, heading};
 use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
-use crate::runtime;
 use crate::tracing_setup;
+use crate::{certs, runtime};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -71,6 +73,9 @@ pub(crate) struct Args {
         required_unless_present = "explain"
     )]
     target: Vec<String>,
+    /// Use TLS and the token in this directory, which `telegraft certs` has made.
+    #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER)]
+    certs: Option<PathBuf>,
     /// System at these addresses.
     #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER)]
     #[arg(default_value = "telegraft", value_parser = args::system())]
@@ -85,7 +90,8 @@ pub(crate) struct Args {
     explain: bool,
     /// Time when the load begins, such as 2026-03-01T12:00:00Z.
     ///
-    /// The time is in UTC, or in seconds since 1970. The warm-up begins then.
+    /// The time is in UTC, or in seconds since 1970. The warm-up begins then. Shards go by the cluster's clock, if theirs
+    /// differs from it by less than a minute.
     #[arg(long, value_name = "TIME", help_heading = GENERATORS, value_parser = time)]
     start_at: Option<SystemTime>,
     /// This generator's share of the load: 2/4 is the second of four.
@@ -116,7 +122,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let job = Job {
         workload,
         overrides,
-        targets: args.target,
+        targets: certs::targets(args.target, args.certs.as_deref(), Right::Chat)?,
         system: args.system,
         start_at: args.start_at,
         share: args.shard.unwrap_or(Share::WHOLE),

@@ -6,7 +6,9 @@
 )]
 
 // One module for each subcommand.
+mod agent;
 mod bench;
+mod certs;
 mod check;
 mod cluster;
 mod companion;

@@ -6,23 +6,24 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::env::Env;
-use telegraft_cluster::http::Origin;
 use telegraft_cluster::http::api::FullStatus;
+use telegraft_cluster::http::{Access, Origin};
 use telegraft_cluster::log::{Durability, LogError};
 use telegraft_cluster::node::{self, Mailbox, MoreOptions, NodeError, NodeOptions};
 use telegraft_cluster::testbed::conditions::Conditions;
+use telegraft_cluster::tls::{ReplicaCerts, Right};
 use telegraft_loadgen::driver::telegraft::target::parse_target;
 use telegraft_loadgen::workload::units::parse_duration;
 use tokio::runtime::Handle;
 
 use crate::admin::{Remote, RequestError};
-use crate::args;
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
 use crate::retention::RetentionArgs;
 use crate::runtime::{self, Interrupts};
 use crate::tracing_setup;
+use crate::{args, certs};
 
 /// How often a replica that joins asks a cluster that is not up yet.
 const JOIN_INTERVAL: Duration = Duration::from_millis(250);
@@ -124,8 +125,13 @@ pub(crate) struct Args {
     http_threads: Option<u8>,
     #[command(flatten)]
     conditions: ConditionArgs,
-    /// Accept connections from other machines, without encryption or passwords.
-    #[arg(long, help_heading = heading::NETWORK)]
+    /// Use TLS and ask clients for a token, with the files of `telegraft certs`.
+    ///
+    /// The replica may then listen for other machines. All replicas of a cluster need the option, or none.
+    #[arg(long, value_name = "DIR", help_heading = heading::NETWORK)]
+    certs: Option<PathBuf>,
+    /// Accept connections from other machines, without encryption or tokens.
+    #[arg(long, help_heading = heading::NETWORK, conflicts_with = "certs")]
     insecure: bool,
     /// Directory for the data.
     #[arg(long, value_name = "DIR", help_heading = "Storage")]
@@ -150,11 +156,15 @@ pub(crate) struct Args {
     exit_with_parent: bool,
 }
 
-pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
+pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("info")?;
     if args.exit_with_parent {
         runtime::exit_with_parent()?;
     }
+    let mut access = Access::default();
+    access.origins = args.allow_origin.clone();
+    access.certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
+    args.join = certs::targets(args.join, args.certs.as_deref(), Right::Chat)?;
     let threads = args.http_threads.map(usize::from);
     let http = runtime::http(threads.unwrap_or_else(|| node::http_threads(1)))?;
     let mut env = Env::system().map_err(NodeError::Randomness)?;
@@ -170,7 +180,6 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     } else {
         Some(runtime.block_on(join(&args))?)
     };
-    let origins = args.allow_origin.clone();
     let mut options = args.options()?;
     if let Some(joined) = joined {
         options.cluster_id = Some(joined.cluster_id);
@@ -184,7 +193,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         let clients = http
             .as_ref()
             .map_or_else(Handle::current, |http| http.handle().clone());
-        let ended = node::run_with_origins(env, clients, options, more, origins, shutdown).await;
+        let ended = node::run_with_access(env, clients, options, more, access, shutdown).await;
         ended.map_err(|error| match error {
             NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
                 "{error}. The other replicas must go on without this one: `telegraft admin replace {id}` gives them a new one"

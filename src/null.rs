@@ -2,9 +2,12 @@
 //! cluster could reach.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use telegraft_cluster::http::{self, HttpOptions, Null};
+use telegraft_cluster::env::TcpTransport;
+use telegraft_cluster::http::{self, Access, HttpOptions, Null};
+use telegraft_cluster::tls::ReplicaCerts;
 use tokio::net::TcpListener;
 
 use crate::exit::{Exit, Failure};
@@ -31,6 +34,12 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", default_value_t = 0)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=64))]
     http_threads: u8,
+    /// Use TLS and ask clients for a token, with the files of `telegraft certs`.
+    #[arg(long, value_name = "DIR")]
+    certs: Option<PathBuf>,
+    /// Accept connections from other machines, without encryption or tokens.
+    #[arg(long, conflicts_with = "certs")]
+    insecure: bool,
     /// End with the process that started this one, which holds a pipe to its standard input.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
@@ -41,24 +50,39 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     if args.exit_with_parent {
         runtime::exit_with_parent()?;
     }
-    if !args.listen.ip().is_loopback() {
-        let text = format!("--listen {} is not a loopback address", args.listen);
+    let mut access = Access::default();
+    access.certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
+    if !args.listen.ip().is_loopback() && !args.insecure && access.certs.is_none() {
+        let text = format!(
+            "--listen {} is not a loopback address: add --certs or --insecure",
+            args.listen
+        );
         return Err(Failure::usage(text));
     }
     let runtime = match runtime::http(usize::from(args.http_threads))? {
         Some(runtime) => runtime,
         None => runtime::node()?,
     };
-    runtime.block_on(serve(args.listen))
+    runtime.block_on(serve(args.listen, access))
 }
 
-async fn serve(address: SocketAddr) -> Result<Exit, Failure> {
+async fn serve(address: SocketAddr, access: Access) -> Result<Exit, Failure> {
     let mut interrupts = Interrupts::new()?;
     let cannot_listen = || Failure::io(format!("listen for clients on {address}"));
     let listener = TcpListener::bind(address).await.map_err(cannot_listen())?;
-    let url = format!("http://{}", listener.local_addr().map_err(cannot_listen())?);
+    let scheme = if access.certs.is_some() {
+        "https"
+    } else {
+        "http"
+    };
+    let url = format!(
+        "{scheme}://{}",
+        listener.local_addr().map_err(cannot_listen())?
+    );
     let shutdown = async move { interrupts.next().await };
-    http::serve(
+    http::serve_over(
+        Arc::new(TcpTransport),
+        access,
         listener,
         Arc::new(Null::new(url)),
         HttpOptions::default(),

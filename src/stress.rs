@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::node::Mailbox;
+use telegraft_cluster::say;
 use telegraft_loadgen::jobs::stress::{self, FaultKind, Job, Judgement, MoreOptions, Outcome};
 use telegraft_loadgen::workload::units::parse_duration;
 
+use crate::agent::HostArgs;
 use crate::args::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
@@ -26,6 +28,9 @@ Examples:
 
   Let the cluster drop old messages, so that replicas need checkpoints:
     telegraft stress --retain-messages 200
+
+  Run the replicas on three machines that ssh can reach:
+    telegraft stress --replicas 3 --hosts h1,h2,h3
 
   Test your own program, first as a single replica:
     telegraft stress --system-file my-raft.toml --replicas 1
@@ -48,7 +53,7 @@ Exit codes:
   3    the cluster broke a promise
   105  interrupted";
 
-/// Inject faults into a local cluster, and check every answer.
+/// Inject faults into a cluster, and check every answer.
 ///
 /// While clients write and read, telegraft kills, pauses and restarts replicas, cuts and disturbs the links
 /// between them, fills their disks, and changes the members of the cluster. Then it repairs everything, reads every room from every
@@ -109,8 +114,10 @@ pub(crate) struct Args {
     /// Each replica runs in its own network namespace. The links between them can be cut, but not
     /// disturbed in other ways. nftables cuts them and counts the packets that it drops. Without
     /// nftables, a run with partitions is inconclusive.
-    #[arg(long, help_heading = heading::CLUSTER)]
+    #[arg(long, help_heading = heading::CLUSTER, conflicts_with = "hosts")]
     netns: bool,
+    #[command(flatten)]
+    hosts: HostArgs,
     /// How the verdict is printed.
     #[arg(long, help_heading = heading::OUTPUT, value_enum, default_value = "text")]
     format: Format,
@@ -166,6 +173,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
             output::print(&format!("{}\n", verdict.map_err(Failure::failed)?))
         }
     };
+    if let Some(lost) = &outcome.lost_host {
+        say!("telegraft: {lost}");
+    }
     // Only the verdict is printed. The full report goes into the result directory.
     let reported = publish::write_only(&outcome.directory);
     exit(&outcome).with_output(printed.and(reported))
@@ -174,6 +184,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 fn exit(outcome: &Outcome) -> Exit {
     match outcome.verdict.judgement {
         Judgement::Violated => Exit::Inconsistent,
+        _ if outcome.lost_host.is_some() => Exit::Failed,
         Judgement::Interrupted => Exit::Interrupted,
         Judgement::Failed | Judgement::Inconclusive => Exit::Failed,
         Judgement::Consistent => Exit::Done,
@@ -193,6 +204,7 @@ impl Args {
             namespaces: self.netns,
             out: self.output.out,
             binary: args::binary()?,
+            hosts: self.hosts.load()?,
             build: args::build(),
             quiet: self.output.quiet,
         })

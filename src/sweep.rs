@@ -10,7 +10,7 @@ use telegraft_loadgen::suite::{Overrides, Setting};
 use crate::{args, conditions};
 
 /// The ids of the options.
-const IDS: [&str; 9] = [
+const IDS: [&str; 10] = [
     "clients",
     "rate",
     "message_bytes",
@@ -20,6 +20,7 @@ const IDS: [&str; 9] = [
     "durability",
     "mailbox",
     "transport",
+    "tls",
 ];
 
 /// Lets an option take a list, if its setting can be swept.
@@ -34,6 +35,7 @@ pub(crate) fn take_list(arg: Arg) -> Arg {
         "durability" => list(arg, args::durability().map(Setting::Durability)),
         "mailbox" => list(arg, args::mailbox().map(Setting::Mailbox)),
         "transport" => list(arg, args::transport().map(Setting::Transport)),
+        "tls" => list(arg, args::tls().map(Setting::Tls)),
         _ => arg,
     }
 }

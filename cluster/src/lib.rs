@@ -29,6 +29,7 @@
 //! - starting, recovery and stopping: `node/start.rs`, `log/recovery.rs`, `http/connections.rs`;
 //! - many requests on one WebSocket, and subscriptions: `http/socket/`, `node/applier/listeners.rs`;
 //! - forwarding to the leader (`http/forward.rs`), metrics, and the null system (`http/null.rs`);
+//! - TLS and tokens: `tls/`, `http/guard.rs`;
 //! - [`testbed`], which runs clusters in simulations and as local processes.
 //!
 //! # Entry points
@@ -59,6 +60,8 @@ pub mod raft;
 pub mod stderr;
 pub mod testbed;
 pub mod time;
+#[doc(hidden)]
+pub mod tls;
 mod usage;
 
 pub use testbed::local;

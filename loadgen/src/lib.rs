@@ -26,6 +26,7 @@
 //! | `launch` | the processes of a cluster, and their links |
 //! | [`suite`] | the files that say which systems run which workloads |
 //! | [`results`] | the result files |
+//! | `hosts` | clusters on other machines, through an agent on each |
 //! | `scrape` | the replicas' metrics during a load |
 //! | `engine` | the clients, their threads, and the measurements |
 //! | `check` | the audit, the sync check, steadiness and SLOs |
@@ -45,6 +46,8 @@ pub mod driver;
 #[doc(hidden)]
 pub mod engine;
 mod faults;
+#[doc(hidden)]
+pub mod hosts;
 #[doc(hidden)]
 pub mod jobs;
 mod launch;

@@ -166,6 +166,7 @@ fn job(dir: &TempDir, workload: &str, url: &str, duration: Duration) -> Job {
         system: System::Null,
         targets: vec![url.to_owned()],
         replicas: 3,
+        hosts: None,
         binary: PathBuf::from("/nonexistent/telegraft"),
         out: Some(results(dir)),
         build: BuildInfo {

@@ -6,6 +6,7 @@ mod join;
 mod remote;
 mod table;
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -13,13 +14,14 @@ use serde::Serialize;
 use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::http::{MemberStatus, NodeStatus};
 use telegraft_cluster::say;
+use telegraft_cluster::tls::Right;
 use telegraft_loadgen::driver::telegraft::target::parse_target;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
-use crate::output;
 use crate::runtime;
+use crate::{certs, output};
 use change::{BUSY_TIMEOUT, Change};
 use digest::Comparison;
 pub(crate) use remote::{Remote, RequestError};
@@ -64,6 +66,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "URL,…", global = true, help_heading = heading::CLUSTER)]
     #[arg(value_delimiter = ',', value_parser = parse_target, default_value = "127.0.0.1:8351")]
     target: Vec<String>,
+    /// Use TLS and admin-token in this directory, which `telegraft certs` has made.
+    #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER, global = true)]
+    certs: Option<PathBuf>,
     /// How the answer is printed.
     #[arg(long, global = true, help_heading = heading::OUTPUT, value_enum, default_value_t)]
     format: Format,
@@ -147,7 +152,11 @@ fn id() -> clap::builder::RangedU64ValueParser {
 }
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
-    let remote = Remote::new(args.target);
+    let remote = Remote::new(certs::targets(
+        args.target,
+        args.certs.as_deref(),
+        Right::Admin,
+    )?);
     let done = runtime::launcher()?.block_on(carry_out(args.command, &remote, args.format));
     done.map_err(|failure| match failure {
         Failure::Request(error) if error.is("no-leader") => Failure::failed(format!(

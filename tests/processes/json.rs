@@ -110,6 +110,7 @@ fn search() -> String {
         why: String::new(),
     };
     let outcome = Outcome {
+        lost_host: None,
         directory: PathBuf::from("results"),
         title: String::new(),
         workload: "chat".to_owned(),

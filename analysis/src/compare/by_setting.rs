@@ -16,7 +16,7 @@ use crate::input::system::{asked_for_same_reads, is_baseline};
 use crate::number::plain;
 
 /// The settings that have a column in `runs.csv`.
-const COLUMNS: [Setting; 12] = [
+const COLUMNS: [Setting; 13] = [
     Setting::Mailbox,
     Setting::Consistency,
     Setting::Durability,
@@ -29,6 +29,7 @@ const COLUMNS: [Setting; 12] = [
     Setting::Rtt,
     Setting::SyncTime,
     Setting::Transport,
+    Setting::Tls,
 ];
 
 /// Pairs each configuration with every base that differs from it only in `setting`. Bases are the

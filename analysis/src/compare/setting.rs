@@ -2,8 +2,8 @@
 
 use telegraft_loadgen::results::RunRow;
 
-use crate::groups::settings::{ADDED_RTT, NOTHING, SYNC_TIME, TRANSPORT, delay};
-use crate::input::system::transport;
+use crate::groups::settings::{ADDED_RTT, NOTHING, SYNC_TIME, TLS, TRANSPORT, delay};
+use crate::input::system::{tls, transport};
 use crate::number::{count, plain};
 
 /// A setting whose values are compared within one suite.
@@ -38,6 +38,8 @@ pub enum Setting {
     Part,
     /// How sends and reads reach the replicas.
     Transport,
+    /// Whether clients and replicas use TLS.
+    Tls,
 }
 
 impl Setting {
@@ -57,6 +59,7 @@ impl Setting {
             Setting::SyncTime => "sync-time",
             Setting::Part => "part",
             Setting::Transport => TRANSPORT,
+            Setting::Tls => TLS,
         }
     }
 
@@ -81,6 +84,7 @@ impl Setting {
             Setting::Replicas => row.replicas.to_string(),
             Setting::Targets => row.targets.to_string(),
             Setting::Transport => transport(row).unwrap_or(NOTHING).to_owned(),
+            Setting::Tls => tls(row).to_owned(),
             Setting::Clients if row.clients == 1 => "1 client".to_owned(),
             Setting::Clients => format!("{} clients", count(row.clients as u64)),
             Setting::Rate => match row.target_rate_per_s {

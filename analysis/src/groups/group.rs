@@ -16,7 +16,7 @@ use super::settings::{ARRIVAL, CLIENTS, CLOSED, Settings, setting_text, settings
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{ConfigurationKey, Run, missed};
-use crate::input::system::{USUAL_TRANSPORT, delay_label, is_baseline, transport};
+use crate::input::system::{USUAL_TRANSPORT, delay_label, is_baseline, tls, transport};
 use crate::stats::MIN_TRIALS;
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
@@ -379,7 +379,7 @@ pub(crate) fn baseline_of<'g, 'a>(
         usize,
         Option<u64>,
         u64,
-        &'r str,
+        [&'r str; 2],
     );
     fn load(row: &RunRow) -> Load<'_> {
         (
@@ -389,7 +389,7 @@ pub(crate) fn baseline_of<'g, 'a>(
             row.message_bytes,
             row.target_rate_per_s.map(f64::to_bits),
             row.client_rtt_us.unwrap_or(0),
-            transport(row).unwrap_or(USUAL_TRANSPORT),
+            [transport(row).unwrap_or(USUAL_TRANSPORT), tls(row)],
         )
     }
     groups

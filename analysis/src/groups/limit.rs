@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use telegraft_loadgen::results::{Promise, RunVerdict};
 
 use crate::groups::settings::CLOSED;
+use crate::input::hosts;
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::input::system::is_baseline;
@@ -66,7 +67,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let used = [
         (Resource::Generator, generator),
         (Resource::Network, network(run)),
-        (Resource::Disk, disk(run)),
+        (Resource::Disk, disk(run).map_or(0.0, |(_, share)| share)),
         (Resource::Processor, processor),
     ];
     let mut much = used
@@ -79,22 +80,36 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     }
 }
 
-/// Returns the share of the time for which each disk of a majority synced the log, at least.
+/// Returns the host whose `resource` limited a run; `None` if the run had no hosts, or the network limited it.
+pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
+    let row = run.any();
+    row.hosts.as_ref()?;
+    match resource {
+        Resource::Processor => Some(row.busiest_host.as_deref().unwrap_or("the generator")),
+        Resource::Disk => {
+            let nth = usize::try_from(disk(run)?.0.checked_sub(1)?).ok()?;
+            hosts::names(row).get(nth).copied()
+        }
+        Resource::Generator | Resource::Network => None,
+    }
+}
+
+/// Returns the replica that completes a majority of the busiest disks, and the share of the time for which it synced.
 #[allow(clippy::cast_precision_loss, reason = "no run has 2^52 syncs")]
-fn disk(run: &Run) -> f64 {
+fn disk(run: &Run) -> Option<(u64, f64)> {
     let row = run.any();
     let mut shares: BTreeMap<u64, f64> = BTreeMap::new();
     for stage in run.stages.iter().filter(|stage| stage.stage == "log_sync") {
         let busy_us = stage.count as f64 * stage.mean_us.unwrap_or(0.0);
         *shares.entry(stage.replica).or_default() += busy_us / 1e6 / row.duration_s;
     }
-    let mut shares: Vec<f64> = shares.into_values().collect();
-    shares.sort_by(|a, b| b.total_cmp(a));
+    let mut shares: Vec<(u64, f64)> = shares.into_iter().collect();
+    shares.sort_by(|a, b| b.1.total_cmp(&a.1));
     let majority = row.replicas / 2;
-    shares.get(majority).copied().unwrap_or(0.0)
+    shares.get(majority).copied()
 }
 
-/// Returns the share of a send's response time that the added round trips take.
+/// Returns the share of a send's response time that the added round trips take, and those between its hosts.
 #[allow(clippy::cast_precision_loss, reason = "conditions are below a second")]
 fn network(run: &Run) -> f64 {
     let Some(row) = run.row(SEND).or(run.row(ALL)) else {
@@ -103,8 +118,9 @@ fn network(run: &Run) -> f64 {
     let has_peers = row.replicas > 1;
     let peers = row.rtt_us.filter(|_| has_peers).unwrap_or(0);
     let added_us = peers + row.client_rtt_us.unwrap_or(0);
+    let trips_us = added_us as f64 + run.write_path.map_or(0.0, |path| path.network_us);
     row.response_mean_us
-        .map_or(0.0, |mean_us| added_us as f64 / mean_us.max(1.0))
+        .map_or(0.0, |mean_us| trips_us / mean_us.max(1.0))
 }
 
 #[cfg(test)]

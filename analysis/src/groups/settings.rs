@@ -2,11 +2,11 @@
 
 use telegraft_loadgen::results::{ArrivalModel, RunRow};
 
-use crate::input::system::transport;
+use crate::input::system::{USUAL_TLS, USUAL_TRANSPORT, tls, transport};
 use crate::number::plain;
 
 /// The names and values of [`settings`].
-pub(crate) type Settings = [(&'static str, String); 10 + CONDITIONS.len()];
+pub(crate) type Settings = [(&'static str, String); 11 + CONDITIONS.len()];
 
 /// The names of the settings for a slower network and disk than the machine has.
 pub(crate) const CONDITIONS: [&str; 5] = [
@@ -30,6 +30,18 @@ pub(crate) const NOTHING: &str = "-";
 
 /// The name of the setting for how requests reach the replicas.
 pub(crate) const TRANSPORT: &str = "transport";
+
+/// The name of the setting for encryption.
+pub(crate) const TLS: &str = "tls";
+
+/// Whether readers assume this value of a setting, so that a report need not name it.
+pub(crate) fn is_assumed(name: &str, value: &str) -> bool {
+    match name {
+        TRANSPORT => value == USUAL_TRANSPORT,
+        TLS => value == USUAL_TLS,
+        _ => value == NO_CONDITION && CONDITIONS.contains(&name),
+    }
+}
 
 /// The name of the setting for the time before measuring begins.
 pub(crate) const WARM_UP: &str = "warm-up (s)";
@@ -77,6 +89,7 @@ pub(crate) fn settings(row: &RunRow) -> Settings {
         (SYNC_TIME, delay(row.sync_time_us)),
         (ADDED_CLIENT_RTT, delay(row.client_rtt_us)),
         (TRANSPORT, transport(row).unwrap_or(NOTHING).to_owned()),
+        (TLS, tls(row).to_owned()),
     ]
 }
 

@@ -1,6 +1,6 @@
 //! Everything that was read of one result directory or several.
 
-use telegraft_loadgen::results::{Environment, ProbeRow, Problem, ResultsError};
+use telegraft_loadgen::results::{Environment, ProbeRow, Problem, ResultsError, Testbed};
 use telegraft_loadgen::suite::Workload;
 
 use crate::AnalysisError;
@@ -33,6 +33,8 @@ pub(crate) struct Source {
     pub(crate) workloads: Vec<Workload>,
     /// The machine and the build.
     pub(crate) environment: Option<Environment>,
+    /// The hosts, if the job had any.
+    pub(crate) testbed: Option<Testbed>,
     /// The number of runs, or of shares of runs.
     pub(crate) runs: usize,
     /// The probes in `find-max.csv`, in their order.

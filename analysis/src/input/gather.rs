@@ -9,7 +9,7 @@ use crate::AnalysisError;
 use crate::input::data::{Data, Source};
 use crate::input::read::{self, Directory};
 use crate::input::run::Run;
-use crate::input::{completeness, drawn_runs, machine_and_build, shards};
+use crate::input::{completeness, drawn_runs, hosts, machine_and_build, shards};
 
 impl Data {
     /// Reads the result directories at `paths`. A path can also be a directory of result directories.
@@ -65,11 +65,13 @@ impl Data {
             workloads: read.workloads(),
             suite: read.suite.take(),
             environment: read.environment.take(),
+            testbed: read.testbed.take(),
             runs: read.runs.len(),
             probes: std::mem::take(&mut read.probes),
         };
         let same = |other: &Source| {
             machine_and_build::same(other.environment.as_ref(), source.environment.as_ref())
+                && machine_and_build::same_hosts(other.testbed.as_ref(), source.testbed.as_ref())
         };
         let at = self.sources.len();
         let machine_and_build = self.sources.iter().position(same).unwrap_or(at);
@@ -77,6 +79,8 @@ impl Data {
             stress.source = at;
         }
         for run in &mut read.runs {
+            let testbed = source.testbed.as_ref();
+            run.write_path = testbed.and_then(|it| hosts::write_path(it, run.any()));
             run.source = at;
             run.machine_and_build = machine_and_build;
         }

@@ -1,6 +1,6 @@
 //! The machine and the build of a measurement. Trials of one configuration must have the same.
 
-use telegraft_loadgen::results::Environment;
+use telegraft_loadgen::results::{Environment, Testbed};
 
 /// Returns a value of an environment as text.
 pub(crate) type OfEnvironment = fn(&Environment) -> String;
@@ -38,6 +38,13 @@ pub(crate) fn same(one: Option<&Environment>, other: Option<&Environment>) -> bo
     };
     let mut of_both = MACHINE.iter().chain(&BUILD);
     of_both.all(|(_, value)| value(one) == value(other))
+}
+
+/// Whether two directories have equal hosts, or both have none.
+pub(crate) fn same_hosts(one: Option<&Testbed>, other: Option<&Testbed>) -> bool {
+    let [one, other] = [one, other].map(|testbed| testbed.map_or(&[][..], |it| &it.hosts));
+    let mut pairs = one.iter().zip(other);
+    one.len() == other.len() && pairs.all(|(a, b)| same(Some(&a.environment), Some(&b.environment)))
 }
 
 #[cfg(test)]

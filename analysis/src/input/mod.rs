@@ -5,7 +5,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `op.rs`, `cluster.rs`, `timeline.rs` | what is kept of the large files |
-//! | `system.rs` | what a row says about its system |
+//! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
 //! | `run.rs`, `stress.rs` | one run, and the verdict of a stress run |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
 //! | `read.rs` | reading one directory |
@@ -15,6 +15,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod data;
+pub(crate) mod hosts;
 pub(crate) mod machine_and_build;
 pub(crate) mod op;
 pub(crate) mod run;

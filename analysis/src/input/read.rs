@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use telegraft_loadgen::results::{
     ClusterRow, Environment, EventRow, IntervalRow, ProbeRow, Problem, ReadConsistency, ResultDir,
-    ResultsError, Row, RunRow, Shard, StageRow,
+    ResultsError, Row, RunRow, Shard, StageRow, Testbed,
 };
 use telegraft_loadgen::suite::{self, Overrides, Workload};
 
@@ -39,6 +39,8 @@ pub(crate) struct Directory {
     pub(crate) suite: Option<String>,
     /// The machine and the build.
     pub(crate) environment: Option<Environment>,
+    /// The hosts, if the job had any.
+    pub(crate) testbed: Option<Testbed>,
     /// The runs, in the file's order.
     pub(crate) runs: Vec<Run>,
     /// The probes in `find-max.csv`.
@@ -129,6 +131,7 @@ impl Directory {
             dir,
             suite: None,
             environment: None,
+            testbed: None,
             runs: Vec::new(),
             probes: Vec::new(),
             stress: Vec::new(),
@@ -139,6 +142,7 @@ impl Directory {
         };
         data.suite = data.text("suite.toml", ResultDir::read_suite);
         data.environment = data.text("environment.json", ResultDir::read_environment);
+        data.testbed = data.text("hosts.json", ResultDir::read_testbed).flatten();
         data.note_later_environments();
         data.read_runs();
         data.stress = verdicts::read(&mut data);

@@ -10,6 +10,7 @@ use telegraft_loadgen::results::{
 use telegraft_loadgen::suite::System;
 
 use crate::input::cluster::Cluster;
+use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op};
 use crate::input::system::{delay_by, is_baseline};
 use crate::input::timeline::Timeline;
@@ -45,6 +46,8 @@ pub(crate) struct Run {
     pub(crate) machine_and_build: usize,
     /// The shares of a merged run, whose load several generators had.
     pub(crate) shares: Option<Shares>,
+    /// What a write needs at least on the run's hosts; none without hosts.
+    pub(crate) write_path: Option<WritePath>,
     /// The operations whose rows are missing.
     pub(crate) lacking: Vec<Op>,
 }
@@ -75,6 +78,7 @@ impl Run {
             source: 0,
             machine_and_build: 0,
             shares: None,
+            write_path: None,
             lacking: Vec::new(),
         }
     }
@@ -241,8 +245,16 @@ pub(crate) struct Shares {
     pub(crate) found: Vec<(u32, String)>,
     /// The shares that are missing or could not be used.
     pub(crate) wrong: Vec<String>,
-    /// How many seconds apart the generators began, by their clocks; none if it was short.
-    pub(crate) apart_s: Option<f64>,
+    /// How far apart the generators began; none if it was short.
+    pub(crate) apart: Option<Apart>,
+}
+
+/// The time between the first and the last start of a run's shares.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Apart {
+    pub(crate) seconds: f64,
+    /// Whether it is by the cluster's clock. Otherwise the generators' clocks may only differ.
+    pub(crate) is_certain: bool,
 }
 
 impl Shares {

@@ -13,7 +13,7 @@ use telegraft_loadgen::results::{
 
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{self, Run, Shares, missed, unusual_values};
+use crate::input::run::{self, Apart, Run, Shares, missed, unusual_values};
 use crate::input::timeline::Timeline;
 
 /// If the time from the first start to the last end is more than this times the longest share, the
@@ -161,12 +161,12 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
     let names = names.map(|(number, run)| (*number, data.source_of(run).to_owned()));
     let names = names.collect();
     let runs: Vec<Run> = found.into_values().collect();
-    let (window_s, apart_s) = window(&runs);
+    let (window_s, apart) = window(&runs);
     let shares = Shares {
         of,
         found: names,
         wrong,
-        apart_s,
+        apart,
     };
     sum(&runs, shares, window_s)
 }
@@ -230,28 +230,34 @@ fn first_filled<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> {
         .unwrap_or_default()
 }
 
-/// Returns the measured time of all shares together, and how far apart they began if that is too
-/// much. Both are in seconds.
+/// Returns the measured time of all shares together in seconds, and how far apart they began if that is too much.
 ///
-/// The time is that from the first start to the last end. If it is much longer than the longest
-/// share, the generators' clocks probably differ. Then the time is that of the longest share, as if
-/// all had started together.
-fn window(runs: &[Run]) -> (f64, Option<f64>) {
+/// The time is that from the first start to the last end, by the cluster's clock. Without the offsets of their clocks,
+/// the generators' own clocks count. If the time is then much longer than the longest share, the clocks probably differ,
+/// and the time is that of the longest share.
+fn window(runs: &[Run]) -> (f64, Option<Apart>) {
     let durations = runs.iter().map(|run| run.any().duration_s);
     let longest = durations.clone().fold(0.0, f64::max);
     let starts: Option<Vec<_>> = runs.iter().map(|run| run.start).collect();
-    let starts = starts.unwrap_or_default();
-    let Some(first) = starts.iter().min() else {
+    let Some(starts) = starts else {
         return (longest, None);
     };
-    let begun_s = starts.iter().map(|start| (*start - *first).as_secs_f64());
+    let offsets: Option<Vec<f64>> = runs.iter().map(|run| run.any().clock_offset_ms).collect();
+    let offset_s = |at: usize| offsets.as_ref().map_or(0.0, |all| all[at] / 1e3);
+    let starts = starts.iter().enumerate();
+    let starts = starts.map(|(at, start)| start.as_secs_f64() - offset_s(at));
+    let first = starts.clone().fold(f64::INFINITY, f64::min);
+    let begun_s = starts.map(|start| start - first);
     let ended_s = begun_s.clone().zip(durations).map(|(at, took)| at + took);
     let whole = ended_s.fold(0.0, f64::max);
-    if whole > longest * APART {
-        (longest, Some(begun_s.fold(0.0, f64::max)))
-    } else {
-        (whole, None)
+    if whole <= longest * APART {
+        return (whole, None);
     }
+    let apart = Apart {
+        seconds: begun_s.fold(0.0, f64::max),
+        is_certain: offsets.is_some(),
+    };
+    (if apart.is_certain { whole } else { longest }, Some(apart))
 }
 
 /// Adds the histograms of each tag. A tag is left out if a share has such operations but no

@@ -31,6 +31,15 @@ pub(crate) fn transport(row: &RunRow) -> Option<&str> {
 /// The transport that readers assume.
 pub(crate) const USUAL_TRANSPORT: &str = "http";
 
+/// Returns whether clients and replicas used TLS: `on` or `off`.
+pub(crate) fn tls(row: &RunRow) -> &str {
+    // Older results have no such column.
+    row.tls.as_ref().map_or(USUAL_TLS, |tls| tls.as_str())
+}
+
+/// The TLS setting that readers assume.
+pub(crate) const USUAL_TLS: &str = "off";
+
 /// Whether the system has one kind of reads, whatever a suite asks for.
 pub(crate) fn has_only_local_reads(row: &RunRow) -> bool {
     !is_baseline(row) && !row.promises().has(Promise::FreshReads)

@@ -13,7 +13,8 @@ use super::summary::{Question, Summary};
 use super::text::Text;
 use super::varied::Varied;
 use super::{
-    design, figures, not_counted, original, over_time, reproduce, runs, sweep_figures, threats,
+    design, figures, hosts, not_counted, original, over_time, reproduce, runs, sweep_figures,
+    threats,
 };
 use crate::input::data::Data;
 use crate::input::run::Run;
@@ -301,6 +302,7 @@ fn experiments(context: &Context<'_>) -> Section {
     section.table(design::configurations(context));
     section.table(runs::directories(context.data));
     section.table(runs::shards(context.data));
+    section.table(hosts::table(context.data));
     section.table(design::environment(context.data));
     section
 }

@@ -2,13 +2,12 @@
 
 use telegraft_loadgen::results::Environment;
 
+use super::hosts;
 use super::lists::listed;
 use super::text::one_line;
-use crate::groups::settings::TRANSPORT;
-use crate::groups::settings::{CONDITIONS, NO_CONDITION, NOTHING, settings};
+use crate::groups::settings::{CONDITIONS, NOTHING, TLS, TRANSPORT, is_assumed, settings};
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::input::system::USUAL_TRANSPORT;
 use crate::input::system::has_proxies;
 use crate::number::sig3;
 
@@ -30,17 +29,13 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
     ]
     .into_iter()
     .chain(CONDITIONS)
-    .chain([TRANSPORT])
+    .chain([TRANSPORT, TLS])
     {
         let value = of_runs(runs, |run| {
             let found = settings(run.any()).into_iter().find(|(n, _)| *n == name);
             found.map_or(String::new(), |(_, value)| value)
         });
-        let is_assumed = name == TRANSPORT && value == USUAL_TRANSPORT;
-        if !value.is_empty()
-            && !is_assumed
-            && (value != NO_CONDITION || !CONDITIONS.contains(&name))
-        {
+        if !value.is_empty() && !is_assumed(name, &value) {
             parts.push(format!("{name} {value}"));
         }
     }
@@ -61,7 +56,9 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
             "release" => String::new(),
             other => format!(" · {other} build"),
         };
-        let machine = if fresh(at) {
+        let machine = if let Some(testbed) = &source.testbed {
+            hosts::in_short(testbed)
+        } else if fresh(at) {
             format!(
                 "{} · {} · {}",
                 processor(e),

@@ -10,13 +10,12 @@ use super::lists::{distinct, listed};
 use super::table::{Cell, Column, Table};
 use super::text::Text;
 use crate::groups::settings::{
-    ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CONDITIONS, NO_CONDITION, NOTHING,
-    SYNC_TIME, TRANSPORT, settings,
+    ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, NOTHING, SYNC_TIME, TLS, TRANSPORT,
+    is_assumed, settings,
 };
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
-use crate::input::system::USUAL_TRANSPORT;
 use crate::number::{plain, sig3, spread};
 
 /// The properties of a directory's environment.
@@ -38,7 +37,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         Column::text("workload", "workload"),
         Column::text("system", "system"),
     ];
-    const SETTINGS: [Column; 15] = [
+    const SETTINGS: [Column; 16] = [
         Column::text("durability", "durability"),
         Column::text("consistency", "consistency"),
         Column::text("mailbox", "mailbox"),
@@ -54,6 +53,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         Column::text("sync_time", SYNC_TIME),
         Column::text("client_rtt", ADDED_CLIENT_RTT),
         Column::text("transport", TRANSPORT),
+        Column::text("tls", TLS),
     ];
     columns.extend(SETTINGS);
     columns.extend([
@@ -138,10 +138,9 @@ fn take_common(table: &mut Table) -> Vec<String> {
         let clients = table.columns.iter().position(|c| c.key == "clients");
         let own = column.key == "connections"
             && clients.is_some_and(|other| table.rows.iter().all(|row| row[at] == row[other]));
-        let plain = |value: &String| value == NO_CONDITION && CONDITIONS.contains(&column.head);
         match values.as_slice() {
-            [value] if plain(value) => {}
-            all if column.head == TRANSPORT && all.iter().all(|it| it == USUAL_TRANSPORT) => {}
+            [value] if is_assumed(column.head, value) => {}
+            [] if column.head == TRANSPORT => {}
             [value] if !own => common.push(format!("{} {value}", column.head)),
             _ if own => {}
             _ => {
@@ -167,6 +166,8 @@ pub(super) fn environment(data: &Data) -> Table {
     let caption = Text::parse(if standing {
         "The machine of the load generator. The result files do not describe the machines of a cluster \
          that was already running. fdatasync was measured before the first run, on the idle machine."
+    } else if data.sources.iter().any(|source| source.testbed.is_some()) {
+        "The machine of the load generator. fdatasync was measured before the first run, on the idle machine."
     } else {
         "fdatasync was measured before the first run, on the idle machine."
     });
@@ -227,7 +228,7 @@ fn by_directory(data: &Data, value: impl Fn(&Environment) -> String) -> String {
     clippy::cast_precision_loss,
     reason = "memory is given with three digits"
 )]
-fn memory(e: &Environment) -> String {
+pub(super) fn memory(e: &Environment) -> String {
     format!("{} GiB", sig3(e.memory_bytes as f64 / f64::from(1 << 30)))
 }
 

@@ -24,6 +24,7 @@ mod earlier;
 mod facets;
 mod figures;
 mod files;
+mod hosts;
 mod html;
 mod json;
 mod lists;

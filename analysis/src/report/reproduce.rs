@@ -63,7 +63,8 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         if !options.is_empty() {
             section.paragraph(Text::parse(SYSTEM_FILES));
         }
-        section.code("sh", format!("{}{options}", command.text));
+        let hosts = source.testbed.as_ref().map_or("", |_| " --hosts HOSTS");
+        section.code("sh", format!("{}{options}{hosts}", command.text));
         let suite = Block::Code {
             language: "toml",
             text: suite.trim_end().to_owned(),

@@ -7,7 +7,7 @@ use super::context::Context;
 use super::table::{Cell, Column, MARK, Table, UNKNOWN};
 use super::text::Text;
 use super::threats::STEADY_FROM_S;
-use crate::groups::limit::{Limit, limit};
+use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
 
@@ -18,7 +18,7 @@ no other table.";
 const VALIDITY_CAPTION: &str = "\
 99th percentiles. *Schedule lag*: how late operations were released. *Queue*: how long \
 operations that were due waited for a connection. *Generator delay*: how late the generator's \
-own runtime was. *Machine*: the share of all processors' time that the generator's machine used, and \
+own runtime was. *Machine*: the share of all processors' time that the busiest machine used, and \
 that the host of a virtual machine gave to others (⚠ if it was more than a tenth). *Limited by*: the scarce resource, and \
 the share of the time for which it was used. An open loop that did all that it was offered was \
 limited by nothing. For shards, the highest value of any generator.";
@@ -28,7 +28,7 @@ const SLO_CAPTION: &str = "Whether each run met what its workload requires. A co
 const SHARDS_CAPTION: &str = "\
 Several generators shared the load of these runs. Their counts and histograms are added, and \
 percentiles are taken from the sum. Rates count from the start of the first generator to the end \
-of the last, or over the longest run if the generators started far apart. Runs that lack a shard \
+of the last, or over the longest run if only their own clocks say that they started far apart. Runs that lack a shard \
 are marked ⚠ and count in no other table.";
 
 const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
@@ -104,7 +104,13 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         ]);
         cells.push(match limit(run) {
             Some(Limit::By(resource, share)) => {
-                Cell::text(format!("{} ({:.0} %)", resource.name(), share * 100.0))
+                let host =
+                    limiting_host(run, resource).map_or(String::new(), |it| format!(" of {it}"));
+                Cell::text(format!(
+                    "{}{host} ({:.0} %)",
+                    resource.name(),
+                    share * 100.0
+                ))
             }
             Some(Limit::Nothing) => Cell::text("nothing"),
             None => Cell::Unknown,
@@ -136,8 +142,8 @@ pub(super) fn shards(data: &Data) -> Table {
         let Some(shares) = &run.shares else { continue };
         let from = shares.found.iter();
         let from = from.map(|(number, directory)| format!("{number}: {directory}"));
-        let apart = shares.apart_s;
-        let apart = apart.map(|apart_s| format!("they began {apart_s:.1} s apart"));
+        let apart = shares.apart;
+        let apart = apart.map(|apart| format!("they began {:.1} s apart", apart.seconds));
         let wrong = (!shares.complete()).then(|| shares.wrong());
         let wrong: Vec<String> = wrong.into_iter().chain(apart).collect();
         let wrong = match wrong.as_slice() {

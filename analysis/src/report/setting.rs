@@ -9,7 +9,7 @@ use super::cells::{count_f64, ms};
 use crate::groups::settings::{
     ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, CLOSED, NO_CONDITION, NOTHING, SYNC_TIME,
 };
-use crate::input::system::{USUAL_TRANSPORT, has_only_local_reads, transport};
+use crate::input::system::{USUAL_TLS, USUAL_TRANSPORT, has_only_local_reads, tls, transport};
 use crate::number::plain;
 
 /// The clients of the built-in closed loops.
@@ -36,6 +36,7 @@ pub(crate) enum Setting {
     Durability,
     Mailbox,
     Transport,
+    Tls,
 }
 
 /// The value of a setting.
@@ -69,7 +70,7 @@ pub(crate) struct SettingNames {
 }
 
 impl Setting {
-    pub(crate) const ALL: [Setting; 15] = [
+    pub(crate) const ALL: [Setting; 16] = [
         Setting::System,
         Setting::Replicas,
         Setting::Clients,
@@ -85,6 +86,7 @@ impl Setting {
         Setting::Durability,
         Setting::Mailbox,
         Setting::Transport,
+        Setting::Tls,
     ];
 
     /// Returns all settings but the system and its replicas, which every row and sentence names anyway.
@@ -115,6 +117,7 @@ impl Setting {
             Setting::Durability => same("durability"),
             Setting::Mailbox => same("mailbox"),
             Setting::Transport => same("transport"),
+            Setting::Tls => same("tls"),
         };
         SettingNames {
             key,
@@ -172,6 +175,7 @@ impl Setting {
             Setting::Durability => word(row.durability.as_str()),
             Setting::Mailbox => word(row.mailbox.as_str()),
             Setting::Transport => word(transport(row)?),
+            Setting::Tls => word(tls(row)),
         }
     }
 
@@ -194,6 +198,7 @@ impl Setting {
             Setting::Durability => row.durability == LogStorage::NotSynced,
             Setting::Mailbox => is("fifo"),
             Setting::Transport => !is(USUAL_TRANSPORT),
+            Setting::Tls => !is(USUAL_TLS),
         }
     }
 

@@ -3,12 +3,14 @@
 use super::cells::{has_many_invalid, warning};
 use super::context::Context;
 use super::design::turns;
+use super::hosts;
 use super::lists::{distinct, listed};
 use super::results::{delivery, slos};
 use super::text::Text;
 use crate::groups::group::Group;
 use crate::groups::pairing::{Pairs, pairs};
 use crate::input::run::{MUCH_STOLEN, Run};
+use crate::input::stress::Stress;
 use crate::input::system::is_baseline;
 use crate::number::{count, plain, sig3};
 use crate::stats::MIN_TRIALS;
@@ -157,10 +159,17 @@ pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
         .then(|| format!("Left out: {} of {} runs.", parts.join(" and "), runs.len()))
 }
 
-/// Warns about shards of a run that did not start together, according to the clocks of their
-/// generators.
+/// Warns about shards of a run that did not start together.
 fn apart(run: &Run) -> Option<Text> {
-    let apart_s = run.shares.as_ref()?.apart_s?;
+    let apart = run.shares.as_ref()?.apart?;
+    let apart_s = apart.seconds;
+    if apart.is_certain {
+        return Some(warning(format!(
+            "The shards of {} started {apart_s:.1} s apart by the cluster's clock, so the cluster did not get their whole \
+             load at once. The rates count from the first start to the last end.",
+            run.name
+        )));
+    }
     Some(warning(format!(
         "The shards of {} started {apart_s:.1} s apart by the clocks of their generators, and none ran longer \
          than {:.1} s. The rates are computed as if all had run at the same time. That is right only if the \
@@ -190,7 +199,8 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
              appended between two samples.",
         ));
     }
-    if context.data.runs.iter().any(|run| !run.standing()) {
+    found.extend(hosts::limits(context.data));
+    if context.data.runs.iter().any(is_local) {
         found.push(Text::plain(
             "The load generator and all replicas share one machine and talk over loopback. The numbers compare \
              configurations on that machine. They do not predict a cluster on several machines with a \
@@ -204,6 +214,11 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
         ));
     }
     found
+}
+
+/// Whether the generator and the replicas of a run shared the machine of the command.
+fn is_local(run: &Run) -> bool {
+    !run.standing() && run.any().hosts.is_none()
 }
 
 /// Says what the audit does not show.
@@ -253,13 +268,17 @@ fn stress(context: &Context<'_>) -> Vec<Text> {
     if stress.is_empty() {
         return Vec::new();
     }
+    let on_hosts = |stress: &Stress| context.data.sources[stress.source].testbed.is_some();
     let mut found = vec![
-        Text::plain(
+        Text::plain(if stress.iter().all(on_hosts) {
+            "Stress runs: clients and recorder share one monotonic clock, so the order of events is known. A fault \
+             begins a moment after its time, because its order must reach the host."
+        } else {
             "Stress runs: clients, replicas and recorder share one machine and one monotonic clock, so the order \
              of events is known. But the clocks of the replicas never differ, which leases depend on, and \
              there is no real network. A fault of one replica also slows the others, because they share \
-             processor and disk.",
-        ),
+             processor and disk."
+        }),
         Text::plain(
             "Stress runs: the check knows only what clients read, the last reads, and the digests. It misses a \
              wrong state that existed for a moment and that no read or digest covered. A send with an \
@@ -346,7 +365,7 @@ fn spread(context: &Context<'_>) -> Option<Text> {
 /// Reports the largest share of processor time that the generator used.
 fn generator(context: &Context<'_>) -> Option<Text> {
     let mut most: Option<(f64, &Run)> = None;
-    let ours = |run: &&Run| run.valid() && !is_baseline(run.any()) && !run.standing();
+    let ours = |run: &&Run| run.valid() && !is_baseline(run.any()) && is_local(run);
     for run in context.data.runs.iter().filter(ours) {
         let row = run.any();
         let all = row.generator_cpu_cores + row.cluster_cpu_cores;

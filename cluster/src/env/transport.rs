@@ -21,12 +21,23 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin + Debug> Stream for T {}
 pub trait Transport: Debug + Send + Sync {
     /// Opens a connection to `address`, a host and port.
     fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>>;
+
+    /// How the URLs of the replicas that it reaches begin.
+    fn scheme(&self) -> &'static str {
+        "http://"
+    }
 }
 
 /// Accepts connections of peers.
 pub trait Listener: Debug + Send + Sync {
     /// Accepts the next connection.
     fn accept(&self) -> BoxFuture<'_, io::Result<Box<dyn Stream>>>;
+
+    /// Makes the TLS handshake on an accepted connection, if the listener has one. It is a step of its own, so that a slow
+    /// peer does not keep others from connecting.
+    fn secure(&self, stream: Box<dyn Stream>) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> {
+        Box::pin(std::future::ready(Ok(stream)))
+    }
 }
 
 /// Connects over TCP.

@@ -14,6 +14,8 @@ pub const FORWARD_HEADER: &str = "telegraft-forward";
 pub const FORWARDED_HEADER: &str = "telegraft-forwarded";
 /// The longest time that the client waits, in milliseconds. It can only lower the server's deadline.
 pub const TIMEOUT_HEADER: &str = "telegraft-timeout";
+/// The header of the answer to `/v1/status` that has the time of the replica's machine, in microseconds since 1970.
+pub const TIME_HEADER: &str = "telegraft-time-us";
 /// The key of a write, `<session_id>/<sequence>`. A write with a key is applied once, however often it is
 /// sent.
 pub const IDEMPOTENCY_HEADER: &str = "idempotency-key";

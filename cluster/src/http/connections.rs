@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hyper::body::Incoming;
+use hyper::header::AUTHORIZATION;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
@@ -178,8 +179,6 @@ impl Server {
             open.insert(number, (Arc::clone(&phase), None));
         }
         counters.open.fetch_add(1, Ordering::Relaxed);
-        let (now_ms, handler) = (Arc::clone(&self.now_ms), Arc::clone(&self.handler));
-        let io = ClientIo::new(stream, Arc::clone(&phase), now_ms, handler);
         let connection = Arc::new(Connection {
             server: Arc::clone(self),
             phase,
@@ -187,21 +186,7 @@ impl Server {
             local,
             upgrade: Mutex::default(),
         });
-        let answering = Arc::clone(&connection);
-        let serving = http.serve_connection(
-            io,
-            service_fn(move |request| {
-                let connection = Arc::clone(&answering);
-                async move { connection.answer(request).await }
-            }),
-        );
-        let task = tokio::spawn(async move {
-            match serving.with_upgrades().await {
-                // The box keeps this large future out of the other connections.
-                Ok(()) => Box::pin(connection.serve_socket()).await,
-                Err(error) => tracing::debug!(%error, "a connection broke"),
-            }
-        });
+        let task = tokio::spawn(connection.serve(stream, http.clone()));
         // The entry is missing if the task has already ended.
         if let Some((_, entry)) = self.lock().get_mut(&number) {
             *entry = Some(task.abort_handle());
@@ -210,6 +195,10 @@ impl Server {
 
     /// Answers with 503 before closing the connection, if that is possible without waiting.
     fn turn_away(&self, stream: &TcpStream) {
+        if self.handler.guard.is_on() {
+            // An answer would take a handshake.
+            return;
+        }
         // Closing a socket with unread bytes resets the connection, and the client may lose the answer.
         let mut ignored = [0; 4096];
         let _ = stream.try_read(&mut ignored);
@@ -308,16 +297,55 @@ struct Connection {
     /// The server's end of the connection.
     local: SocketAddr,
     /// Set once the server has accepted the handshake of a WebSocket.
-    upgrade: Mutex<Option<OnUpgrade>>,
+    upgrade: Mutex<Option<Upgrade>>,
+}
+
+/// The accepted handshake of a WebSocket.
+struct Upgrade {
+    stream: OnUpgrade,
+    /// Whether the first frame must have the token, because the handshake had none.
+    needs_token: bool,
 }
 
 impl Connection {
+    async fn serve(self: Arc<Self>, stream: TcpStream, http: http1::Builder) {
+        let Server {
+            handler, now_ms, ..
+        } = &*self.server;
+        // The boxes keep large futures out of the connections that do not need them.
+        let stream = match Box::pin(handler.guard.secure(stream)).await {
+            Ok(stream) => stream,
+            Err(error) => return tracing::debug!(%error, "a connection was refused"),
+        };
+        let io = ClientIo::new(
+            stream,
+            Arc::clone(&self.phase),
+            Arc::clone(now_ms),
+            Arc::clone(handler),
+        );
+        let answering = Arc::clone(&self);
+        let service = service_fn(move |request| {
+            let connection = Arc::clone(&answering);
+            async move { connection.answer(request).await }
+        });
+        match http.serve_connection(io, service).with_upgrades().await {
+            Ok(()) => Box::pin(self.serve_socket()).await,
+            Err(error) => tracing::debug!(%error, "a connection broke"),
+        }
+    }
+
     async fn answer(&self, mut request: Request<Incoming>) -> Result<Reply, Infallible> {
         if !self.phase.enter(Stage::Busy, self.now_ms()) {
             // This task is about to be aborted, so no request may begin.
             return std::future::pending().await;
         }
         let upgrade = request.extensions_mut().remove::<OnUpgrade>();
+        // The handler refuses a wrong token.
+        let upgrade = upgrade.map(|stream| Upgrade {
+            stream,
+            needs_token: self.server.handler.guard.is_on()
+                && !request.headers().contains_key(AUTHORIZATION),
+        });
         let mut reply = self.server.handler.answer(request, self.local).await;
         if reply.status() == StatusCode::SWITCHING_PROTOCOLS {
             *self.upgrade.lock().unwrap_or_else(PoisonError::into_inner) = upgrade;
@@ -344,7 +372,9 @@ impl Connection {
             .unwrap_or_else(PoisonError::into_inner)
             .take();
         let Some(upgrade) = upgrade else { return };
-        let Ok(upgraded) = upgrade.await else { return };
+        let Ok(upgraded) = upgrade.stream.await else {
+            return;
+        };
         let parts = upgraded
             .downcast::<ClientIo>()
             .expect("hyper returns the connection that it was given");
@@ -355,6 +385,7 @@ impl Connection {
             handler,
             parts.io.into_stream(),
             parts.read_buf,
+            upgrade.needs_token,
             &self.phase,
             now_ms,
         )

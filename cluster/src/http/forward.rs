@@ -70,8 +70,9 @@ impl Forwarder {
         deadline: Duration,
     ) -> Result<Reply, Failure> {
         let waiting = deadline + MARGIN;
-        let Some(address) = url.strip_prefix("http://") else {
-            return Err(unreachable(url, "its address is not http://"));
+        let scheme = self.transport.scheme();
+        let Some(address) = url.strip_prefix(scheme) else {
+            return Err(unreachable(url, &format!("its address is not {scheme}")));
         };
         let host = HeaderValue::try_from(address)
             .map_err(|_| unreachable(url, "its address is no URL"))?;
@@ -86,7 +87,13 @@ impl Forwarder {
         let headers = request.headers_mut();
         headers.insert(HOST, host);
         headers.insert(FORWARDED, HeaderValue::from_static("1"));
-        for name in [CONTENT_TYPE.as_str(), IDEMPOTENCY_HEADER, TIMEOUT_HEADER] {
+        // ⚠ The leader checks the client's own token again. Forwarding gives a request no right.
+        for name in [
+            "authorization",
+            "content-type",
+            IDEMPOTENCY_HEADER,
+            TIMEOUT_HEADER,
+        ] {
             if let Some(value) = head.headers.get(name) {
                 headers.insert(HeaderName::from_static(name), value.clone());
             }

@@ -16,10 +16,10 @@ use super::backend::{AnyBackend, ChangeRefused};
 use super::body::{self, RequestBodies};
 use super::draining::Draining;
 use super::forward::{Forwarder, redirect};
+use super::guard::{Access, Guard};
 use super::headers::{self, RequestHeaders};
 use super::limits::{HttpOptions, MAX_URI_BYTES};
 use super::metrics::{self, Counters};
-use super::origin::Origin;
 use super::pages::Pages;
 use super::parameters::Parameters;
 use super::problem::{self, Failure};
@@ -38,6 +38,7 @@ pub(super) struct Handler {
     pub(super) counters: Counters,
     pub(super) draining: Draining,
     pub(super) sockets: Sockets,
+    pub(super) guard: Guard,
     forwarder: Forwarder,
     bodies: RequestBodies,
     pages: Pages,
@@ -48,14 +49,15 @@ impl Handler {
         backend: Arc<dyn AnyBackend>,
         options: HttpOptions,
         to_leader: Arc<dyn Transport>,
-        origins: Vec<Origin>,
+        access: Access,
     ) -> Self {
         Handler {
             backend,
             options,
             counters: Counters::default(),
             draining: Draining::default(),
-            sockets: Sockets::new(origins),
+            sockets: Sockets::new(access.origins),
+            guard: Guard(access.certs),
             forwarder: Forwarder::new(options.connect_timeout, to_leader),
             bodies: RequestBodies::new(options.body_timeout),
             pages: Pages::new(),
@@ -110,6 +112,7 @@ impl Handler {
             ));
         }
         let route = Route::of(&head.method, head.uri.path())?;
+        self.guard.check(route, &head.headers)?;
         let parameters = Parameters::parse(head.uri.query(), route)?;
         let headers = RequestHeaders::parse(&head.headers)?;
         match route {

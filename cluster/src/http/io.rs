@@ -11,15 +11,15 @@ use bytes::{Buf, Bytes};
 use hyper::header::HeaderValue;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::rt::TokioIo;
-use tokio::net::TcpStream;
 
 use super::handler::Handler;
 use super::limits::{MAX_HEAD_BYTES, MAX_URI_BYTES};
 use super::phase::{Phase, Stage};
 use super::problem::{self, Failure};
+use crate::env::Stream;
 
 pub(super) struct ClientIo {
-    socket: TokioIo<TcpStream>,
+    socket: TokioIo<Box<dyn Stream>>,
     phase: Arc<Phase>,
     /// The server's time, as of its last sweep.
     now_ms: Arc<AtomicU64>,
@@ -30,7 +30,7 @@ pub(super) struct ClientIo {
 
 impl ClientIo {
     pub(super) fn new(
-        socket: TcpStream,
+        socket: Box<dyn Stream>,
         phase: Arc<Phase>,
         now_ms: Arc<AtomicU64>,
         handler: Arc<Handler>,
@@ -44,7 +44,7 @@ impl ClientIo {
         }
     }
 
-    pub(super) fn into_stream(self) -> TcpStream {
+    pub(super) fn into_stream(self) -> Box<dyn Stream> {
         self.socket.into_inner()
     }
 

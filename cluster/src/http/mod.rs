@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `handler` | handles a request: checks it, then passes it to the backend or forwards it |
 //! | `route` | what a method and path ask for |
+//! | `guard` | who may ask for it: TLS and tokens |
 //! | `headers`, `parameters`, `body`, `action` | the parts of a request, parsed and checked |
 //! | `members` | changes of the cluster's members |
 //! | `backend`, `refusal` | the interface to the system behind the server, and why it refuses a request |
@@ -39,6 +40,7 @@ mod body;
 mod connections;
 mod draining;
 mod forward;
+mod guard;
 mod handler;
 mod headers;
 mod io;
@@ -64,6 +66,8 @@ mod socket;
 
 pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus, StatusDetails};
 pub use backend::{Backend, ChangeRefused, Consistency, MAX_MEMBERS, MemberChange};
+#[doc(hidden)]
+pub use guard::Access;
 pub use limits::{
     DEFAULT_LIMIT, HttpOptions, MAX_BODY_BYTES, MAX_HEAD_BYTES, MAX_LIMIT, MAX_MESSAGE_BYTES,
     MAX_URI_BYTES,
@@ -97,7 +101,7 @@ pub fn serve<B: Backend>(
 ) -> BoxFuture<'static, Result<()>> {
     serve_over(
         Arc::new(TcpTransport),
-        Vec::new(),
+        Access::default(),
         listener,
         backend,
         options,
@@ -105,15 +109,16 @@ pub fn serve<B: Backend>(
     )
 }
 
-/// Like [`serve`], but forwards requests to the leader over `transport`, and lets pages from `origins` open a socket.
-pub(crate) fn serve_over<B: Backend>(
+/// Like [`serve`], but forwards requests to the leader over `transport`, and `access` says who may use it.
+#[doc(hidden)]
+pub fn serve_over<B: Backend>(
     transport: Arc<dyn Transport>,
-    origins: Vec<Origin>,
+    access: Access,
     listener: TcpListener,
     backend: Arc<B>,
     options: HttpOptions,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<()>> {
-    let handler = Handler::new(backend, options, transport, origins);
+    let handler = Handler::new(backend, options, transport, access);
     connections::serve(listener, handler, Box::pin(shutdown))
 }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use hyper::header::{ALLOW, HeaderValue, RETRY_AFTER};
+use hyper::header::{ALLOW, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 
 use super::api::{PROBLEM_PREFIX, Problem};
 use super::listen::ListenError;
@@ -32,6 +32,17 @@ const fn kind(status: u16, name: &'static str, title: &'static str) -> Kind {
 const RETRY_AFTER_SECONDS: HeaderValue = HeaderValue::from_static("1");
 
 pub(super) const BAD_REQUEST: Kind = kind(400, "bad-request", "The request is invalid");
+pub(super) const TLS_REQUIRED: Kind = kind(400, "tls-required", "This port takes only HTTPS");
+pub(super) const UNAUTHORIZED: Kind = kind(
+    401,
+    "unauthorized",
+    "The token is missing or wrong; nothing was done",
+);
+pub(super) const ADMIN_ONLY: Kind = kind(
+    403,
+    "admin-only",
+    "The token does not allow this; nothing was done",
+);
 const NOT_A_MEMBER: Kind = kind(
     403,
     "not-a-member",
@@ -221,6 +232,11 @@ impl Failure {
             response
                 .headers_mut()
                 .insert(RETRY_AFTER, RETRY_AFTER_SECONDS);
+        }
+        if status == 401 {
+            response
+                .headers_mut()
+                .insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
         if let Some(allow) = self.allow {
             response

@@ -15,12 +15,12 @@ pub enum Advertise {
 }
 
 impl Advertise {
-    /// Returns the URL of a replica whose address for peers is `peer`.
-    pub(super) fn url(&self, peer: Option<&str>) -> Result<String, OptionsError> {
+    /// Returns the URL of a replica whose address for peers is `peer`. It begins with `scheme`, unless it is given.
+    pub(super) fn url(&self, scheme: &str, peer: Option<&str>) -> Result<String, OptionsError> {
         let listen = match self {
             Advertise::Url(url) => return Ok(url.clone()),
             Advertise::Listening(listen) if !listen.ip().is_unspecified() => {
-                return Ok(format!("http://{listen}"));
+                return Ok(format!("{scheme}{listen}"));
             }
             Advertise::Listening(listen) => listen,
         };
@@ -28,10 +28,10 @@ impl Advertise {
         let address = host.map(|host| host.trim_matches(['[', ']']).parse::<IpAddr>());
         match (host, address) {
             (Some(_), Some(Ok(address))) if !address.is_unspecified() => Ok(format!(
-                "http://{}",
+                "{scheme}{}",
                 SocketAddr::new(address, listen.port())
             )),
-            (Some(name), Some(Err(_))) => Ok(format!("http://{name}:{}", listen.port())),
+            (Some(name), Some(Err(_))) => Ok(format!("{scheme}{name}:{}", listen.port())),
             _ => Err(OptionsError::NoUrl {
                 listen: *listen,
                 peer: peer.map(str::to_owned),
@@ -59,17 +59,22 @@ mod tests {
             ("[::]:8351", "fd00::7:9351", "http://[fd00::7]:8351"),
             ("[::]:8351", "10.0.0.7:9351", "http://10.0.0.7:8351"),
         ] {
-            let advertised = Advertise::Listening(listen.parse().unwrap()).url(Some(peer));
+            let advertised =
+                Advertise::Listening(listen.parse().unwrap()).url("http://", Some(peer));
             assert_eq!(advertised.unwrap(), url, "{listen} {peer}");
         }
         let given = Advertise::Url("http://proxy".to_owned());
-        assert_eq!(given.url(Some("0.0.0.0:1")).unwrap(), "http://proxy");
+        assert_eq!(
+            given.url("http://", Some("0.0.0.0:1")).unwrap(),
+            "http://proxy"
+        );
     }
 
     #[test]
     fn a_wildcard_without_a_known_host_is_refused() {
         for peer in [Some("0.0.0.0:9351"), Some("[::]:9351"), None] {
-            let advertised = Advertise::Listening("0.0.0.0:8351".parse().unwrap()).url(peer);
+            let advertised =
+                Advertise::Listening("0.0.0.0:8351".parse().unwrap()).url("http://", peer);
             let error = advertised.unwrap_err().to_string();
             assert!(error.contains("--advertise-url"), "{error}");
         }

@@ -120,8 +120,8 @@ pub enum OptionsError {
     NotInPeers(NodeId),
     /// Other replicas could not forward requests to this URL.
     #[error(
-        "--advertise-url {0:?} does not begin with http://, which the other replicas forward \
-         requests to"
+        "--advertise-url {0:?} has the wrong beginning for the other replicas, which forward requests to it: \
+         it must be https:// with --certs, and http:// without"
     )]
     AdvertiseUrl(String),
     /// The replica listens on all addresses, and none of them is known to others.
@@ -143,7 +143,7 @@ pub enum OptionsError {
     /// The replica would listen beyond this machine without `--insecure`.
     #[error(
         "{option} {address} is not a loopback address: connections are neither encrypted nor \
-         authenticated; --insecure says that you accept that"
+         authenticated. --certs turns TLS on, and --insecure says that you accept the risk"
     )]
     Insecure {
         /// The option, `--listen` or `--peer-listen`.

@@ -16,6 +16,7 @@ use crate::env::Stream;
 use crate::http::MAX_MEMBERS;
 use crate::log::{IdentityError, descends_from};
 use crate::raft::NodeId;
+use crate::tls;
 
 /// How long the peer may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -35,6 +36,8 @@ pub(super) enum ConnectError {
     Closed(io::Error),
     #[error("the answer is not that of a replica's port for peers ({0})")]
     NotAPeer(WireError),
+    #[error(transparent)]
+    Tls(io::Error),
     #[error("refused by the peer: {0}")]
     Refused(String),
     #[error(transparent)]
@@ -46,15 +49,26 @@ impl ConnectError {
     pub(super) fn is_refusal(&self) -> bool {
         matches!(
             self,
-            ConnectError::NotAPeer(_) | ConnectError::Refused(_) | ConnectError::Directory(_)
+            ConnectError::NotAPeer(_)
+                | ConnectError::Tls(_)
+                | ConnectError::Refused(_)
+                | ConnectError::Directory(_)
         )
+    }
+
+    /// Wraps an error of the connection with `otherwise`, unless TLS has caused it.
+    fn of(error: io::Error, otherwise: fn(io::Error) -> Self) -> Self {
+        match tls::explained(error) {
+            error if error.kind() == io::ErrorKind::InvalidData => ConnectError::Tls(error),
+            error => otherwise(error),
+        }
     }
 }
 
 impl From<ReadError> for ConnectError {
     fn from(error: ReadError) -> Self {
         match error {
-            ReadError::Io(error) => ConnectError::Closed(error),
+            ReadError::Io(error) => ConnectError::of(error, ConnectError::Closed),
             ReadError::Wire(error) => ConnectError::NotAPeer(error),
         }
     }
@@ -146,7 +160,7 @@ async fn introduce(
     let mut stream = timeout(CONNECT_TIMEOUT, connecting)
         .await
         .map_err(|_| ConnectError::ConnectTimeout)?
-        .map_err(ConnectError::Connect)?;
+        .map_err(|error| ConnectError::of(error, ConnectError::Connect))?;
     let mut bytes = Vec::new();
     hello.encode(&mut bytes);
     let exchange = async {
@@ -241,6 +255,15 @@ pub(super) async fn welcome(
         let _ = local.context.lanes.peers.try_send(met);
     }
     Some(hello.from)
+}
+
+/// Counts a connection on the peer port whose TLS handshake has failed, and logs a new reason.
+pub(super) fn note_failed_tls(local: &Local, error: &io::Error) {
+    local.context.metrics.reject_peer("tls");
+    // No replica has the id 0.
+    if is_news(local, 0, &error.to_string()) {
+        tracing::warn!("a connection on the peer port was refused: {error}");
+    }
 }
 
 /// Records why a peer was refused. Returns whether the reason differs from the last one.

@@ -113,11 +113,11 @@ impl Link {
                 }
                 next = self.frames.try_next();
             }
-            timeout(IO_TIMEOUT, stream.write_all(&buffer))
-                .await
-                .map_err(|_| {
-                    io::Error::new(io::ErrorKind::TimedOut, "the peer takes no bytes")
-                })??;
+            // TLS keeps the last bytes if the socket is full, until they are flushed.
+            let sending = async { stream.write_all(&buffer).await.and(stream.flush().await) };
+            timeout(IO_TIMEOUT, sending).await.map_err(|_| {
+                io::Error::new(io::ErrorKind::TimedOut, "the peer takes no bytes")
+            })??;
             buffer.clear();
             buffer.shrink_to(2 * WRITE_BYTES);
         }

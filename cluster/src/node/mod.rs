@@ -67,6 +67,6 @@ pub use options::{
     default_cluster_id,
 };
 pub use recovery::Survivor;
-pub use run::{http_threads, run, run_in, run_with, run_with_origins};
+pub use run::{http_threads, run, run_in, run_with, run_with_access, run_with_origins};
 pub use settings::{Limits, Mailbox, Retention, Settings};
 pub use start::{ELECTION_TIMEOUT, Running, start};

@@ -40,7 +40,7 @@ pub struct NodeOptions {
     pub mailbox: Mailbox,
     /// Whether writes are synced.
     pub durability: Durability,
-    /// Whether the replica may listen beyond loopback. Its connections are not encrypted.
+    /// Whether the replica may listen beyond loopback without TLS.
     pub insecure: bool,
     /// The size of a log segment, in bytes, usually [`DEFAULT_SEGMENT_BYTES`].
     pub segment_bytes: u64,
@@ -61,7 +61,7 @@ pub struct MoreOptions {
 
 impl NodeOptions {
     /// Checks the options. This happens before the replica opens a file or a socket.
-    pub(super) fn check(&self, joins: bool) -> Result<(), OptionsError> {
+    pub(super) fn check(&self, joins: bool, has_tls: bool) -> Result<(), OptionsError> {
         if self.id == 0 {
             return Err(OptionsError::NoId);
         }
@@ -69,13 +69,14 @@ impl NodeOptions {
         if self.bootstrap && !joins && own_address.is_none() {
             return Err(OptionsError::NotInPeers(self.id));
         }
+        let scheme = if has_tls { "https://" } else { "http://" };
         match (&self.advertise_url, own_address) {
-            (Some(url), _) if !url.starts_with("http://") => {
+            (Some(url), _) if !url.starts_with(scheme) => {
                 return Err(OptionsError::AdvertiseUrl(url.clone()));
             }
             (None, Some(address)) => {
                 // The members in the log decide later, but most mistakes are visible here.
-                Advertise::Listening(self.listen).url(Some(address))?;
+                Advertise::Listening(self.listen).url(scheme, Some(address))?;
             }
             _ => {}
         }
@@ -87,7 +88,7 @@ impl NodeOptions {
             ("--peer-listen", self.peer_listen),
         ];
         for (option, address) in addresses {
-            if !self.insecure && !address.ip().is_loopback() {
+            if !self.insecure && !has_tls && !address.ip().is_loopback() {
                 return Err(OptionsError::Insecure { option, address });
             }
         }

@@ -22,7 +22,7 @@ use super::{
     default_cluster_id,
 };
 use crate::env::{BoxFuture, Env, TcpAccept};
-use crate::http::{self, HttpOptions, Origin};
+use crate::http::{self, Access, HttpOptions, Origin};
 use crate::log::{Identity, IdentityError, descends_from};
 use crate::raft::Configuration;
 
@@ -54,7 +54,7 @@ pub fn run(
             Handle::current(),
             options,
             MoreOptions::default(),
-            Vec::new(),
+            Access::default(),
             shutdown,
         )
         .await
@@ -101,13 +101,33 @@ pub fn run_with_origins(
     origins: Vec<Origin>,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<(), NodeError>> {
+    let access = Access {
+        origins,
+        certs: None,
+    };
+    run_with_access(env, http, options, more, access, shutdown)
+}
+
+/// Like [`run_with`], and `access` says who may use the replica.
+///
+/// # Errors
+/// Those of [`run`].
+#[doc(hidden)]
+pub fn run_with_access(
+    env: Env,
+    http: Handle,
+    options: NodeOptions,
+    more: MoreOptions,
+    access: Access,
+    shutdown: impl Future<Output = ()> + Send + 'static,
+) -> BoxFuture<'static, Result<(), NodeError>> {
     // Boxed futures are compiled here, and not again in each crate that runs a replica.
     Box::pin(run_until(
         env,
         http,
         options,
         more,
-        origins,
+        access,
         Box::pin(shutdown),
     ))
 }
@@ -129,14 +149,17 @@ enum End {
 }
 
 async fn run_until(
-    env: Env,
+    mut env: Env,
     http: Handle,
     options: NodeOptions,
     more: MoreOptions,
-    origins: Vec<Origin>,
+    access: Access,
     mut shutdown: BoxFuture<'static, ()>,
 ) -> Result<(), NodeError> {
-    options.check(more.joins)?;
+    options.check(more.joins, access.certs.is_some())?;
+    if let Some(certs) = &access.certs {
+        env.transport = certs.transport(env.transport);
+    }
     let failed = |clients, address| {
         move |source| NodeError::Listen {
             clients,
@@ -174,10 +197,24 @@ async fn run_until(
         let listener = listener.map_err(failed("clients", listen))?;
         let peers = peers.try_clone().and_then(TcpListener::from_std);
         let peers = TcpAccept::new(peers.map_err(failed("peers", peer_listen))?);
-        let (peers, leads_first) = (Box::new(peers), more.leads_first);
+        let peers = match &access.certs {
+            Some(certs) => certs.listener(Box::new(peers)),
+            None => Box::new(peers),
+        };
+        let leads_first = more.leads_first;
         let (settings, lasting) = (settings.clone(), lasting.clone());
         let ended = match start_as(env.clone(), settings, peers, name, leads_first, lasting).await {
-            Ok(running) => run_once(&env, &http, running, listener, &origins, &mut shutdown).await,
+            Ok(running) => {
+                run_once(
+                    &env,
+                    &http,
+                    running,
+                    listener,
+                    access.clone(),
+                    &mut shutdown,
+                )
+                .await
+            }
             Err(error) => Err(error),
         };
         match ended {
@@ -205,7 +242,7 @@ async fn run_once(
     http: &Handle,
     running: Running,
     listener: TcpListener,
-    origins: &[Origin],
+    mut access: Access,
     shutdown: &mut BoxFuture<'static, ()>,
 ) -> Result<End, NodeError> {
     let Running { node, mut actors } = running;
@@ -216,12 +253,12 @@ async fn run_once(
     let advertised = context
         .shared
         .url(context.id)
-        .and_then(|url| url.parse().ok());
-    let origins = origins.iter().cloned().chain(advertised).collect();
+        .and_then(|url| url.parse::<Origin>().ok());
+    access.origins.extend(advertised);
     let (stop_http, http_stopped) = oneshot::channel::<()>();
     let mut server = http.spawn(http::serve_over(
         Arc::clone(&env.transport),
-        origins,
+        access,
         listener,
         Arc::new(node.clone()),
         HttpOptions::default(),

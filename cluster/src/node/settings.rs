@@ -82,7 +82,7 @@ impl Settings {
 
 /// How many messages a cluster keeps. The setting of the current leader counts. With both limits, the one that keeps fewer
 /// messages applies. By default, all messages are kept.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Retention {
     /// Keep at least so many of the newest messages.
     pub messages: Option<u64>,

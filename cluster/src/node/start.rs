@@ -141,9 +141,10 @@ pub(super) async fn start_as(
     }
     let given_addresses = addresses::given(&settings, &members);
     let own_address = given_addresses.get(&id).map(String::as_str);
-    let url = settings
-        .url
-        .url(own_address.or(members.get(&id).copied()))?;
+    let url = settings.url.url(
+        env.transport.scheme(),
+        own_address.or(members.get(&id).copied()),
+    )?;
     let (loaded, _) = chat.applied();
     let needs = (loaded > 0).then(|| (loaded, chat.term_at(loaded)));
     let needs = needs.filter(|last| !restored.holds(*last));

@@ -14,6 +14,7 @@ use std::{env, io};
 use bytes::Bytes;
 use hyper::http::uri::PathAndQuery;
 use prost::Message;
+use telegraft_cluster::client::CONNECT_TIMEOUT;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
@@ -25,7 +26,6 @@ use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
 use super::multiplexed::{self, Connection, Range};
-use super::retry::CONNECT_TIMEOUT;
 use super::{
     Applied, Driver, Endpoint, MessageSink, NewMessage, Package, Populated, Promise, Promises,
     ReadBackError, Scene, SetUpError, Trouble,

@@ -26,7 +26,7 @@ pub struct Package {
 }
 
 /// The programs that the user names. All others are looked up in `PATH`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Programs {
     /// The program of etcd.
     pub etcd: Option<PathBuf>,
@@ -45,14 +45,14 @@ impl Programs {
 }
 
 /// A program that can be used.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Installed {
     pub(crate) system: System,
     pub(crate) binary: PathBuf,
     /// Its version, as `3.5.30`.
     pub(crate) version: String,
     /// What the user should know about this version.
-    pub(crate) warning: Option<&'static str>,
+    pub(crate) warning: Option<String>,
 }
 
 /// Why a system cannot be measured.
@@ -68,6 +68,9 @@ pub enum NotInstalled {
         /// The option that names it.
         option: String,
     },
+    /// A host lacks the program.
+    #[error("{0}")]
+    OnHost(String),
     /// The program does not run.
     #[error("{} cannot be used: {reason}", binary.display())]
     Unusable {
@@ -160,7 +163,8 @@ fn check(
         version,
         warning: durabilities
             .iter()
-            .find_map(|each| (package.warning)(parts, *each)),
+            .find_map(|each| (package.warning)(parts, *each))
+            .map(str::to_owned),
     })
 }
 

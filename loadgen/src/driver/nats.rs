@@ -18,6 +18,7 @@ use futures_util::StreamExt as _;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
+use telegraft_cluster::client::CONNECT_TIMEOUT;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
@@ -25,7 +26,6 @@ use telegraft_cluster::log::Durability;
 use tokio::time::{sleep, timeout};
 
 use super::multiplexed::{self, Connection, Range};
-use super::retry::CONNECT_TIMEOUT;
 use super::{
     Applied, Driver, Endpoint, MessageSink, NewMessage, Package, Populated, Promise, Promises,
     ReadBackError, Scene, SetUpError, Trouble,

@@ -13,8 +13,6 @@ pub(crate) const OPERATION_DEADLINE: Duration = Duration::from_secs(10);
 /// says more than a time-out, and shorter than the operation's, so that after a replica that hangs
 /// there is time for another.
 pub(crate) const ATTEMPT_LIMIT: Duration = Duration::from_secs(6);
-/// The time limit for opening a connection. On one machine or network it takes far less.
-pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause before the first retry; it doubles from retry to retry. It is short, and ignores
 /// `Retry-After`, because a run also measures how soon a cluster serves again.
 const FIRST_PAUSE: Duration = Duration::from_millis(2);

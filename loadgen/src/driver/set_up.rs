@@ -4,11 +4,11 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use hyper::Method;
-use reqwest::Url;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
+use url::Url;
 
 use super::{Failed, Session};
 use crate::workload::plan::{People, Share};
@@ -105,7 +105,9 @@ pub enum RoutesError {
     #[error("there is no replica to talk to")]
     Empty,
     /// An address is a URL that requests cannot use.
-    #[error("{0:?} is no address of a replica: it must look like http://HOST:PORT")]
+    #[error(
+        "{0:?} is no address of a replica: it must look like http://HOST:PORT, or have https:// with --certs"
+    )]
     NotHttp(String),
     /// An address is not a URL.
     #[error("{url:?} is no URL: {reason}")]

@@ -12,7 +12,7 @@ use super::{FaultError, Injector, Turn};
 use crate::driver::Driver;
 use crate::engine::Stop;
 use crate::engine::recorder::Window;
-use crate::launch::Launcher;
+use crate::launch::{Launcher, Used};
 use crate::results::{EventKind, EventRow};
 use crate::workload::{Fault, FaultAction, FaultTarget};
 
@@ -26,8 +26,8 @@ const POLL: Duration = Duration::from_millis(10);
 /// What happened to the cluster during the load.
 #[derive(Debug)]
 pub(crate) struct Steered {
-    /// The processor time of the cluster's processes in the window, in seconds.
-    pub(crate) cluster_cpu_s: f64,
+    /// What the cluster has used in the window.
+    pub(crate) used: Used,
     /// When faults hit replicas, each with the time of the next fault or the window's end.
     pub(crate) hits: Vec<(Instant, Instant)>,
     /// The replicas that are down. They have to be restarted before the audit.
@@ -58,8 +58,13 @@ pub(crate) async fn steer(
     faults: &[Fault],
     stop: &Stop,
 ) -> Result<Steered, FaultError> {
+    let on_hosts = cluster.measure_hosts(window.from, window.to);
     let mut running = reached(window.from, stop).await;
-    let cpu_before = cluster.cpu_s();
+    let cpu_before = if on_hosts.is_none() {
+        cluster.cpu_s()
+    } else {
+        0.0
+    };
     let mut steering = Steering {
         driver,
         injector: Injector::new(cluster, run_id, window.from),
@@ -109,7 +114,13 @@ pub(crate) async fn steer(
         reached(window.to, stop).await;
     }
     let ended_at = Instant::now().clamp(window.from, window.to);
-    let cluster_cpu_s = steering.injector.cluster.cpu_s() - cpu_before;
+    let used = match on_hosts {
+        Some(measuring) => stop.unless_stopped(measuring).await.unwrap_or_default(),
+        None => Used {
+            cpu_s: steering.injector.cluster.cpu_s() - cpu_before,
+            hosts: Vec::new(),
+        },
+    };
     // The clients' last operations go on, so a killed replica stays down for now.
     for (nth, (action, _)) in steering.current.clone() {
         if action != FaultAction::Kill {
@@ -120,7 +131,7 @@ pub(crate) async fn steer(
     let ids = members.iter().map(|member| member.id);
     let ends = moments.iter().skip(1).copied().chain([ended_at]);
     Ok(Steered {
-        cluster_cpu_s,
+        used,
         hits: moments.iter().copied().zip(ends).collect(),
         down: ids.filter(|id| steering.injector.is_down(*id)).collect(),
         members,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rand::rngs::SysError;
 
 use crate::driver::NotInstalled;
+use crate::hosts::HostError;
 use crate::jobs::run::{RunError, ScenarioError};
 use crate::results::{Problem, ResultsError};
 use crate::suite::SuiteError;
@@ -59,6 +60,10 @@ pub enum JobError {
     /// The program of another system is missing.
     #[error(transparent)]
     NotInstalled(#[from] NotInstalled),
+    /// The hosts are not ready, or one of them has failed.
+    #[doc(hidden)]
+    #[error(transparent)]
+    Hosts(#[from] HostError),
     /// One run failed. Others may still succeed.
     #[error("{run_id}: {reason}")]
     Run {
@@ -119,6 +124,17 @@ pub enum ResumeError {
         "it measures {0:?}, and a result directory never starts a program by itself: give its --system-file again"
     )]
     NoSystemFile(String),
+    /// The suite ran on hosts, and the user named none.
+    #[error(
+        "it ran on {0}, and a result directory never starts a command by itself: give --hosts again"
+    )]
+    NoHosts(String),
+    /// The suite ran on one machine, and the user named hosts.
+    #[error("it ran on one machine, so runs on hosts could not be compared: leave --hosts out")]
+    OtherMachines,
+    /// The hosts are not those of the finished runs.
+    #[error("its finished runs had other hosts: {0}. Name the same hosts, or start a new suite")]
+    OtherTestbed(String),
     /// The user gave a system file that the suite was not begun with.
     #[error("it does not measure {0}: leave that --system-file out")]
     OtherSystem(String),

@@ -1,11 +1,13 @@
-//! The jobs `bench`, `load`, `find-max` and `stress`. `run/` has the lifecycle of one run. This file has what the jobs share:
-//! their result directory, and the nonce in all names.
+//! The jobs `bench`, `load`, `find-max` and `stress`. `run/` has the lifecycle of one run, `machines.rs` the machines that it
+//! runs on, and `generator.rs` its way to the generator's host. This file has the result directory, and the nonce in all names.
 
 pub mod bench;
 mod descriptors;
 mod error;
 pub mod find_max;
+pub mod generator;
 pub mod load;
+mod machines;
 mod progress;
 pub mod run;
 pub mod stress;
@@ -16,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 pub use error::{JobError, ResumeError, SearchError};
+pub(crate) use machines::{Machines, Workplace};
 pub(crate) use progress::Progress;
 use rand::TryRng as _;
 use rand::rngs::SysRng;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
-use std::process::ExitStatus;
 
 use telegraft_cluster::local::{
     Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
@@ -11,7 +10,7 @@ use telegraft_cluster::local::{
 use telegraft_cluster::raft::NodeId;
 
 use super::keep::keep;
-use super::{Launcher, Launching, together};
+use super::{Launcher, Launching, delay_links, together};
 
 /// Starts a cluster, and waits until it serves. From then on, all links have `delay`.
 ///
@@ -21,32 +20,35 @@ pub(crate) async fn start(
     options: LocalOptions,
     extras: Extras,
     delay: LinkFault,
-) -> Result<Box<dyn Launcher>, LocalError> {
+) -> Result<Box<Local>, LocalError> {
     let vanishing_data = options.disk.map(|_| options.data_dir.clone());
     let mut local = Local {
-        cluster: LocalCluster::start_with(options, extras).await?,
         delay,
         vanishing_data,
-        cpu_s: BTreeMap::new(),
+        ..Local::new(LocalCluster::start_with(options, extras).await?)
     };
-    if delay != LinkFault::default() {
-        let ids: Vec<NodeId> = local.replicas().iter().map(|each| each.id).collect();
-        for from in &ids {
-            for to in ids.iter().filter(|to| *to != from) {
-                local.set_link(*from, *to, LinkFault::default())?;
-            }
-        }
-    }
+    delay_links(&mut local, delay)?;
     Ok(Box::new(local))
 }
 
-struct Local {
-    cluster: LocalCluster,
+pub(crate) struct Local {
+    pub(crate) cluster: LocalCluster,
     delay: LinkFault,
     /// The directory of the replicas' data, if their disks vanish with the cluster.
     vanishing_data: Option<PathBuf>,
     /// The processor time of each process when it was last read, in seconds, by process id.
     cpu_s: BTreeMap<u32, f64>,
+}
+
+impl Local {
+    pub(crate) fn new(cluster: LocalCluster) -> Self {
+        Local {
+            cluster,
+            delay: LinkFault::default(),
+            vanishing_data: None,
+            cpu_s: BTreeMap::new(),
+        }
+    }
 }
 
 impl Launcher for Local {
@@ -108,14 +110,6 @@ impl Launcher for Local {
         self.cluster.ended()
     }
 
-    fn exits(&self) -> Vec<(NodeId, ExitStatus)> {
-        self.cluster.exits()
-    }
-
-    fn last_log_lines(&self, id: NodeId) -> String {
-        self.cluster.last_log_lines(id)
-    }
-
     fn cpu_s(&mut self) -> f64 {
         for (pid, seconds) in self.cluster.cpu_seconds() {
             // A group loses the time of an orphan that ends.
@@ -125,7 +119,7 @@ impl Launcher for Local {
         self.cpu_s.values().sum()
     }
 
-    fn keep_data(&self) -> io::Result<Option<PathBuf>> {
+    fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
         let data_dir = self.vanishing_data.as_ref();
         let kept = data_dir.map(|data_dir| keep(data_dir, self.replicas().len()));
         kept.transpose()

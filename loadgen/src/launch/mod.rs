@@ -2,17 +2,30 @@
 
 mod keep;
 pub(crate) mod local;
+pub(crate) mod machine;
+mod spec;
 
 use std::io;
 use std::path::PathBuf;
-use std::process::ExitStatus;
 
+use machine::MachineUse;
+pub(crate) use spec::Spec;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{LinkCounts, LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
+use tokio::time::Instant;
 
 /// A step that takes time.
 pub(crate) type Launching<'a> = BoxFuture<'a, Result<(), LocalError>>;
+
+/// What a cluster has used in some time.
+#[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Used {
+    /// The processor time of its processes, in seconds.
+    pub(crate) cpu_s: f64,
+    /// How busy each of its hosts was.
+    pub(crate) hosts: Vec<(String, MachineUse)>,
+}
 
 /// Controls a cluster that it has started. Dropping it kills all processes.
 pub(crate) trait Launcher: Send + Sync {
@@ -22,6 +35,22 @@ pub(crate) trait Launcher: Send + Sync {
     /// Returns the addresses of all replicas.
     fn urls(&self) -> Vec<String> {
         self.replicas().into_iter().map(|each| each.url).collect()
+    }
+
+    /// Returns the host of each replica; nothing if they run on this machine.
+    fn hosts(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Lets the hosts measure what the cluster uses between two moments, if it runs on hosts. A question at each moment would
+    /// come too late.
+    fn measure_hosts(&self, _from: Instant, _to: Instant) -> Option<BoxFuture<'static, Used>> {
+        None
+    }
+
+    /// Whether a host of the cluster is known to be lost.
+    fn has_lost_host(&self) -> bool {
+        false
     }
 
     /// Sends SIGKILL, and waits until the process is gone.
@@ -60,25 +89,31 @@ pub(crate) trait Launcher: Send + Sync {
     /// Returns the replicas that have ended by themselves, each with its exit status and the end of its log.
     fn ended(&self) -> Vec<(NodeId, String)>;
 
-    /// Returns the same replicas, each with its exit status only.
-    fn exits(&self) -> Vec<(NodeId, ExitStatus)>;
-
-    /// Returns the end of a replica's log, unless a fault has ended it.
-    fn last_log_lines(&self, id: NodeId) -> String;
-
     /// Returns the processor time of all processes so far, in seconds. One that has ended by itself counts until the
     /// last call before that.
     fn cpu_s(&mut self) -> f64;
 
-    /// Copies the replicas' data to a place where it outlives the cluster, unless it is in one. Returns the directory with the
-    /// copies.
-    fn keep_data(&self) -> io::Result<Option<PathBuf>>;
+    /// Makes the replicas' data outlive the cluster. Returns its place, unless that is the cluster's directory on this machine.
+    fn keep_data(&mut self) -> io::Result<Option<PathBuf>>;
 
     /// Ends all replicas with SIGTERM. It fails if one does not end cleanly.
     fn stop(self: Box<Self>) -> Launching<'static>;
 
     /// Kills all replicas. This is quicker, because no leader looks for a successor.
     fn kill_all(self: Box<Self>) -> Launching<'static>;
+}
+
+/// Gives all links the delay that the cluster was started with.
+pub(crate) fn delay_links(cluster: &mut dyn Launcher, delay: LinkFault) -> Result<(), LocalError> {
+    if delay != LinkFault::default() {
+        let ids: Vec<NodeId> = cluster.replicas().iter().map(|each| each.id).collect();
+        for from in &ids {
+            for to in ids.iter().filter(|to| *to != from) {
+                cluster.set_link(*from, *to, LinkFault::default())?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Combines two faults of the same link.

@@ -26,7 +26,7 @@ const MAX_SAMPLES: u64 = 200;
 const MAX_SAMPLING: Duration = Duration::from_secs(1);
 
 /// The build of this program.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct BuildInfo {
     /// The program's version.
     pub version: String,

@@ -15,7 +15,7 @@ use telegraft_cluster::node::Mailbox;
 use crate::driver::System;
 pub use crate::workload::ArrivalModel;
 use crate::workload::plan::Kind;
-use crate::workload::{Targets, Transport};
+use crate::workload::{Targets, Tls, Transport};
 
 /// A value that result files write as one fixed word.
 pub trait Word: Copy + Eq + FromStr + Into<&'static str> {
@@ -351,6 +351,7 @@ impl Word for ReadConsistency {}
 impl Word for ReplicaMailbox {}
 impl Word for Targets {}
 impl Word for Transport {}
+impl Word for Tls {}
 impl Word for ArrivalModel {}
 impl Word for AuditResult {}
 impl Word for DelayBy {}

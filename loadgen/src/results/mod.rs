@@ -19,6 +19,7 @@ mod directory;
 mod environment;
 mod error;
 mod hlog;
+mod hosts;
 mod keywords;
 mod latencies;
 mod later;
@@ -38,6 +39,7 @@ pub use hlog::{
     Hlog, HlogInterval, HlogRest, HlogWriter, MAX_LATENCY_US, SERVICE_SUFFIX, add,
     latency_histogram,
 };
+pub use hosts::{Testbed, TestbedHost};
 pub use keywords::{
     ArrivalModel, AuditResult, DelayBy, EventKind, LogStorage, Operation, OrOther, ReadConsistency,
     ReplicaMailbox, ReplicaRole, RunVerdict, SloResult, SteadyResult, Word,

@@ -210,6 +210,6 @@ mod tests {
         assert_eq!(EventRow::columns(), columns);
         assert!(EventRow::optional_columns().is_empty());
         assert_eq!(RunRow::optional_columns().first(), Some(&"failover_ms"));
-        assert_eq!(RunRow::optional_columns().last(), Some(&"transport"));
+        assert_eq!(RunRow::optional_columns().last(), Some(&"clock_offset_ms"));
     }
 }

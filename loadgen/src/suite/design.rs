@@ -9,8 +9,8 @@ use telegraft_cluster::node::Mailbox;
 
 use super::sweep::Combination;
 use super::{
-    Conditions, ListenOn, Overrides, Suite, SuiteError, Sweep, System, Targets, Transport,
-    Workload, overrides,
+    Conditions, ListenOn, Overrides, Setting, Suite, SuiteError, Sweep, System, Targets, Tls,
+    Transport, Workload, overrides,
 };
 use crate::driver::Promise;
 use crate::workload::bounds::MAX_RUNS;
@@ -95,6 +95,8 @@ pub struct Configuration {
     pub mailbox: Mailbox,
     /// The network and the disks.
     pub conditions: Conditions,
+    /// Whether the cluster uses TLS.
+    pub tls: Tls,
 }
 
 impl Configuration {
@@ -158,6 +160,17 @@ impl Suite {
             )));
         }
         Ok(())
+    }
+
+    /// Turns TLS on wherever the suite does not mention it.
+    pub(crate) fn use_tls_by_default(&mut self) {
+        let of_parts = self.also.iter_mut().map(|part| &mut part.sweep);
+        for sweep in of_parts
+            .chain([&mut self.sweep])
+            .filter(|sweep| sweep.tls().is_none())
+        {
+            sweep.add([Setting::Tls(Tls::On)]);
+        }
     }
 
     /// Describes what the suite and its parts sweep: `clients over 1, 8, 64`.
@@ -330,6 +343,7 @@ impl Product<'_> {
             durability,
             mailbox,
             conditions,
+            tls: changes.sweep.tls().unwrap_or_default(),
         })
     }
 }

@@ -37,13 +37,14 @@ const KEYS: [&str; 15] = [
 /// The tables of a suite's file.
 const TABLES: [&str; 3] = [INLINE, parts::KEY, short::KEY];
 /// Further keys of a suite's file, which replace settings of its workloads or its network.
-const SWEPT_ONLY: [&str; 6] = [
+const SWEPT_ONLY: [&str; 7] = [
     "clients",
     "rate",
     "message_bytes",
     "rtt",
     "consistency",
     "transport",
+    "tls",
 ];
 
 /// The default time before measuring begins.

@@ -12,6 +12,7 @@ mod design;
 mod document;
 mod explain;
 mod forecast;
+mod hosts_file;
 mod listed;
 mod load;
 mod outline;
@@ -33,6 +34,8 @@ pub(crate) use design::configuration_name;
 pub use design::{Configuration, Part, in_turn};
 pub use explain::explain;
 pub(crate) use explain::goals;
+#[doc(hidden)]
+pub use hosts_file::{Host, HostList};
 pub use load::{load, load_alone, load_with_note, load_workload};
 pub use outline::outline;
 pub use short::Short;
@@ -50,7 +53,7 @@ use crate::workload::trace::Columns;
 pub use crate::workload::{
     Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, ListenOn, Listening, Operations,
     Polling, Popularity, Population, Read, ReadPage, Sizes, Slo, Spacing, Stage, Targets, Think,
-    Transport, UnknownName, Weight, Workload,
+    Tls, Transport, UnknownName, Weight, Workload,
 };
 
 /// Settings that replace those in the files. `None` keeps what the file says.
@@ -118,6 +121,7 @@ impl Overrides {
         let swept = self
             .sweep
             .lists()
+            .filter(|list| !matches!(list, [Setting::Tls(_)]))
             .map(|list| list[0].key().replace('_', "-"));
         let given = given.map(|(option, _)| option.to_owned());
         given.chain(swept.map(|name| format!("--{name}"))).collect()

@@ -10,7 +10,7 @@ use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::conditions::BANDWIDTH;
 use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
-use super::{Overrides, Suite, SuiteError, Sweep, Targets, Transport};
+use super::{Overrides, Setting, Suite, SuiteError, Sweep, Targets, Transport};
 use crate::workload::bounds::{
     BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MESSAGE_BYTES, MIN_DURATION, MIN_RATE,
     REPLICAS, SPEED, TRIALS,
@@ -32,7 +32,10 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     for list in overrides.sweep.lists() {
         let what = format!("values of --{}", list[0].key().replace('_', "-"));
         distinct(&what, Some(list))?;
-        for value in list {
+        for value in list
+            .iter()
+            .filter(|value| !matches!(value, Setting::Tls(_)))
+        {
             let mut one = overrides.clone();
             one.sweep = Sweep::default();
             value.set_in(&mut one);

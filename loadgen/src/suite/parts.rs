@@ -13,7 +13,7 @@ use crate::workload::names::check_plain;
 /// The key of the parts in a suite's file.
 pub(super) const KEY: &str = "also";
 
-const KEYS: [&str; 17] = [
+const KEYS: [&str; 18] = [
     "name",
     "systems",
     "replicas",
@@ -24,6 +24,7 @@ const KEYS: [&str; 17] = [
     "consistency",
     "targets",
     "transport",
+    "tls",
     "clients",
     "rate",
     "message_bytes",

@@ -9,13 +9,13 @@ use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::document::{Invalid, Item, Table};
 use super::listed::distinct;
-use super::{Overrides, System, Transport};
+use super::{Overrides, System, Tls, Transport};
 use crate::driver::Promise;
 use crate::workload::bounds::{CONNECTIONS, MAX_RATE, MESSAGE_BYTES, MIN_RATE};
 use crate::workload::units::{duration_text, size_text};
 
 /// The keys of the settings that can be swept.
-pub(super) const KEYS: [&str; 9] = [
+pub(super) const KEYS: [&str; 10] = [
     "clients",
     "rate",
     "message_bytes",
@@ -25,6 +25,7 @@ pub(super) const KEYS: [&str; 9] = [
     "durability",
     "mailbox",
     "transport",
+    "tls",
 ];
 
 /// A setting with one value.
@@ -49,6 +50,8 @@ pub enum Setting {
     Mailbox(Mailbox),
     /// As [`Overrides::transport`].
     Transport(Transport),
+    /// Whether the cluster uses TLS. Only a sweep has this setting, so a single value is a list of one.
+    Tls(Tls),
 }
 
 impl Setting {
@@ -64,6 +67,7 @@ impl Setting {
             Setting::Durability(_) => "durability",
             Setting::Mailbox(_) => "mailbox",
             Setting::Transport(_) => "transport",
+            Setting::Tls(_) => "tls",
         }
     }
 
@@ -78,6 +82,7 @@ impl Setting {
             Setting::Durability(mode) => mode.to_string(),
             Setting::Mailbox(order) => order.to_string(),
             Setting::Transport(transport) => transport.to_string(),
+            Setting::Tls(tls) => tls.to_string(),
         }
     }
 
@@ -93,6 +98,7 @@ impl Setting {
             Setting::Durability(mode) => overrides.durability = Some(mode),
             Setting::Mailbox(order) => overrides.mailbox = Some(order),
             Setting::Transport(transport) => overrides.transport = Some(transport),
+            Setting::Tls(_) => overrides.sweep.add([self]),
         }
     }
 
@@ -110,6 +116,7 @@ impl Setting {
                 Setting::Durability(_) => overrides.durability.is_some(),
                 Setting::Mailbox(_) => overrides.mailbox.is_some(),
                 Setting::Transport(_) => overrides.transport.is_some(),
+                Setting::Tls(_) => false,
             }
     }
 
@@ -120,6 +127,7 @@ impl Setting {
             // The suite refuses these two for a system file.
             Setting::Mailbox(_) => promises.has(Promise::Mailbox) || system.file().is_some(),
             Setting::Transport(_) => promises.has(Promise::Socket) || system.file().is_some(),
+            Setting::Tls(_) => promises.has(Promise::Socket),
             Setting::Rtt(_) | Setting::SyncTime(_) | Setting::Durability(_) => {
                 promises.has(Promise::Stores)
             }
@@ -141,6 +149,7 @@ impl Setting {
             "durability" => Setting::Durability(item.name(key)?),
             "mailbox" => Setting::Mailbox(item.name(key)?),
             "transport" => Setting::Transport(item.name(key)?),
+            "tls" => Setting::Tls(item.name(key)?),
             _ => unreachable!("{key} is none of KEYS"),
         })
     }
@@ -175,6 +184,14 @@ impl Sweep {
     /// Whether the setting with this key has a list.
     pub(super) fn has(&self, key: &str) -> bool {
         self.0.iter().any(|value| value.key() == key)
+    }
+
+    /// Returns the first value for TLS.
+    pub(crate) fn tls(&self) -> Option<Tls> {
+        self.0.iter().find_map(|value| match value {
+            Setting::Tls(tls) => Some(*tls),
+            _ => None,
+        })
     }
 
     /// Returns the number of combinations; it saturates.
@@ -266,6 +283,7 @@ fn example(key: &str) -> &'static str {
         "durability" => "[\"fsync\", \"none\"]",
         "mailbox" => "[\"lanes\", \"fifo\"]",
         "transport" => "[\"http\", \"websocket\"]",
+        "tls" => "[\"off\", \"on\"]",
         _ => "[\"0ms\", \"5ms\"]",
     }
 }

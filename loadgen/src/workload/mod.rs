@@ -24,7 +24,7 @@ pub mod units;
 pub use model::{
     Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, ListenOn, Listening, Operations,
     Polling, Popularity, Population, Read, ReadPage, SEEN, Sizes, Slo, Spacing, Stage, Targets,
-    Think, Transport, Weight, Workload,
+    Think, Tls, Transport, Weight, Workload,
 };
 pub use names::UnknownName;
 pub(crate) use names::nearest;

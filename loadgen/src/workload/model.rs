@@ -201,6 +201,36 @@ pub enum Transport {
     WebSocket,
 }
 
+/// Whether clients and replicas use TLS and tokens.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    Serialize,
+    serde::Deserialize,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantNames,
+)]
+#[serde(rename_all = "lowercase")]
+#[strum(
+    serialize_all = "lowercase",
+    parse_err_ty = UnknownName,
+    parse_err_fn = UnknownName::among::<Tls>
+)]
+#[non_exhaustive]
+pub enum Tls {
+    /// Nothing is encrypted.
+    #[default]
+    Off,
+    /// All connections are encrypted, and clients send a token.
+    On,
+}
+
 /// The distribution of message sizes, in bytes.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub enum Sizes {

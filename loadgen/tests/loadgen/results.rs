@@ -87,6 +87,10 @@ fn run_row(run_id: &str, op: &str) -> RunRow {
         election_max_ms: Some(2000),
         attempt_limit_ms: Some(6000),
         transport: Some("websocket".into()),
+        tls: Some("on".into()),
+        hosts: Some("h1 me@h2".into()),
+        busiest_host: Some("h1".into()),
+        clock_offset_ms: Some(-5000.012),
     }
 }
 
@@ -268,7 +272,7 @@ fn the_columns_are_the_documented_ones() {
          generator_delay_p99_us,steady,slo,audited_replicas,generator_busy,machine_busy,\
          machine_stolen,rtt_us,jitter_us,bandwidth_bytes_per_s,sync_time_us,client_rtt_us,\
          flushes_per_write,system_version,promises,delay_by,election_min_ms,election_max_ms,\
-         attempt_limit_ms,transport"
+         attempt_limit_ms,transport,tls,hosts,busiest_host,clock_offset_ms"
     );
     assert_eq!(
         head("intervals.csv"),
@@ -622,6 +626,10 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         election_max_ms: None,
         attempt_limit_ms: None,
         transport: None,
+        tls: None,
+        hosts: None,
+        busiest_host: None,
+        clock_offset_ms: None,
         ..plain
     };
     assert_eq!(read(&dir), (vec![(2, without)], vec![]));

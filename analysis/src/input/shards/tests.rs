@@ -97,8 +97,8 @@ fn dealt(failed: u64) -> Vec<Run> {
 
 /// Merges runs that began at the same time.
 fn together(runs: &[Run], shares: Shares) -> Run {
-    let (window_s, apart_s) = window(runs);
-    assert_eq!(apart_s, None);
+    let (window_s, apart) = window(runs);
+    assert_eq!(apart, None);
     sum(runs, shares, window_s)
 }
 
@@ -107,7 +107,7 @@ fn shares() -> Shares {
         of: 4,
         found: Vec::new(),
         wrong: Vec::new(),
-        apart_s: None,
+        apart: None,
     }
 }
 
@@ -232,4 +232,29 @@ fn a_row_that_one_share_lacks_is_missing() {
     let merged = together(&runs, whole);
     assert!(!merged.valid());
     assert_eq!(merged.verdict(), "incomplete: its row \"all\" is missing");
+}
+
+#[test]
+fn shares_are_placed_by_the_clusters_clock() {
+    let window_of = |starts_and_offsets: [(f64, Option<f64>); 2]| {
+        window(&starts_and_offsets.map(|(start_s, offset_s)| {
+            let mut run = run("1/2", &[100], 0);
+            run.start = Some(std::time::Duration::from_secs_f64(1000.0 + start_s));
+            run.rows[0].clock_offset_ms = offset_s.map(|seconds| seconds * 1e3);
+            run
+        }))
+    };
+    let apart = |is_certain| {
+        Some(Apart {
+            seconds: 5.0,
+            is_certain,
+        })
+    };
+    // The second clock is 5 s behind.
+    let together = window_of([(0.0, Some(0.0)), (-5.0, Some(-5.0))]);
+    assert_eq!(together, (DURATION_S, None));
+    let in_turn = window_of([(0.0, Some(0.0)), (0.0, Some(-5.0))]);
+    assert_eq!(in_turn, (DURATION_S + 5.0, apart(true)));
+    let unknown = window_of([(0.0, Some(0.0)), (-5.0, None)]);
+    assert_eq!(unknown, (DURATION_S, apart(false)));
 }

@@ -21,6 +21,9 @@ const CAPTION: &str = "\
 *Network and disk alone*: a round trip to the nearest followers that complete a majority, and their sync. The disk's \
 own time is that of an fdatasync on the idle machine. With several clients, a send also waits for those of others.";
 
+const ON_HOSTS: &str =
+    " On hosts, the floor includes the measured round trips, as if the best-placed replica led.";
+
 /// The conditions that a series of the plot may differ in, with its name.
 const VARIED: [(&str, &[&str]); 2] = [
     ("network", &[ADDED_RTT, ADDED_JITTER, ADDED_CLIENT_RTT]),
@@ -36,11 +39,16 @@ fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
     if !row.promises().has(Promise::Metrics) || row.durability != LogStorage::Fsync {
         return None;
     }
-    let source = &context.data.sources[group.runs[0].source];
-    let environment = source.environment.as_ref()?;
-    let disk = environment.fdatasync_overwrite?.p50_us / 1000.0;
+    let run = group.runs[0];
+    let (network_us, sync_us) = if row.hosts.is_some() {
+        run.write_path.map(|path| (path.network_us, path.sync_us))?
+    } else {
+        let environment = context.data.sources[run.source].environment.as_ref()?;
+        (0.0, environment.fdatasync_overwrite?.p50_us)
+    };
     let peers = if row.replicas > 1 { row.rtt_us? } else { 0 };
-    Some(ms(row.client_rtt_us? + peers) + disk.max(ms(row.sync_time_us?)))
+    let network = network_us / 1e3 + ms(row.client_rtt_us? + peers);
+    Some(network + (sync_us / 1e3).max(ms(row.sync_time_us?)))
 }
 
 /// Returns the median response time of sends over all valid trials, in milliseconds.
@@ -51,7 +59,7 @@ fn p50_ms(group: &Group<'_>) -> Option<f64> {
     }
 }
 
-/// Configurations with their floors, if several conditions were measured.
+/// Configurations with their floors, if they ran on hosts or under several conditions.
 fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
     let groups = context.groups.iter();
     let known = groups.filter(|group| !group.is_stress() && p50_ms(group).is_some());
@@ -60,10 +68,11 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
         .collect();
     let slower = |(group, _): &(&Group<'_>, f64)| {
         let row = group.any();
-        [row.rtt_us, row.sync_time_us, row.client_rtt_us]
-            .into_iter()
-            .flatten()
-            .any(|us| us > 0)
+        row.hosts.is_some()
+            || [row.rtt_us, row.sync_time_us, row.client_rtt_us]
+                .into_iter()
+                .flatten()
+                .any(|us| us > 0)
     };
     if found.iter().any(slower) {
         found
@@ -84,7 +93,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     ];
     let measured = measured(context);
     let groups: Vec<&Group<'_>> = measured.iter().map(|(group, _)| *group).collect();
-    let mut table = context.table("floor", CAPTION, &groups, &columns);
+    let mut caption = CAPTION.to_owned();
+    if groups.iter().any(|group| group.any().hosts.is_some()) {
+        caption += ON_HOSTS;
+    }
+    let mut table = context.table("floor", &caption, &groups, &columns);
     for (group, floor_ms) in measured {
         let p50_ms = p50_ms(group);
         table.row(vec![

@@ -26,12 +26,13 @@ replica answers at once, so the answer may be old. Throughput of the typical tri
 percentiles over all valid trials together.";
 
 /// The settings whose effects are reported.
-const COMPARED: [&str; 7] = [
+const COMPARED: [&str; 8] = [
     "durability",
     "consistency",
     "mailbox",
     "targets",
     "transport",
+    "tls",
     "clients",
     "message bytes",
 ];

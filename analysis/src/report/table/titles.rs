@@ -3,7 +3,7 @@
 use super::Table;
 
 /// All tables that a report can have: the names of their files, with their titles.
-pub(crate) const TITLES: [(&str, &str); 32] = [
+pub(crate) const TITLES: [(&str, &str); 33] = [
     ("configurations", "Configurations"),
     ("consistency", "Lag of the followers"),
     ("delivery", "Time from sent until seen"),
@@ -15,6 +15,7 @@ pub(crate) const TITLES: [(&str, &str); 32] = [
     ("find-max", "Search for the highest rate"),
     ("floor", "Sends beside network and disk"),
     ("growth", "Cost of a large log"),
+    ("hosts", "Hosts"),
     ("latency", "Response time"),
     ("latency-typical", "Response time of the typical trial"),
     ("not-counted", "Runs that do not count"),

@@ -1,11 +1,11 @@
 //! Answers reads: those of the chat, the digest and the status.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use super::Handler;
 use crate::chat::DigestAt;
 use crate::http::answer;
-use crate::http::api::{DigestAnswer, FullStatus, StatusAnswer};
+use crate::http::api::{DigestAnswer, FullStatus, StatusAnswer, TIME_HEADER};
 use crate::http::parameters::ReadRequest;
 use crate::http::problem::{self, Failure};
 use crate::http::read_answer::ReadAnswer;
@@ -63,6 +63,12 @@ impl Handler {
             answer: StatusAnswer { status, next_id },
             details: self.backend.status_details(),
         };
-        Ok(reply::json(200, &status))
+        let mut reply = reply::json(200, &status);
+        let now = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .unwrap_or_default();
+        let now_us = u64::try_from(now.as_micros()).unwrap_or(u64::MAX);
+        reply.headers_mut().insert(TIME_HEADER, now_us.into());
+        Ok(reply)
     }
 }

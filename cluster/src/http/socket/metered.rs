@@ -5,8 +5,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 
+use crate::env::Stream;
 use crate::http::limits::{MAX_BODY_BYTES, MAX_MESSAGE_BYTES};
 use crate::http::memory::{Held, Memory};
 
@@ -16,7 +16,7 @@ const UNCOUNTED_FRAME_BYTES: usize = MAX_MESSAGE_BYTES + (16 << 10);
 
 /// A connection that fails with [`io::ErrorKind::OutOfMemory`] if there is no room for its long frame.
 pub(super) struct Metered {
-    pub(super) stream: TcpStream,
+    pub(super) stream: Box<dyn Stream>,
     /// The bytes that were read since the last complete frame.
     unfinished_bytes: usize,
     memory: Memory,
@@ -25,7 +25,7 @@ pub(super) struct Metered {
 }
 
 impl Metered {
-    pub(super) fn new(stream: TcpStream, memory: Memory) -> Self {
+    pub(super) fn new(stream: Box<dyn Stream>, memory: Memory) -> Self {
         Metered {
             stream,
             unfinished_bytes: 0,

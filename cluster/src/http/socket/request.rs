@@ -29,6 +29,8 @@ pub(super) enum RequestId {
 /// What a frame asks for.
 #[derive(Debug)]
 pub(super) enum Operation {
+    /// Shows a token.
+    Auth(String),
     Send(NewSend),
     Read(ReadRequest),
     Subscribe(ReadRequest),
@@ -64,6 +66,7 @@ pub(super) type Parsed = Result<(RequestId, Operation), InvalidFrame>;
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 enum Op {
+    Auth,
     Send,
     Read,
     Inbox,
@@ -104,6 +107,7 @@ struct Fields<'a> {
     limit: Option<u64>,
     consistency: Option<Consistency>,
     min_index: Option<u64>,
+    token: Option<String>,
 }
 
 /// Parses and checks a frame.
@@ -153,6 +157,7 @@ impl Fields<'_> {
     /// Takes the fields of the operation, and refuses any others.
     fn take_operation(&mut self, frame: &Bytes) -> Result<Operation, Failure> {
         let operation = match self.op {
+            Op::Auth => Operation::Auth(self.token.take().ok_or_else(|| missing("token"))?),
             Op::Send => Operation::Send(self.take_send(frame)?),
             Op::Read => {
                 let (room, before) = (self.take_room()?, self.before.take());
@@ -237,6 +242,7 @@ impl Fields<'_> {
             ("limit", self.limit.is_some()),
             ("consistency", self.consistency.is_some()),
             ("min_index", self.min_index.is_some()),
+            ("token", self.token.is_some()),
         ]
         .into_iter()
         .find_map(|(name, is_left)| is_left.then_some(name))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hyper::Request;
-use hyper::header::CONTENT_TYPE;
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
@@ -63,6 +63,9 @@ async fn forward(handler: &Handler, forwards: &Semaphore, send: NewSend) -> Resu
     }) = send.key
     {
         request = request.header(IDEMPOTENCY_HEADER, format!("{session_id}/{sequence}"));
+    }
+    if let Some(authorization) = handler.guard.for_sends() {
+        request = request.header(AUTHORIZATION, authorization);
     }
     let (head, ()) = request
         .body(())

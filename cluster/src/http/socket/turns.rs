@@ -10,7 +10,6 @@ use std::task::{Context, Poll, Waker, ready};
 use bytes::Bytes;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, spawn_blocking, unconstrained, yield_now};
 use tokio_tungstenite::tungstenite::Message;
@@ -20,7 +19,8 @@ use super::request::{self, Operation, Parsed, RequestId};
 use super::send::{self, MAX_FORWARDS_PER_SOCKET};
 use super::subscription::{Heard, Subscription, Subscriptions};
 use super::wire::{Ending, Wire};
-use crate::env::BoxFuture;
+use crate::env::{BoxFuture, Stream};
+use crate::http::guard::no_token;
 use crate::http::handler::Handler;
 use crate::http::listen::Listen;
 use crate::http::memory::{Held, UNCOUNTED_BYTES};
@@ -42,11 +42,14 @@ const TURN_ITEMS: usize = 256;
 /// The most bytes to read in one turn, and the most to write.
 const TURN_BYTES: usize = 256 << 10;
 
+const NO_TOKEN: &str = r#"the handshake had no token, so the first frame must be {"id":1,"op":"auth","token":"TOKEN"}"#;
+
 /// Serves a socket until it ends. `read` is what the client has sent after its handshake. `now_ms` is the server's time.
 pub(in crate::http) async fn serve(
     handler: &Handler,
-    stream: TcpStream,
+    stream: Box<dyn Stream>,
     read: Bytes,
+    needs_token: bool,
     phase: &Phase,
     now_ms: &AtomicU64,
 ) {
@@ -67,6 +70,7 @@ pub(in crate::http) async fn serve(
         subscriptions: Subscriptions::default(),
         open_requests: 0,
         open_bytes: 0,
+        needs_token,
         ending: None,
     };
     let mut stopping = pin!(handler.draining.begun());
@@ -118,6 +122,8 @@ struct Socket<'a> {
     /// The requests whose answer has not begun. Subscriptions have bounds of their own.
     open_requests: usize,
     open_bytes: usize,
+    /// Whether the next frame must have the token.
+    needs_token: bool,
     /// Set when the socket reads no more. It closes after the open requests are answered.
     ending: Option<Ending>,
 }
@@ -147,7 +153,8 @@ impl<'a> Socket<'a> {
         let (stage, has_progressed) = if self.wire.is_blocked {
             (Stage::Answering, self.wire.written_bytes > written_before)
         } else if is_done {
-            (Stage::Resting, frames.count > 0)
+            // Pings must not keep a stranger's socket open.
+            (Stage::Resting, frames.count > 0 && !self.needs_token)
         } else {
             (Stage::Busy, false)
         };
@@ -226,6 +233,7 @@ impl<'a> Socket<'a> {
                 Message::Text(frame) => {
                     self.parsing = Some((spawn_blocking(move || request::parse(&frame)), length))
                 }
+                Message::Binary(_) if self.needs_token => self.refuse(None, no_token(NO_TOKEN)),
                 Message::Binary(_) => {
                     self.answer_now(None, Err(Failure::bad_request("a frame must be text")))
                 }
@@ -238,10 +246,21 @@ impl<'a> Socket<'a> {
     fn start(&mut self, parsed: Parsed, frame_bytes: usize) {
         let (handler, forwards) = (self.handler, self.forwards);
         let (id, operation) = match parsed {
+            Ok((id, operation)) if self.needs_token && !matches!(operation, Operation::Auth(_)) => {
+                return self.refuse(Some(id), no_token(NO_TOKEN));
+            }
             Ok(request) => request,
+            Err(invalid) if self.needs_token => return self.refuse(invalid.id, no_token(NO_TOKEN)),
             Err(invalid) => return self.answer_now(invalid.id, Err(*invalid.failure)),
         };
         match operation {
+            Operation::Auth(token) => match handler.guard.right_of(token.as_bytes()) {
+                Ok(_) => {
+                    self.needs_token = false;
+                    self.answer_now(Some(id), Ok(reply::no_content()));
+                }
+                Err(failure) => self.refuse(Some(id), failure),
+            },
             Operation::Send(send) => self.run(id, frame_bytes, move || {
                 send::carry_out(handler, forwards, send)
             }),
@@ -265,6 +284,12 @@ impl<'a> Socket<'a> {
                 self.answer_now(Some(id), Ok(reply::no_content()));
             }
         }
+    }
+
+    /// Answers a client without the right token, and ends its socket.
+    fn refuse(&mut self, id: Option<RequestId>, failure: Failure) {
+        self.answer_now(id, Err(failure));
+        self.end(Ending::NoToken);
     }
 
     /// Starts a request that may keep so many `bytes`.

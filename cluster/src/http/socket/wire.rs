@@ -50,6 +50,8 @@ pub(super) enum Ending {
     Protocol,
     #[error("the rest of a page cannot be read")]
     BrokenOff,
+    #[error("the token is missing or wrong")]
+    NoToken,
 }
 
 impl Ending {
@@ -61,6 +63,7 @@ impl Ending {
             Ending::NotUtf8 => CloseCode::Invalid,
             Ending::Protocol => CloseCode::Protocol,
             Ending::BrokenOff => CloseCode::Error,
+            Ending::NoToken => CloseCode::Policy,
         };
         let reason = self.to_string().into();
         CloseFrame { code, reason }
@@ -232,7 +235,7 @@ mod tests {
             .await
             .unwrap();
         let (server, _) = listener.accept().await.unwrap();
-        let mut wire = Wire::new(Metered::new(server, memory), Bytes::new()).await;
+        let mut wire = Wire::new(Metered::new(Box::new(server), memory), Bytes::new()).await;
         let pongs = vec![Message::Pong(vec![0; 100].into()); 2000];
         let texts = [64 << 10, 128 << 10].map(|length| Message::text("x".repeat(length)));
         let frames = [&pongs[..], &texts].concat();

@@ -129,12 +129,14 @@ pub(crate) async fn accept(local: Arc<Local>, listener: Box<dyn Listener>) {
                 context.metrics.reject_peer("too-many-connections");
                 continue;
             };
-            let local_clone = Arc::clone(&local);
+            let (local, securing) = (Arc::clone(&local), listener.secure(stream));
             let latest = Arc::clone(&latest);
             let (ours, theirs) = tokio::sync::oneshot::channel();
             let task = context.env.spawner.spawn(Box::pin(async move {
-                if let Ok(abort) = theirs.await {
-                    listen(local_clone, stream, &latest, abort).await;
+                match (theirs.await, securing.await) {
+                    (Ok(abort), Ok(stream)) => listen(local, stream, &latest, abort).await,
+                    (_, Err(error)) => handshake::note_failed_tls(&local, &error),
+                    (Err(_), Ok(_)) => {}
                 }
                 drop(permit);
             }));

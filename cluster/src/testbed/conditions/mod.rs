@@ -25,7 +25,7 @@ pub const MAX_SYNC_TIME: Duration = Duration::from_millis(300);
 pub const MIN_BYTES_PER_S: u64 = 1_000_000;
 
 /// The network and the disk that a replica pretends to have.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Conditions {
     /// The connections to the other replicas.
     pub network: Network,
@@ -34,7 +34,7 @@ pub struct Conditions {
 }
 
 /// What a connection adds to the one that the machine has.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Network {
     /// The delay of a message and its answer together. Each takes half of it.
     pub round_trip: Duration,

@@ -4,9 +4,8 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-use super::layout::Known;
 use super::namespaces::Network;
-use super::{LocalOptions, Member, System};
+use super::{LocalCluster, Member, System};
 use crate::node::{Retention, http_threads};
 use crate::raft::NodeId;
 use crate::testbed::conditions::Conditions;
@@ -46,15 +45,16 @@ pub(super) fn telegraft(binary: &Path, id: NodeId, network: Option<&Network>) ->
     }
 }
 
-/// Builds the command that starts `member`, one of `members`.
-pub(super) fn command(
-    options: &LocalOptions,
-    known: &Known,
-    members: &[Member],
-    member: &Member,
-    network: Option<&Network>,
-) -> Command {
-    let id = member.replica.id;
+/// Builds the command that starts a member of the cluster.
+pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
+    let LocalCluster {
+        options,
+        extras,
+        known,
+        members,
+        ..
+    } = cluster;
+    let (id, network) = (member.replica.id, cluster.network.as_ref());
     let mut command = telegraft(&options.binary, id, network);
     let listen = member.reservation.listen.to_string();
     let http_threads = options
@@ -70,8 +70,11 @@ pub(super) fn command(
                 .args(["--listen", &listen])
                 .args(["--peer-listen", &member.reservation.peer_listen.to_string()]);
             if known.joined.contains_key(&id) {
-                let others = members.iter().filter(|other| other.replica.id != id);
-                let urls: Vec<&str> = others.map(|other| other.replica.url.as_str()).collect();
+                let others = cluster
+                    .all_replicas()
+                    .into_iter()
+                    .filter(|other| other.id != id);
+                let urls: Vec<String> = others.map(|other| other.url).collect();
                 command.args(["--join", &urls.join(",")]);
             } else {
                 let founders = (1..).zip(&known.founders);
@@ -82,7 +85,8 @@ pub(super) fn command(
                     .args(["--peers", &peers.join(",")])
                     // This only affects an empty directory. If a replica has lost its data, its peers
                     // refuse it.
-                    .arg("--bootstrap");
+                    .arg("--bootstrap")
+                    .args(extras.cluster_id.iter().flat_map(|id| ["--cluster-id", id]));
             }
             command
                 .args(["--durability", &options.durability.to_string()])
@@ -99,11 +103,13 @@ pub(super) fn command(
                 }
             }
             command.args(condition_arguments(&options.conditions));
-            if network.is_some() {
-                // Only this machine can reach the namespaces.
-                command.arg("--insecure");
-            }
         }
+    }
+    if let Some(directory) = &extras.certs {
+        command.arg("--certs").arg(directory);
+    } else if !member.reservation.listen.ip().is_loopback() {
+        // Only this machine can reach its namespaces. For other addresses, the user has asked for this.
+        command.arg("--insecure");
     }
     command.args(["--http-threads", &http_threads.to_string()]);
     command.arg("--exit-with-parent");

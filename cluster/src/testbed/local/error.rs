@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use super::namespaces::ToolError;
 use crate::log::USE_LATER;
 use crate::raft::NodeId;
+use crate::tls::CertsError;
 
 /// Why a local cluster could not be started or controlled.
 #[derive(Debug, thiserror::Error)]
@@ -56,7 +57,7 @@ pub enum LocalError {
     },
     /// The client that asks the replicas for their state could not be created.
     #[error("cannot make an HTTP client: {0}")]
-    HttpClient(reqwest::Error),
+    HttpClient(CertsError),
     /// The cluster has no replica with this id.
     #[error("there is no replica {0}")]
     UnknownReplica(NodeId),

@@ -21,8 +21,12 @@ impl LocalCluster {
         fault: LinkFault,
     ) -> Result<(), LocalError> {
         fault.check()?;
-        for id in [from, to] {
-            self.index(id)?;
+        let all = self.all_replicas();
+        if let Some(id) = [from, to]
+            .into_iter()
+            .find(|id| all.iter().all(|each| each.id != *id))
+        {
+            return Err(LocalError::UnknownReplica(id));
         }
         if from == to {
             let text = format!("replica {from} needs no link to itself");

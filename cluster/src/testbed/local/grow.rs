@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::ports::{self, PortLease, PortPair};
+use super::ports::{self, LOOPBACK, PortLease, PortPair};
 use super::reservation::Reservation;
 use super::steer::stop_process;
 use super::{Links, LocalCluster, LocalError, Member, Replica, System, layout};
@@ -24,7 +24,7 @@ impl LocalCluster {
     /// # Errors
     /// If there is no free port, if the replica cannot be started, or if the cluster's links are not direct.
     pub fn add(&mut self) -> Result<Replica, LocalError> {
-        let present = self.members.iter().map(|member| member.replica.id);
+        let present = self.all_replicas().into_iter().map(|replica| replica.id);
         let past = self.known.removed.iter().copied();
         let id = present.chain(past).max().unwrap_or(0) + 1;
         let pair = self.free_ports()?;
@@ -69,7 +69,7 @@ impl LocalCluster {
                 continue;
             };
             // If the port is taken, somebody else has started the replica.
-            if let Some(peer_listen) = PortLease::take(address.port())? {
+            if let Some(peer_listen) = PortLease::take(LOOPBACK, address.port())? {
                 let PortPair { listen, .. } = self.free_ports()?;
                 let pair = PortPair {
                     listen,
@@ -94,7 +94,7 @@ impl LocalCluster {
     }
 
     fn free_ports(&self) -> Result<PortPair, LocalError> {
-        let mut pairs = ports::take_pairs(self.options.base_port, 1)?;
+        let mut pairs = ports::take_pairs(self.extras.ip(), self.options.base_port, 1)?;
         Ok(pairs.pop().expect("one was asked for"))
     }
 
@@ -110,7 +110,8 @@ impl LocalCluster {
         self.known.removed.remove(&id);
         self.known.joined.insert(id, reservation.addresses());
         layout::store(&options.data_dir, &self.known)?;
-        self.members.push(Member::new(options, id, reservation)?);
+        self.members
+            .push(Member::new(options, &self.extras, id, reservation)?);
         let index = self.members.len() - 1;
         self.spawn(index)?;
         Ok(self.members[index].replica.clone())

@@ -12,6 +12,7 @@ mod links;
 mod lock;
 mod namespaces;
 mod options;
+mod part;
 mod ports;
 mod probe;
 mod process;
@@ -35,11 +36,13 @@ pub use links::{LinkCounts, LinkCut, LinkFault, Links};
 pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};
 pub use options::{Extras, LocalOptions, System, this_program};
+#[doc(hidden)]
+pub use part::{FindDialer, FreeAddresses, free_addresses};
 pub use program::{NotReady, Program, become_companion};
 
 use disks::SmallDisk;
 use layout::Known;
-use links::{FaultLinks, Proxy};
+use links::{Dialers, FaultLinks, Proxy};
 use namespaces::Network;
 use process::{Extent, Process};
 use reservation::{Assigned, Reservation};
@@ -48,6 +51,7 @@ use steer::{kill, stop_process};
 use crate::client::ReplicaClient;
 use crate::env::BoxFuture;
 use crate::raft::NodeId;
+use crate::tls::{ClientCerts, Right};
 use crate::usage;
 
 pub use crate::usage::{anonymous_memory_bytes, cpu_seconds};
@@ -74,6 +78,7 @@ pub struct Replica {
 #[derive(Debug)]
 pub struct LocalCluster {
     options: LocalOptions,
+    extras: Extras,
     /// Declared first, so that the processes are dropped before their links and networks.
     members: Vec<Member>,
     fault_links: Option<FaultLinks>,
@@ -81,6 +86,8 @@ pub struct LocalCluster {
     client: ReplicaClient,
     /// What `cluster.json` records.
     known: Known,
+    /// The replicas on other machines, if this is a part of a cluster.
+    elsewhere: Vec<Replica>,
 }
 
 /// A replica, whether or not it runs.
@@ -125,23 +132,43 @@ impl LocalCluster {
             && options.system == System::Telegraft
             && !options.data_dir.exists();
         let options = options::absolute(options)?;
+        let assigned = reservation::assign(&options)?;
+        let mut cluster = LocalCluster::new(options, extras, assigned, Dialers::default())?;
+        cluster.spawn_all(elects_early)?;
+        cluster.wait_until_ready().await?;
+        Ok(cluster)
+    }
+
+    /// Starts the proxies, and no replica yet.
+    fn new(
+        options: LocalOptions,
+        extras: Extras,
+        assigned: Assigned,
+        dialers: Dialers,
+    ) -> Result<Self, LocalError> {
         let Assigned {
             reservations,
             network,
             known,
-        } = reservation::assign(&options)?;
+        } = assigned;
         let fault_links = match options.links {
             Links::Faulty { seed } => {
                 let routes = reservations
                     .iter()
                     .map(|(id, reservation)| reservation.route(*id));
                 let routes: Vec<_> = routes.collect();
-                let proxy = if extras.byte_proxies || options.program.is_some() {
-                    Proxy::Bytes(Arc::default())
-                } else {
-                    Proxy::Frames
-                };
-                Some(FaultLinks::start(seed, &routes, proxy)?)
+                let proxy =
+                    if extras.byte_proxies || extras.certs.is_some() || options.program.is_some() {
+                        Proxy::Bytes(Arc::new(dialers))
+                    } else {
+                        Proxy::Frames
+                    };
+                Some(FaultLinks::start(
+                    seed,
+                    options.replicas as NodeId,
+                    &routes,
+                    proxy,
+                )?)
             }
             Links::Direct | Links::Namespaces => None,
         };
@@ -150,22 +177,33 @@ impl LocalCluster {
         }
         let mut members = Vec::with_capacity(reservations.len());
         for (id, reservation) in reservations {
-            members.push(Member::new(&options, id, reservation)?);
+            members.push(Member::new(&options, &extras, id, reservation)?);
         }
-        let mut cluster = LocalCluster {
+        let certs = extras
+            .certs
+            .as_deref()
+            .map(|directory| ClientCerts::load(directory, Right::Chat));
+        Ok(LocalCluster {
             // A kept connection would tie the cluster to one runtime, and count among a replica's clients.
-            client: ReplicaClient::keeping(0, ANSWER_TIMEOUT).map_err(LocalError::HttpClient)?,
+            client: ReplicaClient::alone(
+                ANSWER_TIMEOUT,
+                certs.transpose().map_err(LocalError::HttpClient)?,
+            ),
             known,
             options,
+            extras,
             members,
             fault_links,
             network,
-        };
-        for index in 0..cluster.members.len() {
-            cluster.spawn_as(index, elects_early && index == 0)?;
+            elsewhere: Vec::new(),
+        })
+    }
+
+    fn spawn_all(&mut self, elects_early: bool) -> Result<(), LocalError> {
+        for index in 0..self.members.len() {
+            self.spawn_as(index, elects_early && self.members[index].replica.id == 1)?;
         }
-        cluster.wait_until_ready().await?;
-        Ok(cluster)
+        Ok(())
     }
 
     /// All replicas in the order of their ids. A replica that does not run keeps its last process
@@ -274,10 +312,8 @@ impl LocalCluster {
     }
 
     fn command(&self, member: &Member, leads_first: bool) -> Result<Command, LocalError> {
-        let (options, network) = (&self.options, self.network.as_ref());
-        let Some(program) = &options.program else {
-            let mut command =
-                command::command(options, &self.known, &self.members, member, network);
+        let Some(program) = &self.options.program else {
+            let mut command = command::command(self, member);
             command.args(leads_first.then_some("--lead-first"));
             return Ok(command);
         };
@@ -317,15 +353,21 @@ impl LocalCluster {
 impl Member {
     fn new(
         options: &LocalOptions,
+        extras: &Extras,
         id: NodeId,
         reservation: Reservation,
     ) -> Result<Self, LocalError> {
         let data_dir = options.data_dir.join(format!("node-{id}"));
         let disk = options.disk.map(|limit| SmallDisk::mount(&data_dir, limit));
+        let scheme = if extras.certs.is_some() {
+            "https"
+        } else {
+            "http"
+        };
         Ok(Member {
             replica: Replica {
                 id,
-                url: format!("http://{}", reservation.listen),
+                url: format!("{scheme}://{}", reservation.listen),
                 peer: reservation.peer.to_string(),
                 pid: 0,
                 data_dir,

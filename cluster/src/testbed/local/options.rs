@@ -2,12 +2,14 @@
 
 use std::fs;
 use std::io;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::process::{DumpableBehavior, dumpable_behavior};
 
+use super::ports::LOOPBACK;
 use super::{DiskLimit, Links, LocalError, Program};
 use crate::log::Durability;
 use crate::node::{Mailbox, Retention};
@@ -87,13 +89,25 @@ impl LocalOptions {
 
 /// More options of a local cluster, for benchmarks.
 #[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Extras {
     /// If the data directory does not exist yet, replica 1 does not wait for an election timeout. The binary must be of this
     /// version.
     pub elects_early: bool,
     /// With [`Links::Faulty`], the proxies pass bytes without knowing the protocol, as they do for a [`Program`].
     pub byte_proxies: bool,
+    /// The directory of certificates with which the replicas use TLS. Proxies then pass bytes.
+    pub certs: Option<PathBuf>,
+    /// The id of a new cluster; by default a hash of its addresses.
+    pub cluster_id: Option<String>,
+    /// The address of this machine at which the replicas listen; by default that of loopback.
+    pub address: Option<IpAddr>,
+}
+
+impl Extras {
+    pub(super) fn ip(&self) -> IpAddr {
+        self.address.unwrap_or(LOOPBACK)
+    }
 }
 
 /// The path of this process's own program, for starting replicas. It refers to the running program

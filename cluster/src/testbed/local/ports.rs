@@ -4,10 +4,11 @@
 //! choose the same port, even before a replica listens on it.
 
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
 use super::{LocalError, MachineLock};
 
+pub(super) const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 /// The port at which the search begins by default.
 pub(super) const DEFAULT_BASE_PORT: u16 = 8350;
 /// The distance between a replica's HTTP port and its peer port, so that 8351 and 9351 are easy to
@@ -19,25 +20,27 @@ const INNER_PORTS: u16 = 4000;
 /// A reserved port. Dropping it releases the port.
 #[derive(Debug)]
 pub(super) struct PortLease {
-    port: u16,
+    address: SocketAddr,
     _lock: MachineLock,
 }
 
 impl PortLease {
-    /// Reserves `port`, unless another cluster holds it or a program listens on it.
-    pub(super) fn take(port: u16) -> Result<Option<PortLease>, LocalError> {
+    /// Reserves `port`, unless another cluster holds it or a program listens on it at `ip`.
+    pub(super) fn take(ip: IpAddr, port: u16) -> Result<Option<PortLease>, LocalError> {
         let locked = MachineLock::try_take(&format!("telegraft-port-{port}"))
             .map_err(LocalError::io(format!("lock port {port}")))?;
         let Some(lock) = locked else {
             return Ok(None);
         };
-        let lease = PortLease { port, _lock: lock };
+        let lease = PortLease {
+            address: SocketAddr::new(ip, port),
+            _lock: lock,
+        };
         Ok(TcpListener::bind(lease.address()).is_ok().then_some(lease))
     }
 
-    /// The loopback address with this port.
     pub(super) fn address(&self) -> SocketAddr {
-        SocketAddr::from((Ipv4Addr::LOCALHOST, self.port))
+        self.address
     }
 }
 
@@ -49,7 +52,11 @@ pub(super) struct PortPair {
 }
 
 /// Reserves the first `count` free pairs of ports above `base`.
-pub(super) fn take_pairs(base: Option<u16>, count: usize) -> Result<Vec<PortPair>, LocalError> {
+pub(super) fn take_pairs(
+    ip: IpAddr,
+    base: Option<u16>,
+    count: usize,
+) -> Result<Vec<PortPair>, LocalError> {
     let base = base.unwrap_or(DEFAULT_BASE_PORT);
     let mut pairs = Vec::with_capacity(count);
     // HTTP ports must stay below the first peer port.
@@ -66,10 +73,10 @@ pub(super) fn take_pairs(base: Option<u16>, count: usize) -> Result<Vec<PortPair
         if is_ephemeral(port) || is_ephemeral(peer_port) {
             continue;
         }
-        let Some(listen) = PortLease::take(port)? else {
+        let Some(listen) = PortLease::take(ip, port)? else {
             continue;
         };
-        let Some(peer_listen) = PortLease::take(peer_port)? else {
+        let Some(peer_listen) = PortLease::take(ip, peer_port)? else {
             continue;
         };
         pairs.push(PortPair {
@@ -97,7 +104,7 @@ pub(super) fn take_inner(base: Option<u16>, count: usize) -> Result<Vec<PortLeas
             break;
         }
         if !is_ephemeral(port) {
-            leases.extend(PortLease::take(port)?);
+            leases.extend(PortLease::take(LOOPBACK, port)?);
         }
     }
     if leases.len() == count {
@@ -113,7 +120,7 @@ pub(super) fn take_exactly(
     listen: SocketAddr,
     peer_listen: SocketAddr,
 ) -> Result<PortPair, SocketAddr> {
-    let take = |address: SocketAddr| PortLease::take(address.port()).ok().flatten();
+    let take = |address: SocketAddr| PortLease::take(LOOPBACK, address.port()).ok().flatten();
     Ok(PortPair {
         listen: take(listen).ok_or(listen)?,
         peer_listen: take(peer_listen).ok_or(peer_listen)?,
@@ -139,7 +146,7 @@ mod tests {
 
     #[test]
     fn a_port_is_reserved_once_until_it_is_released() {
-        let pairs = take_pairs(Some(21000), 3).expect("there are free ports");
+        let pairs = take_pairs(LOOPBACK, Some(21000), 3).expect("there are free ports");
         let ports: BTreeSet<u16> = pairs
             .iter()
             .flat_map(|pair| {
@@ -150,7 +157,7 @@ mod tests {
             })
             .collect();
         assert_eq!(ports.len(), 6);
-        let more = take_pairs(Some(21000), 3).expect("there are more");
+        let more = take_pairs(LOOPBACK, Some(21000), 3).expect("there are more");
         for pair in &more {
             assert!(!ports.contains(&pair.listen.address().port()));
             assert!(!ports.contains(&pair.peer_listen.address().port()));
@@ -166,18 +173,18 @@ mod tests {
 
     #[test]
     fn a_port_with_a_listener_is_skipped() {
-        let pairs = take_pairs(Some(23000), 1).expect("there are free ports");
+        let pairs = take_pairs(LOOPBACK, Some(23000), 1).expect("there are free ports");
         let taken = pairs[0].listen.address();
         drop(pairs);
         let _listener = TcpListener::bind(taken).expect("it was free");
-        for pair in take_pairs(Some(23000), 2).expect("there are more") {
+        for pair in take_pairs(LOOPBACK, Some(23000), 2).expect("there are more") {
             assert_ne!(pair.listen.address(), taken);
         }
     }
 
     #[test]
     fn asking_for_more_ports_than_exist_is_an_error() {
-        let error = take_pairs(Some(65000), 3).expect_err("66000 is not a port");
+        let error = take_pairs(LOOPBACK, Some(65000), 3).expect_err("66000 is not a port");
         assert!(error.to_string().contains("above 65000"), "{error}");
     }
 }

@@ -64,7 +64,7 @@ impl LocalCluster {
             ..member.replica.clone()
         };
         fs::create_dir_all(&replica.data_dir)?;
-        let own = program.command(&self.replicas(), &replica)?;
+        let own = program.command(&self.all_replicas(), &replica)?;
         let mut binary = self.options.binary.clone();
         // A relative path would begin in the program's working directory. A mere name is searched in `PATH`.
         if binary.components().count() > 1 {

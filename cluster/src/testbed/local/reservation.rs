@@ -1,12 +1,12 @@
 //! Assigns addresses to the replicas.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use super::layout::{self, Addresses, Known};
 use super::links::Route;
 use super::namespaces::Network;
-use super::ports::{self, PortLease, PortPair};
+use super::ports::{self, LOOPBACK, PortLease, PortPair};
 use super::{Links, LocalError, LocalOptions, System};
 use crate::raft::NodeId;
 
@@ -124,7 +124,7 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
             let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
             let pairs = take_known(options, joined)?;
             let joined = known.joined.keys().copied();
-            reservations.extend(joined.zip(on_loopback(pairs, Vec::new())));
+            reservations.extend(joined.zip(of_pairs(options, pairs)?));
             known
         }
         None => {
@@ -161,22 +161,38 @@ fn reserve(
     } else {
         let pairs = match founders {
             Some(founders) => take_known(options, (1..).zip(&founders))?,
-            None => ports::take_pairs(options.base_port, replicas)?,
+            None => ports::take_pairs(LOOPBACK, options.base_port, replicas)?,
         };
-        let behind_proxies = match options.links {
-            Links::Faulty { .. } => ports::take_inner(options.base_port, replicas)?,
-            Links::Direct | Links::Namespaces => Vec::new(),
-        };
-        Ok((on_loopback(pairs, behind_proxies), None))
+        Ok((of_pairs(options, pairs)?, None))
     }
 }
 
-fn on_loopback(pairs: Vec<PortPair>, behind_proxies: Vec<PortLease>) -> Vec<Reservation> {
+/// Reserves new addresses at `ip` for the replicas with these `ids`.
+pub(super) fn assign_at(
+    options: &LocalOptions,
+    ip: IpAddr,
+    ids: &[NodeId],
+) -> Result<Assigned, LocalError> {
+    let pairs = ports::take_pairs(ip, options.base_port, ids.len())?;
+    Ok(Assigned {
+        reservations: ids.iter().copied().zip(of_pairs(options, pairs)?).collect(),
+        network: None,
+        known: Known::default(),
+    })
+}
+
+/// Adds the ports of replicas behind proxies, if the cluster has proxies.
+pub(super) fn of_pairs(
+    options: &LocalOptions,
+    pairs: Vec<PortPair>,
+) -> Result<Vec<Reservation>, LocalError> {
+    let behind_proxies = match options.links {
+        Links::Faulty { .. } => ports::take_inner(options.base_port, pairs.len())?,
+        Links::Direct | Links::Namespaces => Vec::new(),
+    };
     let mut behind_proxies = behind_proxies.into_iter();
-    let reservations = pairs.into_iter();
-    reservations
-        .map(|pair| Reservation::of_pair(pair, behind_proxies.next()))
-        .collect()
+    let reservation = |pair| Reservation::of_pair(pair, behind_proxies.next());
+    Ok(pairs.into_iter().map(reservation).collect())
 }
 
 fn take_known<'a>(

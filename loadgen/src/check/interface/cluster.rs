@@ -10,7 +10,8 @@ use crate::driver::START_LIMIT;
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::inspector::Status;
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
-use crate::launch::Launcher;
+use crate::launch::Launcher as _;
+use crate::launch::local::Local;
 use crate::workload::Targets;
 
 /// The pause before a replica is asked again.
@@ -20,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 const STATUS: &str = r#"{"role": "leader", "term": 1, "applied_index": 0, "last_index": 0}"#;
 
 pub(super) struct Cluster<'a> {
-    launcher: &'a dyn Launcher,
+    launcher: &'a Local,
     connections: Connections,
     routes: Routes,
     pub(super) urls: Vec<String>,
@@ -28,15 +29,15 @@ pub(super) struct Cluster<'a> {
 }
 
 /// Returns the first replica that has ended.
-pub(super) fn ended(launcher: &dyn Launcher) -> Option<Mistake> {
-    let (replica, status) = launcher.exits().into_iter().next()?;
+pub(super) fn ended(launcher: &Local) -> Option<Mistake> {
+    let (replica, status) = launcher.cluster.exits().into_iter().next()?;
     let what = Wrong::Ended(status.to_string());
     Some(Mistake { replica, what })
 }
 
 impl<'a> Cluster<'a> {
     /// Waits until all replicas listen and one leads.
-    pub(super) async fn wait_for(launcher: &'a dyn Launcher) -> Result<Self, Mistake> {
+    pub(super) async fn wait_for(launcher: &'a Local) -> Result<Self, Mistake> {
         let urls = launcher.urls();
         let routes = Routes::new(&urls, Targets::Any).expect("the launcher has made these URLs");
         let mut cluster = Cluster {

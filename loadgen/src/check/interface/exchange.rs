@@ -65,7 +65,11 @@ impl Question {
             request.headers_mut().insert(IDEMPOTENCY_HEADER, value);
             shown += &format!(" with Idempotency-Key: {key}");
         }
-        let answer = timeout(ATTEMPT_LIMIT, connections.exchange(address, request)).await;
+        let answer = timeout(
+            ATTEMPT_LIMIT,
+            connections.exchange(routes.server(to), request),
+        )
+        .await;
         Exchange {
             replica: to as NodeId + 1,
             request: shown,

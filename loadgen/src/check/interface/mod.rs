@@ -26,7 +26,7 @@ use telegraft_cluster::local::{
 use telegraft_cluster::raft::NodeId;
 
 use crate::driver::{Driver as _, START_LIMIT, SystemFile};
-use crate::launch::local;
+use crate::launch::{Launcher as _, local};
 use crate::workload::printable;
 
 /// Why a program cannot be measured.
@@ -137,7 +137,7 @@ pub(crate) async fn check(
     };
     let launcher = local::start(options, Extras::default(), LinkFault::default()).await?;
     let checked = async {
-        let mut cluster = Cluster::wait_for(&*launcher).await?;
+        let mut cluster = Cluster::wait_for(&launcher).await?;
         let people = optional::people(&mut cluster, file.promises()).await?;
         let mut room = routes::check(&mut cluster, people).await?;
         optional::check(&mut cluster, &mut room, file.promises()).await
@@ -146,9 +146,9 @@ pub(crate) async fn check(
         return Ok(launcher.kill_all().await?);
     };
     // A replica that has crashed explains the answers of the others.
-    let mistake = cluster::ended(&*launcher).unwrap_or(mistake);
+    let mistake = cluster::ended(&launcher).unwrap_or(mistake);
     Err(InterfaceError::Replica {
-        output: launcher.last_log_lines(mistake.replica),
+        output: launcher.cluster.last_log_lines(mistake.replica),
         mistake: Box::new(mistake),
         kept: directory.keep(),
     })

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use reqwest::header::HeaderValue;
-use reqwest::{Method, StatusCode};
+use hyper::header::HeaderValue;
+use hyper::{Method, StatusCode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::http::api::{NewRoom, NewUser, RoomCreated, UserCreated};

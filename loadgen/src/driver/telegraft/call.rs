@@ -254,8 +254,10 @@ impl Caller {
         if let Some(key) = &request.key {
             sent.headers_mut().insert(IDEMPOTENCY, key.clone());
         }
-        let address = self.routes.address(place);
-        let (head, body) = self.connections.exchange(address, sent).await?;
+        let (head, body) = self
+            .connections
+            .exchange(self.routes.server(place), sent)
+            .await?;
         let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
         Ok(self.reply(place, head.status.as_u16(), leader, body))
     }

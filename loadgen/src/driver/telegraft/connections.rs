@@ -1,144 +1,35 @@
-//! The HTTP connections of a thread's clients to the replicas.
-//!
-//! This has only what a load needs: HTTP/1.1 without encryption, redirects and proxies. They would take as much
-//! processor time as the replica that answers.
-
-use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+//! The connections of a thread's clients to the replicas.
 
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full, Limited};
+use http_body_util::Full;
 use hyper::Request;
-use hyper::client::conn::http1::{self, SendRequest};
 use hyper::http::response;
-use hyper_util::rt::TokioIo;
-use telegraft_cluster::http::{MAX_BODY_BYTES, MAX_LIMIT};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use telegraft_cluster::client::{ExchangeError, Pool, Server};
 
 use super::socket::Sockets;
-use crate::driver::retry::{CONNECT_TIMEOUT, Trouble};
+use crate::driver::retry::Trouble;
 
-/// The longest answer, in bytes. A full page of the longest messages fits.
-pub(super) const MAX_ANSWER_BYTES: usize = MAX_LIMIT * MAX_BODY_BYTES;
-
-type Sender = SendRequest<Full<Bytes>>;
-/// Idle connections by the address of their replica. There are only a few replicas.
-type Idle = Vec<(String, Vec<Sender>)>;
-
-/// Connections that wait for a request. Clones share them. All users must run on the same runtime, because that is where
-/// the connections live.
-///
-/// There are never more connections to a replica than requests to it at one time.
+/// HTTP connections and WebSockets. Clones share them. All users must run on the same runtime, because that is where the
+/// connections live.
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
-    idle: Arc<Mutex<Idle>>,
+    pool: Pool,
     pub(super) sockets: Sockets,
 }
 
 impl Connections {
-    /// Sends a request to the server at `address`, like `localhost:8351`. Returns the head and the whole body of the
-    /// answer. If this future is dropped, its connection is closed.
+    /// Sends a request over HTTP. Returns the head and the whole body of the answer.
     pub(crate) async fn exchange(
         &self,
-        address: &str,
-        mut request: Request<Full<Bytes>>,
+        server: &Server,
+        request: Request<Full<Bytes>>,
     ) -> Result<(response::Parts, Bytes), Trouble> {
-        loop {
-            let idle = self.take(address);
-            let is_new = idle.is_none();
-            let mut sender = match idle {
-                Some(sender) => sender,
-                None => connect(address).await.map_err(|_| Trouble::Refused)?,
-            };
-            // The server may have closed an idle connection.
-            if sender.ready().await.is_err() && !is_new {
-                continue;
-            }
-            match sender.try_send_request(request).await {
-                Ok(answer) => {
-                    let (head, body) = answer.into_parts();
-                    let body = Limited::new(body, MAX_ANSWER_BYTES).collect().await;
-                    let body = body.map_err(|_| Trouble::Reset)?;
-                    self.put(address, sender);
-                    return Ok((head, body.to_bytes()));
-                }
-                Err(mut error) => match error.take_message() {
-                    // It was closed before the request was sent.
-                    Some(unsent) if !is_new => request = unsent,
-                    _ => return Err(Trouble::Reset),
-                },
-            }
-        }
-    }
-
-    fn take(&self, address: &str) -> Option<Sender> {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let (_, waiting) = idle.iter_mut().find(|(to, _)| to == address)?;
-        waiting.pop()
-    }
-
-    fn put(&self, address: &str, sender: Sender) {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        match idle.iter_mut().find(|(to, _)| to == address) {
-            Some((_, waiting)) => waiting.push(sender),
-            None => idle.push((address.to_owned(), vec![sender])),
-        }
-    }
-}
-
-pub(super) async fn dial(address: &str) -> io::Result<TcpStream> {
-    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
-    stream.set_nodelay(true)?;
-    Ok(stream)
-}
-
-async fn connect(address: &str) -> io::Result<Sender> {
-    let shaken = http1::handshake(TokioIo::new(dial(address).await?)).await;
-    let (sender, connection) = shaken.map_err(io::Error::other)?;
-    // The task ends with the connection. The sender learns of an error, too.
-    tokio::spawn(async { drop(connection.await) });
-    Ok(sender)
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    use tokio::net::TcpListener;
-    use tokio::task::yield_now;
-
-    use super::*;
-
-    /// Answers one request on each of two connections, and closes it without saying so.
-    async fn serve_two(listener: TcpListener) {
-        for _ in 0..2 {
-            let (mut stream, _) = listener.accept().await.unwrap();
-            let mut request = Vec::new();
-            while !request.ends_with(b"\r\n\r\n") {
-                request.push(stream.read_u8().await.unwrap());
-            }
-            let answer = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
-            stream.write_all(answer).await.unwrap();
-        }
-    }
-
-    #[tokio::test]
-    async fn a_connection_that_the_server_has_closed_is_replaced() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap().to_string();
-        let server = tokio::spawn(serve_two(listener));
-        let connections = Connections::default();
-        for _ in 0..2 {
-            let sent = connections.exchange(&address, Request::default());
-            let (head, body) = sent.await.unwrap();
-            assert_eq!((head.status.as_u16(), body), (200, Bytes::from("ok")));
-            let closed = || connections.idle.lock().unwrap()[0].1[0].is_closed();
-            while !closed() {
-                yield_now().await;
-            }
-        }
-        server.await.unwrap();
-        let refused = connections.exchange(&address, Request::default()).await;
-        assert_eq!(refused.unwrap_err(), Trouble::Refused);
+        self.pool
+            .exchange(server, request)
+            .await
+            .map_err(|error| match error {
+                ExchangeError::NotSent(_) => Trouble::Refused,
+                _ => Trouble::Reset,
+            })
     }
 }

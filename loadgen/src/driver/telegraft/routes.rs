@@ -3,13 +3,10 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::header::{AUTHORIZATION, HOST, HeaderValue};
-use hyper::{Request, Uri};
-use percent_encoding::percent_decode_str;
-use reqwest::Url;
+use hyper::Request;
+use telegraft_cluster::client::{Server, UrlError};
 
 use crate::driver::Endpoint;
 pub use crate::driver::set_up::RoutesError;
@@ -20,9 +17,6 @@ use crate::workload::Targets;
 pub struct Routes {
     /// The address by which the cluster names each replica.
     advertised: Vec<String>,
-    /// The URL of each replica, with a slash at the end.
-    roots: Vec<Url>,
-    /// What requests need of each URL. Parsing it for every request would take time.
     servers: Vec<Server>,
     targets: Targets,
     leader: AtomicUsize,
@@ -32,43 +26,6 @@ pub struct Routes {
 
 /// The index of a replica among the addresses.
 pub type ReplicaIndex = usize;
-
-/// The parts of a replica's URL, as requests need them.
-#[derive(Debug)]
-struct Server {
-    /// Host and port, to connect to.
-    address: String,
-    /// The header `Host`.
-    host: HeaderValue,
-    /// The header `Authorization`, if the URL has a user and password.
-    authorization: Option<HeaderValue>,
-    /// What comes before each path; usually empty.
-    prefix: String,
-}
-
-impl Server {
-    /// Returns `None` for another protocol than HTTP.
-    fn new(root: &Url) -> Option<Self> {
-        let host = root.host_str().filter(|_| root.scheme() == "http")?;
-        let authorization = (!root.username().is_empty()).then(|| {
-            let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
-            let password = decoded(root.password().unwrap_or_default());
-            let both = BASE64_STANDARD.encode(format!("{}:{password}", decoded(root.username())));
-            HeaderValue::try_from(format!("Basic {both}")).expect("Base64 is visible")
-        });
-        Some(Server {
-            address: format!("{host}:{}", root.port_or_known_default()?),
-            // The usual port is left out, as in the URL.
-            host: HeaderValue::try_from(match root.port() {
-                Some(port) => format!("{host}:{port}"),
-                None => host.to_owned(),
-            })
-            .ok()?,
-            authorization,
-            prefix: root.path().trim_end_matches('/').to_owned(),
-        })
-    }
-}
 
 impl Routes {
     /// Creates routes to the replicas at `urls`, which their cluster names by the same addresses.
@@ -88,21 +45,15 @@ impl Routes {
         if endpoints.is_empty() {
             return Err(RoutesError::Empty);
         }
-        let root = |Endpoint { url, .. }: &Endpoint| {
-            let root = Url::parse(&format!("{}/", url.trim_end_matches('/')));
-            root.map_err(|reason| RoutesError::NotUrl {
-                url: url.clone(),
-                reason,
+        let server = |Endpoint { url, .. }: &Endpoint| {
+            let url = url.clone();
+            Server::at(&url).map_err(|error| match error {
+                UrlError::Invalid(reason) => RoutesError::NotUrl { url, reason },
+                _ => RoutesError::NotHttp(url),
             })
         };
-        let roots: Vec<Url> = endpoints.iter().map(root).collect::<Result<_, _>>()?;
-        let server = |root: &Url| {
-            let not_http = || RoutesError::NotHttp(root.as_str().to_owned());
-            Server::new(root).ok_or_else(not_http)
-        };
         Ok(Routes {
-            servers: roots.iter().map(server).collect::<Result<_, _>>()?,
-            roots,
+            servers: endpoints.iter().map(server).collect::<Result<_, _>>()?,
             advertised: endpoints.iter().map(|e| e.advertised.clone()).collect(),
             targets,
             leader: AtomicUsize::new(0),
@@ -112,38 +63,26 @@ impl Routes {
 
     /// The number of replicas.
     pub fn count(&self) -> usize {
-        self.roots.len()
-    }
-
-    /// Returns the URL of `path`, which begins with a slash, on a replica.
-    pub fn url(&self, place: ReplicaIndex, path: &str) -> Url {
-        let relative = path.strip_prefix('/').unwrap_or(path);
-        let url = self.roots[place].join(relative);
-        url.expect("the address is a URL, and the paths are ours")
+        self.servers.len()
     }
 
     /// Returns a `GET` request for `path`, which begins with a slash, on a replica.
     pub(crate) fn request(&self, place: ReplicaIndex, path: &str) -> Request<Full<Bytes>> {
-        let server = &self.servers[place];
-        let path = format!("{}{path}", server.prefix);
-        let mut request = Request::new(Full::default());
-        *request.uri_mut() = Uri::try_from(path).expect("the paths are ours");
-        let headers = request.headers_mut();
-        headers.insert(HOST, server.host.clone());
-        if let Some(authorization) = &server.authorization {
-            headers.insert(AUTHORIZATION, authorization.clone());
-        }
-        request
+        self.servers[place].request(path)
+    }
+
+    pub(crate) fn server(&self, place: ReplicaIndex) -> &Server {
+        &self.servers[place]
     }
 
     /// Returns host and port of a replica.
     pub(crate) fn address(&self, place: ReplicaIndex) -> &str {
-        &self.servers[place].address
+        self.servers[place].address()
     }
 
     /// Returns the replica to which the `nth` operation of `client` goes first.
     pub fn first(&self, client: usize, nth: u64) -> ReplicaIndex {
-        let len = self.roots.len();
+        let len = self.servers.len();
         match self.targets {
             Targets::Leader => self.leader.load(Ordering::Relaxed),
             Targets::Any => client % len,
@@ -186,7 +125,7 @@ impl Routes {
     /// Returns the replica to which a request goes next after it failed at `place`. If the replica
     /// has answered and `named_leader`, the request goes to the leader that it named.
     pub fn after_failure(&self, place: ReplicaIndex, named_leader: bool) -> ReplicaIndex {
-        let next = (place + 1) % self.roots.len();
+        let next = (place + 1) % self.servers.len();
         if self.targets != Targets::Leader {
             return next;
         }
@@ -203,6 +142,7 @@ impl Routes {
 
 #[cfg(test)]
 mod tests {
+    use hyper::header::{AUTHORIZATION, HOST};
 
     use super::*;
 
@@ -227,13 +167,6 @@ mod tests {
             0,
             "the leader moves on once"
         );
-        assert_eq!(routes.url(1, "/v1/x").as_str(), "http://127.0.0.1:2/v1/x");
-        let below = Routes::new(&["http://h/a/b/".to_owned()], Targets::Any).expect("a URL");
-        let page = below.url(0, "/v1/rooms/7/messages?limit=5&after=1%3A2");
-        assert_eq!(
-            page.as_str(),
-            "http://h/a/b/v1/rooms/7/messages?limit=5&after=1%3A2"
-        );
     }
 
     #[test]
@@ -249,7 +182,7 @@ mod tests {
         assert_eq!(request.headers()[HOST], "[::1]:8351");
         assert!(!request.headers().contains_key(AUTHORIZATION));
         assert_eq!(routes.address(1), "[::1]:8351");
-        let error = Routes::new(&["https://h".to_owned()], Targets::Any).expect_err("no TLS");
+        let error = Routes::new(&["ftp://h".to_owned()], Targets::Any).expect_err("no HTTP");
         assert!(matches!(error, RoutesError::NotHttp(_)));
     }
 
@@ -262,7 +195,7 @@ mod tests {
         let routes = Routes::to(&endpoints, Targets::Leader).expect("URLs");
         routes.learn(0, b"http://10.0.0.7:2");
         assert_eq!(routes.first(5, 9), 1);
-        assert_eq!(routes.url(1, "/v1/x").as_str(), "http://localhost:2/v1/x");
+        assert_eq!(routes.address(1), "localhost:2");
         assert_eq!(routes.outsider(), None);
     }
 

@@ -14,7 +14,8 @@ use futures_util::{SinkExt as _, StreamExt as _};
 use hyper::Method;
 use hyper::header::AUTHORIZATION;
 use serde::Deserialize;
-use tokio::net::TcpStream;
+use telegraft_cluster::client::MAX_ANSWER_BYTES;
+use telegraft_cluster::env;
 use tokio::sync::{OnceCell, mpsc, oneshot};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
@@ -22,7 +23,6 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 use super::call::Request;
-use super::connections::{MAX_ANSWER_BYTES, dial};
 use super::routes::{ReplicaIndex, Routes};
 use crate::driver::Trouble;
 
@@ -33,7 +33,7 @@ const READ_BYTES: usize = 64 << 10;
 /// The number of open requests from which those that their clients have given up are forgotten.
 const FIRST_SWEEP: usize = 4096;
 
-pub(super) type Stream = WebSocketStream<TcpStream>;
+pub(super) type Stream = WebSocketStream<Box<dyn env::Stream>>;
 
 /// Opens a WebSocket to a replica, with a buffer of `read_bytes`.
 pub(super) async fn open(
@@ -51,7 +51,11 @@ pub(super) async fn open(
         .read_buffer_size(read_bytes)
         .max_frame_size(Some(MAX_ANSWER_BYTES))
         .max_message_size(Some(MAX_ANSWER_BYTES));
-    let stream = dial(address).await.map_err(|_| Trouble::Refused)?;
+    let stream = routes
+        .server(to)
+        .dial()
+        .await
+        .map_err(|_| Trouble::Refused)?;
     match client_async_with_config(request, stream, Some(config)).await {
         Ok((stream, _)) => Ok(stream),
         // No request was sent, so a 5xx must not look like an unknown outcome.

@@ -1,4 +1,4 @@
-//! One run on a fresh local cluster: starts the cluster, loads it, audits it, stops it and writes the
+//! One run on a fresh cluster: starts the cluster, loads it, audits it, stops it and writes the
 //! results.
 
 use std::fs;
@@ -7,20 +7,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use telegraft_cluster::local::{Extras, LinkFault, Links, LocalError, LocalOptions};
+use telegraft_cluster::local::{LinkFault, Links, LocalError};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::testbed::conditions::Network;
 
 use crate::check::audit;
 use crate::driver::{Endpoint, Installed, Promise};
-use crate::engine::Stop;
 use crate::engine::world::Checks;
 use crate::jobs::run::{Audited, Done, Run, Scenario, Site, Steps, summary};
-use crate::jobs::{JobError, Lengths, Progress};
-use crate::launch::{Launcher, local};
-use crate::results::{DelayBy, LogStorage, ReplicaMailbox, ResultDir};
-use crate::suite::{Conditions, FaultAction, System, Workload};
+use crate::jobs::{JobError, Lengths, Progress, Workplace};
+use crate::launch::{Launcher, Spec};
+use crate::results::{DelayBy, LogStorage, ReplicaMailbox};
+use crate::suite::{Conditions, FaultAction, System, Tls, Workload};
 use crate::workload::plan::Share;
 
 /// A disturbed run that is shorter than this is not made again. The host disturbs for longer than that, and a suite of such
@@ -30,16 +29,8 @@ const SHORTEST_REPEATED: Duration = Duration::from_secs(2);
 /// Makes runs on fresh clusters. It has what all runs of a job share.
 #[derive(Debug)]
 pub(crate) struct Bench {
-    /// The `telegraft` binary that the replicas run.
-    pub(crate) binary: PathBuf,
+    pub(crate) place: Workplace,
     pub(crate) suite_name: String,
-    pub(crate) nonce: String,
-    /// The parent of the runs' data directories.
-    pub(crate) data_dir: PathBuf,
-    pub(crate) results: ResultDir,
-    /// The name of the file system that the data directories are on.
-    pub(crate) file_system: String,
-    pub(crate) stop: Stop,
     /// How long open operations may take after the window.
     pub(crate) drain: Duration,
     /// The file that the operations are recorded in.
@@ -63,6 +54,7 @@ pub(crate) struct Planned {
     pub(crate) durability: Durability,
     pub(crate) mailbox: Mailbox,
     pub(crate) conditions: Conditions,
+    pub(crate) tls: Tls,
     pub(crate) workload: Workload,
     pub(crate) trace: SharedTrace,
     pub(crate) lengths: Lengths,
@@ -117,7 +109,7 @@ impl Bench {
             replicas: planned.replicas,
             durability: match planned.durability {
                 _ if !stores => LogStorage::NoLog,
-                Durability::Fsync if self.file_system == "tmpfs" => LogStorage::Tmpfs,
+                Durability::Fsync if self.place.is_in_memory => LogStorage::Tmpfs,
                 Durability::Fsync => LogStorage::Fsync,
                 Durability::None => LogStorage::NotSynced,
             },
@@ -129,12 +121,15 @@ impl Bench {
             cluster_conditions: stores.then_some(planned.conditions.cluster),
             delay_by: planned.delay_by(),
             client_rtt: planned.conditions.client_rtt,
+            tls: planned.tls,
+            hosts: Vec::new(),
+            clock_offset_s: None,
             trial: planned.trial,
             seed: planned.seed,
             warmup: planned.lengths.warmup,
             duration: planned.lengths.duration,
             drain: self.drain,
-            nonce: self.nonce.clone(),
+            nonce: self.place.nonce.clone(),
             share: Share::WHOLE,
             checks: Checks::of(promises, scenario.workload().consistency),
         }
@@ -169,10 +164,11 @@ impl Bench {
         let trace = planned.trace.clone();
         let scenario = Scenario::new(planned.workload.clone(), planned.seed, trace);
         let scenario = scenario.map_err(JobError::in_run(&planned.id))?;
-        let run = self.describe(planned, &scenario);
-        let data_dir = self.data_dir.join(&run.id);
+        let mut run = self.describe(planned, &scenario);
+        let data_dir = self.place.data_dir.join(&run.id);
         progress.stage("starting the cluster");
         let Some(started) = self
+            .place
             .stop
             .unless_stopped(self.start(planned, &data_dir))
             .await
@@ -182,18 +178,20 @@ impl Bench {
             return Ok(Made::Interrupted);
         };
         let mut cluster = started.map_err(JobError::in_run(&run.id))?;
+        run.hosts = cluster.hosts();
         let endpoints: Vec<Endpoint> = cluster.urls().into_iter().map(Endpoint::from).collect();
         let promises = planned.system.promises();
         let site = Site {
             endpoints: &endpoints,
             scraped: promises.has(Promise::Metrics),
-            results: &self.results,
-            stop: &self.stop,
+            results: &self.place.results,
+            stop: &self.place.stop,
         };
-        let checks_syncs = self.checks_syncs && promises.has(Promise::Stores);
+        let checks_syncs =
+            self.checks_syncs && promises.has(Promise::Stores) && run.hosts.is_empty();
         let steps = Steps {
             start_at: None,
-            sync_check: checks_syncs.then_some(&self.data_dir),
+            sync_check: checks_syncs.then_some(&self.place.data_dir),
             record: self.record.as_deref(),
             audited: true,
         };
@@ -201,6 +199,9 @@ impl Bench {
             .measure(&scenario, &site, Some(&mut *cluster), steps, progress)
             .await;
         progress.stage("stopping the cluster");
+        let is_data_wanted =
+            matches!(&audited, Ok(Some(audited)) if !is_fine(&audited.facts.audit));
+        let kept = is_data_wanted.then(|| cluster.keep_data());
         let stopped = cluster.kill_all().await;
         let Some(mut audited) = audited.map_err(JobError::in_run(&run.id))? else {
             let _ = fs::remove_dir_all(&data_dir);
@@ -223,14 +224,30 @@ impl Bench {
         // Write the results first, so that no later failure loses them.
         let mut done = run.conclude(&scenario, &site, audited)?;
         let mut notes = done.measured.notes.clone();
-        if let Err(error) = &stopped {
+        if let (Err(error), None) = (&stopped, self.place.machines.lost()) {
             done.stopped = false;
             notes.push(format!("stopping the cluster: {error}"));
         }
         let notes = notes.iter().map(|note| format!("{}: {note}", run.id));
         done.notes.splice(..0, notes);
-        done.notes
-            .extend(keep_or_remove_data(&run.id, &data_dir, &done.facts.audit));
+        done.notes.extend(findings(&run.id, &done.facts.audit));
+        match kept {
+            Some(Ok(place)) => done.notes.push(format!(
+                "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
+                place.unwrap_or(data_dir).display()
+            )),
+            Some(Err(why)) => done
+                .notes
+                .push(format!("  the replicas' data is not kept: {why}")),
+            None if !run.hosts.is_empty() => {}
+            None => {
+                let note =
+                    |error| format!("{}: cannot remove {}: {error}", run.id, data_dir.display());
+                done.notes
+                    .extend(fs::remove_dir_all(&data_dir).err().map(note));
+            }
+        }
+        self.place.hand_over()?;
         let summary = summary(&run, &done.measured, &done.facts, &done.judgement);
         if run.duration >= SHORTEST_REPEATED || done.judgement.flaw.is_some() {
             progress.done(&summary);
@@ -243,15 +260,11 @@ impl Bench {
     /// Returns the share of the processors' time that the host took, if it was much. `None` also if the audit found
     /// something, which must not be lost, or if the user has ended or recorded the run.
     fn disturbance(&self, audited: &Audited) -> Option<f64> {
-        let is_fine = matches!(
-            audited.facts.audit,
-            audit::Verdict::Ok { .. } | audit::Verdict::Skipped
-        );
-        let may_repeat = self.record.is_none() && !self.stop.is_stopped();
+        let may_repeat = self.record.is_none() && !self.place.stop.is_stopped();
         audited
             .measured
             .disturbance()
-            .filter(|_| is_fine && may_repeat)
+            .filter(|_| is_fine(&audited.facts.audit) && may_repeat)
     }
 
     /// Starts the run's cluster.
@@ -260,31 +273,31 @@ impl Bench {
         planned: &Planned,
         data_dir: &Path,
     ) -> Result<Box<dyn Launcher>, LocalError> {
-        let mut options = LocalOptions {
+        let mut spec = Spec {
+            system: planned.system,
             replicas: planned.replicas.max(1),
             durability: planned.durability,
             mailbox: planned.mailbox,
             conditions: planned.conditions.cluster,
-            ..LocalOptions::new(&self.binary, data_dir)
-        };
-        let program = self.installed(planned.system).map(|it| it.binary.as_path());
-        planned.system.driver().configure(&mut options, program);
-        let mut delay = LinkFault::default();
-        if planned.delay_by() == Some(DelayBy::Proxies) {
-            let network = std::mem::take(&mut options.conditions.network);
-            delay.delay = network.round_trip / 2;
-            delay.jitter = network.jitter;
-            delay.bytes_per_s = network.bytes_per_s.map(NonZeroU64::get);
-        }
-        let mut faults = planned.workload.faults.iter();
-        if delay != LinkFault::default() || faults.any(|it| it.action == FaultAction::Partition) {
-            options.links = Links::Faulty { seed: planned.seed };
-        }
-        let extras = Extras {
+            tls: planned.tls,
             elects_early: true,
             byte_proxies: planned.is_compared,
+            ..Spec::default()
         };
-        local::start(options, extras, delay).await
+        if planned.delay_by() == Some(DelayBy::Proxies) {
+            let network = std::mem::take(&mut spec.conditions.network);
+            spec.delay.delay = network.round_trip / 2;
+            spec.delay.jitter = network.jitter;
+            spec.delay.bytes_per_s = network.bytes_per_s.map(NonZeroU64::get);
+        }
+        let mut faults = planned.workload.faults.iter();
+        if spec.delay != LinkFault::default()
+            || faults.any(|it| it.action == FaultAction::Partition)
+        {
+            spec.links = Links::Faulty { seed: planned.seed };
+        }
+        let program = self.installed(planned.system).map(|it| it.binary.as_path());
+        self.place.machines.start(spec, program, data_dir).await
     }
 
     /// Returns the program of another system than Telegraft.
@@ -294,11 +307,14 @@ impl Bench {
     }
 }
 
-/// Removes the replicas' data, or keeps it if it explains what the audit found. Returns the findings as
-/// notes for the user.
-fn keep_or_remove_data(run_id: &str, data_dir: &Path, audit: &audit::Verdict) -> Vec<String> {
-    let path = data_dir.display();
-    let mut notes = match audit {
+/// Whether the audit has found nothing that the replicas' data could explain.
+fn is_fine(audit: &audit::Verdict) -> bool {
+    matches!(audit, audit::Verdict::Ok { .. } | audit::Verdict::Skipped)
+}
+
+/// Returns what the audit has found, as notes for the user.
+fn findings(run_id: &str, audit: &audit::Verdict) -> Vec<String> {
+    match audit {
         audit::Verdict::Violated(findings) => {
             let mut notes = vec![format!("{run_id}: {} findings", findings.count())];
             let examples = findings.examples().iter();
@@ -308,14 +324,6 @@ fn keep_or_remove_data(run_id: &str, data_dir: &Path, audit: &audit::Verdict) ->
         audit::Verdict::Impossible(why) => {
             vec![format!("{run_id}: the audit was not possible: {why}")]
         }
-        audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {
-            let removed = fs::remove_dir_all(data_dir);
-            let note = |error| format!("{run_id}: cannot remove {path}: {error}");
-            return removed.map_err(note).err().into_iter().collect();
-        }
-    };
-    notes.push(format!(
-        "  the replicas' data is kept in {path}, and their logs are node-<id>.log there"
-    ));
-    notes
+        audit::Verdict::Ok { .. } | audit::Verdict::Skipped => Vec::new(),
+    }
 }

@@ -6,30 +6,32 @@ mod plan;
 mod programs;
 mod resume;
 mod slos;
+mod work;
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use fresh::{Bench, Planned};
+use fresh::Planned;
 use plan::plan;
 use programs::{Found, find_programs};
-use slos::{Slos, Trial};
+use serde::{Deserialize, Serialize};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
+pub(super) use work::Work;
 
-use crate::check::audit;
 use crate::driver::{Programs, Promise};
-use crate::engine::{DRAIN, Stop};
+use crate::engine::Stop;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
-use crate::jobs::run::{Done, Scenario};
+use crate::jobs::run::Scenario;
 use crate::jobs::{
-    JobError, Lengths, Progress, ResumeError, create_data_dir, environment, lengths, new_nonce,
-    result_dir, system_files,
+    JobError, Machines, ResumeError, Workplace, create_data_dir, lengths, new_nonce, result_dir,
+    system_files,
 };
 use crate::results::{BuildInfo, ResultDir};
-use crate::suite::{self, Overrides, Suite, SuiteError, System};
+use crate::suite::{self, HostList, Overrides, Suite, SuiteError, System, Tls};
 
 /// The file in a result directory that has the resolved suite.
 const SUITE_FILE: &str = "suite.toml";
@@ -45,6 +47,8 @@ pub struct Job {
     pub out: Option<PathBuf>,
     /// The `telegraft` binary that the replicas run.
     pub binary: PathBuf,
+    /// The machines that the replicas run on; by default this one.
+    pub hosts: Option<HostList>,
     /// The programs of other systems than Telegraft.
     pub programs: Programs,
     /// The source that the binary was built from.
@@ -59,7 +63,7 @@ pub struct Job {
 }
 
 /// The outcome of a benchmark. The rows are in the result directory.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {
     /// The result directory.
     pub directory: PathBuf,
@@ -81,6 +85,8 @@ pub struct Outcome {
     /// Whether the suite was interrupted: exit code 105. The rows that were measured until then are
     /// kept and marked.
     pub interrupted: bool,
+    /// Names the host whose loss has interrupted the suite: exit code 1.
+    pub lost_host: Option<String>,
     /// Lines for the terminal that the report does not have, such as findings of audits.
     pub notes: Vec<String>,
 }
@@ -99,7 +105,7 @@ pub async fn run(
         Some(directory) => {
             let mut files = job.overrides.systems.clone().unwrap_or_default();
             files.retain(|system| system.file().is_some());
-            let begun = resume::read(directory, &files);
+            let begun = resume::read(directory, &files, job.hosts.is_some());
             let (nonce, overrides) = begun.map_err(not_resumed(directory))?;
             let path = directory.join(SUITE_FILE);
             let suite = suite::load(&path.to_string_lossy(), &overrides)?;
@@ -235,7 +241,11 @@ async fn run_all(
     nonce: String,
     stop: Stop,
 ) -> Result<Outcome, JobError> {
+    if job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure) && job.resume.is_none() {
+        suite.use_tls_by_default();
+    }
     let mut runs = plan(&suite)?;
+    check_tls(&job, &runs)?;
     fit_recording(&mut suite, &mut runs, &job.overrides)?;
     for run in &runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
@@ -249,103 +259,114 @@ async fn run_all(
     if job.record.is_some() && runs.len() != 1 {
         return Err(JobError::Record { runs: runs.len() });
     }
-    // A new suite without its programs must not leave an empty result directory. A resumed one needs only the programs
-    // of the runs that it lacks.
-    let known = if job.resume.is_none() {
-        check_system_files(&job, &runs, &stop).await?;
-        Some(find_programs(&runs, &job.programs)?)
-    } else {
-        None
+    // A new suite without its hosts or programs must not leave an empty result directory. A resumed one needs only those of the
+    // runs that it lacks.
+    let known = match job.resume {
+        None => Some(get_ready(&job, &runs, &stop).await?),
+        Some(_) => None,
     };
     let Prepared {
         results,
         finished,
         data_dir,
     } = prepare(&job, &suite, &runs)?;
-    let mut outcome = Outcome {
-        directory: results.path().to_owned(),
-        resumed: finished.len(),
-        ..Outcome::default()
-    };
+    let (directory, resumed) = (results.path().to_owned(), finished.len());
     let Some(data_dir) = data_dir else {
-        return Ok(outcome);
+        return Ok(Outcome {
+            directory,
+            resumed,
+            ..Outcome::default()
+        });
     };
     runs.retain(|run| !finished.contains(&run.id));
-    let Found { installed, missing } = match known {
+    let (machines, Found { installed, missing }) = match known {
         Some(known) => known,
-        None => {
-            check_system_files(&job, &runs, &stop).await?;
-            find_programs(&runs, &job.programs)?
-        }
+        None => get_ready(&job, &runs, &stop).await?,
     };
+    if let Some(why) = machines.conflict_with(&results)?.filter(|_| resumed > 0) {
+        return Err(not_resumed(&directory)(ResumeError::OtherTestbed(why)));
+    }
     runs.retain(|run| !missing.contains(&run.system));
-    outcome.missing = missing;
-    let environment = environment(&data_dir, &job.build).await?;
+    let environment = machines.environment(&data_dir, &job.build).await?;
+    let ids = runs.iter().map(|run| run.id.clone()).collect();
     if job.resume.is_some() {
-        let missing = runs.iter().map(|run| run.id.clone()).collect();
-        resume::record_environment(&results, &environment, &missing, &finished)?;
+        resume::record_environment(&results, &environment, &ids, &finished)?;
     } else {
         system_files::copy(&suite.systems, &results)?;
         results.write_suite(&suite::resolved_text(&suite, &nonce))?;
         results.write_environment(&environment)?;
     }
+    let is_in_memory = machines.record(&results, &environment)?;
     results.begin()?;
     let sweeps = suite.sweeps();
     if !job.quiet && !sweeps.is_empty() {
         say!("Sweeping {}.", sweeps.join(" and "));
     }
-    let lengths: Vec<Lengths> = runs.iter().map(|run| run.lengths).collect();
-    let mut progress = Progress::new(job.quiet, finished.len(), Some(&lengths));
-    let mut slos = Slos::default();
-    let bench = Bench {
-        // Beside other systems, the results must say which of them sync their writes.
-        checks_syncs: !installed.is_empty() || suite.systems.iter().any(|it| it.file().is_some()),
-        binary: job.binary,
-        suite_name: suite.name,
-        nonce,
-        data_dir,
-        results,
-        file_system: environment.file_system,
-        stop,
-        drain: DRAIN,
-        record: job.record,
+    let work = Work {
+        ids,
+        resumed,
         installed,
+        record: job.record,
     };
-    for run in &runs {
-        progress.begin(&run.id, run.lengths);
-        match bench.run(run, &mut progress).await {
-            Ok(Some(done)) => {
-                // SLOs are only for whole runs.
-                if !bench.stop.is_stopped() {
-                    slos.add(&run.configuration, &run.workload, &trial(run, &done));
-                }
-                outcome.add(done);
-            }
-            Ok(None) => outcome.interrupted = true,
-            // The next runs may succeed, and the results so far are kept.
-            Err(error @ JobError::Run { .. }) => {
-                outcome.failed += 1;
-                outcome.notes.push(error.to_string());
-            }
-            Err(error) => return Err(error),
-        }
-        outcome.interrupted |= bench.stop.is_stopped();
-        if outcome.interrupted {
-            break;
-        }
-    }
-    progress.finish();
-    for notes in slos.missed() {
-        outcome.slo_missed += 1;
-        outcome.notes.extend(notes);
-    }
+    let place = Workplace {
+        machines,
+        results,
+        data_dir,
+        nonce,
+        is_in_memory,
+        stop,
+        quiet: job.quiet,
+    };
+    let outcome = if place.has_generator() {
+        work.delegate(&suite, &place).await
+    } else {
+        work.carry_out(&suite, &runs, &place).await
+    };
     // If the data of a run was kept, the directory is not empty and stays.
-    let _ = fs::remove_dir(&bench.data_dir);
-    Ok(outcome)
+    let _ = fs::remove_dir(&place.data_dir);
+    let lost_host = place.machines.lost().map(|lost| lost.to_string());
+    let outcome = match outcome {
+        Err(_) if lost_host.is_some() => Outcome {
+            interrupted: true,
+            ..Outcome::default()
+        },
+        other => other?,
+    };
+    // A host that is lost after the last run has cost nothing.
+    let lost_host = lost_host.filter(|_| outcome.interrupted);
+    Ok(Outcome {
+        directory,
+        resumed,
+        missing,
+        lost_host,
+        ..outcome
+    })
 }
 
-/// Checks the program of each system file once for each number of replicas, from the lowest.
-async fn check_system_files(job: &Job, runs: &[Planned], stop: &Stop) -> Result<(), JobError> {
+/// Refuses runs on hosts without TLS, unless the user accepts that.
+fn check_tls(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
+    let is_needed = job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure);
+    let Some(Planned { system, .. }) = runs.iter().find(|run| is_needed && run.tls == Tls::Off)
+    else {
+        return Ok(());
+    };
+    let why = if system.promises().has(Promise::Socket) {
+        "the suite has runs without TLS".to_owned()
+    } else {
+        format!("{system} runs without TLS")
+    };
+    Err(SuiteError::Override(format!(
+        "{why}, so anyone who reaches the hosts could use its cluster: add --insecure to accept that"
+    )))
+}
+
+/// Checks the machines and the programs that the runs need.
+async fn get_ready(
+    job: &Job,
+    runs: &[Planned],
+    stop: &Stop,
+) -> Result<(Arc<Machines>, Found), JobError> {
+    // The program of a system file is checked once for each number of replicas, from the lowest.
     let clusters: BTreeSet<_> = runs.iter().map(|run| (run.system, run.replicas)).collect();
     for (system, replicas) in clusters {
         system_files::check(
@@ -358,30 +379,16 @@ async fn check_system_files(job: &Job, runs: &[Planned], stop: &Stop) -> Result<
         )
         .await?;
     }
-    Ok(())
-}
-
-fn trial<'a>(run: &'a Planned, done: &'a Done) -> Trial<'a> {
-    Trial {
-        id: &run.id,
-        counts: &done.measured.collected.total,
-        seen: &done.measured.seen,
-        length: done.measured.window.length(),
-        is_disturbed: done.measured.disturbance().is_some(),
-        misses: &done.judgement.misses,
-    }
-}
-
-impl Outcome {
-    /// Counts a run whose results were written.
-    fn add(&mut self, done: Done) {
-        self.runs += 1;
-        self.failed += usize::from(!done.stopped);
-        match done.facts.audit {
-            audit::Verdict::Violated(_) => self.violated += 1,
-            audit::Verdict::Impossible(_) => self.not_audited += 1,
-            audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {}
-        }
-        self.notes.extend(done.notes);
-    }
+    let replicas = runs.iter().map(|run| run.replicas).fold(1, usize::max);
+    let tls = runs.iter().any(|run| run.tls == Tls::On);
+    let machines = Machines::prepare(
+        &job.binary,
+        job.hosts.as_ref(),
+        (replicas, tls),
+        stop,
+        job.quiet,
+    )
+    .await?;
+    let found = find_programs(runs, &job.programs, &machines)?;
+    Ok((machines, found))
 }

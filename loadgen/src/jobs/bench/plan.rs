@@ -35,6 +35,7 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
             durability: configuration.durability,
             mailbox: configuration.mailbox,
             conditions: configuration.conditions,
+            tls: configuration.tls,
             workload: configuration.workload.clone(),
             trace: traces.read(&configuration.workload)?,
             lengths: Lengths {
@@ -98,11 +99,13 @@ mod tests {
     use std::collections::BTreeMap;
     use std::fs;
     use std::path::PathBuf;
+    use std::sync::Arc;
     use std::time::Duration;
 
     use super::*;
     use crate::engine::{DRAIN, Stop};
     use crate::jobs::bench::fresh::Bench;
+    use crate::jobs::machines::{Machines, Workplace};
     use crate::jobs::run::config_hash;
     use crate::results::ResultDir;
     use crate::suite::{self, Overrides, System};
@@ -177,13 +180,16 @@ replicas = [5]
         let suite = suite::load(&path.to_string_lossy(), &Overrides::default()).expect("right");
         let runs = plan(&suite).expect("no recording");
         let bench = Bench {
-            binary: PathBuf::new(),
+            place: Workplace {
+                machines: Arc::new(Machines::with(None)),
+                results: ResultDir::create_at(&dir.path().join("results")).expect("it is made"),
+                data_dir: PathBuf::new(),
+                nonce: "0badcafe".to_owned(),
+                is_in_memory: false,
+                stop: Stop::default(),
+                quiet: true,
+            },
             suite_name: suite.name,
-            nonce: "0badcafe".to_owned(),
-            data_dir: PathBuf::new(),
-            results: ResultDir::create_at(&dir.path().join("results")).expect("it is made"),
-            file_system: "ext4".to_owned(),
-            stop: Stop::default(),
             drain: DRAIN,
             record: None,
             installed: Vec::new(),

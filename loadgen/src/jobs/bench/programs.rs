@@ -3,8 +3,8 @@
 use telegraft_cluster::say;
 
 use super::fresh::Planned;
-use crate::driver::{Installed, Programs, find};
-use crate::jobs::JobError;
+use crate::driver::{Installed, Programs};
+use crate::jobs::{JobError, Machines};
 use crate::suite::System;
 
 /// The other systems of a suite.
@@ -19,7 +19,11 @@ pub(super) struct Found {
 ///
 /// # Errors
 /// When a program that the user named cannot be used, or no run is left.
-pub(super) fn find_programs(runs: &[Planned], programs: &Programs) -> Result<Found, JobError> {
+pub(super) fn find_programs(
+    runs: &[Planned],
+    programs: &Programs,
+    machines: &Machines,
+) -> Result<Found, JobError> {
     let mut found = Found::default();
     for system in System::ALL {
         let own = runs.iter().filter(|run| run.system == system);
@@ -27,10 +31,10 @@ pub(super) fn find_programs(runs: &[Planned], programs: &Programs) -> Result<Fou
         if durabilities.is_empty() {
             continue;
         }
-        match find(system, programs, &durabilities) {
+        match machines.find(system, programs, &durabilities) {
             None => {}
             Some(Ok(installed)) => {
-                if let Some(warning) = installed.warning {
+                if let Some(warning) = &installed.warning {
                     say!(
                         "warning: {system} has version {}: {warning}",
                         installed.version

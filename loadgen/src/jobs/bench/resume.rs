@@ -10,11 +10,29 @@ use super::{Prepared, SUITE_FILE};
 use crate::jobs::{ResumeError, system_files};
 use crate::results::{Environment, LaterEnvironment, Recorded, ResultDir, ResultsError};
 use crate::suite::{Overrides, System};
+use crate::workload::printable;
 
 /// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load it. `given` are the
 /// systems of the user's system files.
-pub(super) fn read(directory: &Path, given: &[System]) -> Result<(String, Overrides), ResumeError> {
-    let text = ResultDir::open(directory)?.read_suite()?;
+pub(super) fn read(
+    directory: &Path,
+    given: &[System],
+    has_hosts: bool,
+) -> Result<(String, Overrides), ResumeError> {
+    let results = ResultDir::open(directory)?;
+    let text = results.read_suite()?;
+    match (results.read_testbed()?, has_hosts) {
+        (Some(testbed), false) => {
+            let names: Vec<String> = testbed
+                .hosts
+                .iter()
+                .map(|host| printable(&host.name))
+                .collect();
+            return Err(ResumeError::NoHosts(names.join(", ")));
+        }
+        (None, true) => return Err(ResumeError::OtherMachines),
+        _ => {}
+    }
     let table: toml::Table = toml::from_str(&text).unwrap_or_default();
     let nonce = table.get("nonce").and_then(|nonce| nonce.as_str());
     let nonce = nonce.ok_or(ResumeError::NoNonce)?.to_owned();
@@ -68,6 +86,10 @@ pub(super) fn record_environment(
     missing: &BTreeSet<String>,
     finished: &BTreeSet<String>,
 ) -> Result<(), ResultsError> {
+    if finished.is_empty() {
+        // No result depends on the earlier hosts. Most directories have none.
+        let _ = std::fs::remove_file(results.path().join("hosts.json"));
+    }
     if finished.is_empty() && !results.path().join("environment.json").exists() {
         return results.write_environment(now);
     }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
 
@@ -20,11 +21,11 @@ use crate::jobs::bench::fresh::Bench;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_seen, single_run_suite};
 use crate::jobs::{
-    JobError, Progress, SearchError, create_data_dir, environment, new_nonce, result_dir,
-    system_files,
+    JobError, Machines, Progress, SearchError, Workplace, create_data_dir, generator, new_nonce,
+    result_dir, system_files,
 };
 use crate::results::BuildInfo;
-use crate::suite::{self, Arrival, Overrides, Slo, Suite, SuiteError, System};
+use crate::suite::{self, Arrival, HostList, Overrides, Slo, Suite, SuiteError, System, Tls};
 use crate::workload::plan::Share;
 
 /// The default length of a probe, without its warm-up.
@@ -64,6 +65,8 @@ pub struct Job {
     pub replicas: usize,
     /// The `telegraft` binary that the replicas of fresh clusters run.
     pub binary: PathBuf,
+    /// The machines that they run on; by default this one.
+    pub hosts: Option<HostList>,
     /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-find-max-<workload>`.
     pub out: Option<PathBuf>,
     /// The source that this program was built from.
@@ -158,12 +161,15 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
         return Err(SearchError::NoSlo(workload.name.clone()).into());
     }
     suite.name = format!("find-max-{}", workload.name);
+    if job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure) {
+        suite.use_tls_by_default();
+    }
     Ok((suite, options))
 }
 
 async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     let (mut suite, options) = prepare(&job)?;
-    let mut workload = suite.workloads[0].clone();
+    let workload = &suite.workloads[0];
     let reserve = if job.targets.is_empty() {
         SERVER_RESERVE
     } else {
@@ -177,11 +183,11 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         let cluster = TargetCluster::identify(&job.targets, job.system).await;
         Some(cluster.map_err(JobError::in_run(&suite.name))?)
     };
-    if let Some(cluster) = &cluster {
-        if let Some(note) = cluster.left_out(workload.targets, true) {
-            say!("{note}");
-        }
-        workload.targets = cluster.reachable(workload.targets);
+    if let Some(note) = cluster
+        .as_ref()
+        .and_then(|cluster| cluster.left_out(workload.targets, true))
+    {
+        say!("{note}");
     }
     let replicas = match &cluster {
         Some(cluster) => cluster.replicas,
@@ -198,77 +204,122 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         job.quiet,
     )
     .await?;
+    let needs = (replicas.max(1), suite.sweep.tls() == Some(Tls::On));
+    let machines =
+        Machines::prepare(&job.binary, job.hosts.as_ref(), needs, &stop, job.quiet).await?;
     let nonce = new_nonce()?;
     let results = result_dir(job.out.as_deref(), &suite.name)?;
     system_files::copy(&suite.systems, &results)?;
     results.write_suite(&suite::resolved_text(&suite, &nonce))?;
-    let on = match cluster {
-        Some(cluster) => {
-            let environment = environment(results.path(), &job.build).await?;
-            results.write_environment(&environment)?;
-            On::Target { cluster, nonce }
-        }
-        None => {
-            let data_dir = create_data_dir(&results)?;
-            let environment = environment(&data_dir, &job.build).await?;
-            results.write_environment(&environment)?;
-            On::Fresh(Box::new(Bench {
-                binary: job.binary,
-                suite_name: suite.name.clone(),
-                nonce,
-                data_dir,
-                results: results.clone(),
-                file_system: environment.file_system,
-                stop: stop.clone(),
-                drain: DRAIN,
-                record: None,
-                installed: Vec::new(),
-                checks_syncs: false,
-            }))
-        }
-    };
-    let mut prober = Prober {
-        progress: Progress::new(job.quiet, 0, None),
-        title: title(&suite, job.system, replicas),
-        suite,
-        workload,
-        system: job.system,
-        replicas,
-        on,
+    let data_dir = create_data_dir(&results)?;
+    let environment = machines.environment(&data_dir, &job.build).await?;
+    results.write_environment(&environment)?;
+    let is_in_memory = machines.record(&results, &environment)?;
+    let place = Workplace {
+        machines,
         results,
+        data_dir,
+        nonce,
+        is_in_memory,
         stop,
-        probes: Vec::new(),
-        not_audited: 0,
-        notes: Vec::new(),
+        quiet: job.quiet,
     };
-    let searched = search(
-        options,
-        async |rate, nth| prober.probe(rate, nth).await,
-        |_| {},
-    )
-    .await;
-    prober.progress.finish();
-    if let On::Fresh(bench) = &prober.on {
-        // If the data of a probe was kept, the directory is not empty and stays.
-        let _ = fs::remove_dir(&bench.data_dir);
+    let work = Work { options, replicas };
+    let outcome = match cluster {
+        Some(cluster) => {
+            let nonce = place.nonce.clone();
+            work.search(suite, On::Target { cluster, nonce }, &place)
+                .await
+        }
+        None if place.has_generator() => Ok(place
+            .delegate(generator::Work::FindMax(work), Some(&suite))
+            .await?),
+        None => work.carry_out(suite, &place).await,
+    };
+    // If the data of a probe was kept, the directory is not empty and stays.
+    let _ = fs::remove_dir(&place.data_dir);
+    match (outcome, place.machines.lost()) {
+        (Ok(outcome), Some(lost)) if outcome.interrupted => Ok(Outcome {
+            lost_host: Some(lost.to_string()),
+            ..outcome
+        }),
+        (Err(_), Some(lost)) => Err(lost.into()),
+        (outcome, _) => outcome,
     }
-    let (found, violated, interrupted) = match searched {
-        Ok(found) => (Some(found), false, false),
-        Err(End::Violated) => (None, true, prober.stop.is_stopped()),
-        Err(End::Interrupted) => (None, false, true),
-        Err(End::Failed(error)) => return Err(error),
-    };
-    Ok(Outcome {
-        directory: prober.results.path().to_owned(),
-        title: prober.title,
-        workload: prober.workload.name,
-        system: prober.system,
-        replicas,
-        found,
-        probes: prober.probes,
-        violated,
-        not_audited: prober.not_audited,
-        interrupted,
-        notes: prober.notes,
-    })
+}
+
+/// A search whose result directory is prepared.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::jobs) struct Work {
+    options: Options,
+    /// The number of replicas; 0 for the null system.
+    replicas: usize,
+}
+
+impl Work {
+    /// Searches with a fresh cluster for each probe.
+    pub(in crate::jobs) async fn carry_out(
+        self,
+        suite: Suite,
+        place: &Workplace,
+    ) -> Result<Outcome, JobError> {
+        let bench = Bench {
+            place: place.clone(),
+            suite_name: suite.name.clone(),
+            drain: DRAIN,
+            record: None,
+            installed: Vec::new(),
+            checks_syncs: false,
+        };
+        self.search(suite, On::Fresh(Box::new(bench)), place).await
+    }
+
+    async fn search(self, suite: Suite, on: On, place: &Workplace) -> Result<Outcome, JobError> {
+        let (system, replicas, mut workload) =
+            (suite.systems[0], self.replicas, suite.workloads[0].clone());
+        if let On::Target { cluster, .. } = &on {
+            workload.targets = cluster.reachable(workload.targets);
+        }
+        let mut prober = Prober {
+            progress: Progress::new(place.quiet, 0, None),
+            title: title(&suite, system, replicas),
+            suite,
+            workload,
+            system,
+            replicas,
+            on,
+            results: place.results.clone(),
+            stop: place.stop.clone(),
+            probes: Vec::new(),
+            not_audited: 0,
+            notes: Vec::new(),
+        };
+        let searched = search(
+            self.options,
+            async |rate, nth| prober.probe(rate, nth).await,
+            |_| {},
+        )
+        .await;
+        prober.progress.finish();
+        let (found, violated, interrupted) = match searched {
+            Ok(found) => (Some(found), false, false),
+            Err(End::Violated) => (None, true, prober.stop.is_stopped()),
+            Err(End::Interrupted) => (None, false, true),
+            Err(End::Failed(error)) => return Err(error),
+        };
+        Ok(Outcome {
+            directory: prober.results.path().to_owned(),
+            title: prober.title,
+            workload: prober.workload.name,
+            system,
+            replicas,
+            found,
+            probes: prober.probes,
+            violated,
+            not_audited: prober.not_audited,
+            interrupted,
+            lost_host: None,
+            notes: prober.notes,
+        })
+    }
 }

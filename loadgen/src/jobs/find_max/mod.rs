@@ -44,7 +44,7 @@ const GROWTH: f64 = 2.0;
 const BRACKET: f64 = 1.1;
 
 /// The options of a search.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct Options {
     /// The rate of the first probe, in operations a second.
     pub start_per_s: f64,
@@ -108,7 +108,7 @@ impl Options {
 }
 
 /// The outcome of a run at one rate.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct Probe {
     /// The offered rate, in operations a second.
     pub rate: f64,
@@ -130,7 +130,7 @@ pub struct Probe {
 }
 
 /// What limits the rate of the answer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
     /// The system missed the SLO at a slightly higher rate.
@@ -153,7 +153,7 @@ impl Limit {
 }
 
 /// The answer of a search.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct FoundMax {
     /// The estimates in order, in operations a second; 0 if no rate met the SLO. They are fewer than
     /// [`Options::repeats`] if the search reached [`MAX_PROBES`].

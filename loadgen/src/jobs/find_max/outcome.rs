@@ -8,7 +8,7 @@ use super::{FoundMax, Limit, Probe, ProbeRow, table};
 use crate::suite::{Suite, System, goals};
 
 /// The outcome of a search. The rows of all probes are in the result directory.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Outcome {
     /// The result directory.
     pub directory: PathBuf,
@@ -31,6 +31,8 @@ pub struct Outcome {
     pub not_audited: usize,
     /// Whether the search was interrupted: exit code 105.
     pub interrupted: bool,
+    /// Names the host whose loss has interrupted the search: exit code 1.
+    pub lost_host: Option<String>,
     /// Lines for the terminal that the answer does not have.
     pub notes: Vec<String>,
 }

@@ -87,6 +87,7 @@ impl Prober {
             durability: self.suite.durability,
             mailbox: self.suite.mailbox,
             conditions: self.suite.conditions,
+            tls: self.suite.sweep.tls().unwrap_or_default(),
             workload,
             trace: None,
             is_compared: !self.system.promises().has(Promise::Conditions),

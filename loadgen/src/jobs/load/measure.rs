@@ -8,7 +8,7 @@ use crate::engine::{DRAIN, Stop};
 use crate::jobs::Progress;
 use crate::jobs::run::{Done, Run, RunError, Scenario, Site, Steps, summary};
 use crate::results::{LogStorage, ReplicaMailbox, ResultDir};
-use crate::suite::{Suite, Workload};
+use crate::suite::{Suite, Tls, Workload};
 use crate::workload::plan::Share;
 
 /// Describes a whole run of `workload` on the cluster, with the lengths and the seed of `suite`.
@@ -29,6 +29,17 @@ pub(crate) fn run_on(
         cluster_conditions: None,
         delay_by: None,
         client_rtt: suite.conditions.client_rtt,
+        tls: if cluster
+            .endpoints
+            .iter()
+            .any(|it| it.url.starts_with("https://"))
+        {
+            Tls::On
+        } else {
+            Tls::Off
+        },
+        hosts: Vec::new(),
+        clock_offset_s: None,
         trial: 1,
         seed: suite.seed,
         warmup: suite.warmup,

@@ -25,6 +25,9 @@ use crate::workload::plan::Share;
 
 /// The longest time until `--start-at`. A later start is taken for a mistake.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3600);
+/// A shard notes that its clock differs from the cluster's from the first of these on, in seconds. From the second on, the user
+/// cannot have meant the cluster's clock.
+const CLOCK_OFFSETS_S: (f64, f64) = (0.1, 60.0);
 
 /// What to load, and how.
 #[derive(Clone, Debug)]
@@ -154,12 +157,19 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     let lengths = lengths(&scenario, &job.overrides, &suite)?;
     (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
     let id = format!("load-{}-t1", workload.name);
-    let start_at = job.start_at.map(to_instant).transpose();
-    let start_at = start_at.map_err(JobError::in_run(&id))?;
     let own = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
     descriptors::check(own.count() + workload.listeners(), GENERATOR_RESERVE)
         .map_err(JobError::in_run(&id))?;
     let cluster = TargetCluster::identify(&job.targets, job.system).await;
+    let clock_offset_s = match &cluster {
+        Ok(cluster) if job.share != Share::WHOLE => cluster.clock_offset_s().await,
+        _ => None,
+    };
+    let start_at = job
+        .start_at
+        .map(|at| start_by_cluster(at, clock_offset_s))
+        .transpose();
+    let start_at = start_at.map_err(JobError::in_run(&id))?;
     let cluster = cluster.map_err(JobError::in_run(&id))?;
     if let Some(note) = cluster.left_out(workload.targets, job.audited) {
         say!("{note}");
@@ -180,6 +190,7 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
 
     let run = Run {
         share: job.share,
+        clock_offset_s,
         ..run_on(&cluster, &suite, id.clone(), nonce, &workload)
     };
     let mut progress = Progress::new(job.quiet, 0, Some(&[lengths]));
@@ -209,6 +220,32 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         outcome.judgement = Some(done.judgement);
     }
     Ok(outcome)
+}
+
+/// Returns when the cluster's clock shows `at`, so that all shards begin together. This machine's clock is `offset_s` ahead.
+fn start_by_cluster(at: SystemTime, offset_s: Option<f64>) -> Result<Instant, RunError> {
+    let (offset_s, (noted, usable)) = (offset_s.unwrap_or(0.0), CLOCK_OFFSETS_S);
+    let offset = Duration::from_secs_f64(offset_s.abs());
+    let (own, how) = if offset_s < 0.0 {
+        (at.checked_sub(offset), "behind")
+    } else {
+        (at.checked_add(offset), "ahead of")
+    };
+    let start = own
+        .filter(|_| offset_s.abs() < usable)
+        .and_then(|own| to_instant(own).ok());
+    if offset_s.abs() >= noted {
+        let whose = if start.is_some() {
+            "the cluster's"
+        } else {
+            "this machine's, so the shards may not begin together"
+        };
+        say!(
+            "This machine's clock is {:.1} s {how} the cluster's. --start-at counts by {whose}.",
+            offset_s.abs()
+        );
+    }
+    start.map_or_else(|| to_instant(at), Ok)
 }
 
 /// Converts a time of the system's clock into one of the monotonic clock.

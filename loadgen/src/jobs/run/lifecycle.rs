@@ -133,8 +133,11 @@ impl Run {
                     .restart_and_audit(launcher, site, &measured, &steered)
                     .await?;
                 measured.notes.extend(steered.notes);
+                for (name, used) in steered.used.hosts {
+                    measured.add_host(name, used);
+                }
                 ClusterFacts {
-                    cluster_cpu_s: steered.cluster_cpu_s,
+                    cluster_cpu_s: steered.used.cpu_s,
                     events: steered.events,
                     faults: steered.hits,
                     audit,
@@ -180,6 +183,9 @@ impl Run {
         steered: &Steered,
     ) -> Result<audit::Verdict, RunError> {
         let ended = launcher.ended();
+        if launcher.has_lost_host() {
+            return Ok(self.without_audit(measured, audit::Verdict::Skipped));
+        }
         if !ended.is_empty() {
             let texts: Vec<String> = ended.into_iter().map(|(_, text)| text).collect();
             let impossible = audit::Verdict::Impossible(texts.join("\n"));

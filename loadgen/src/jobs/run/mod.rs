@@ -8,11 +8,9 @@
 //! | `verdict.rs` | whether the run counts |
 //! | `rows.rs` | the result files |
 //! | `summary.rs` | the summary for the terminal |
-//! | `machine.rs` | how busy the machine was |
 
 mod error;
 mod lifecycle;
-mod machine;
 mod rows;
 mod summary;
 mod verdict;
@@ -25,8 +23,6 @@ use std::time::{Duration, SystemTime};
 
 pub use error::RunError;
 pub(crate) use lifecycle::{Audited, Steps};
-use machine::Reading;
-pub use machine::{MUCH_STOLEN, MachineUse};
 #[cfg(test)]
 pub(crate) use rows::config_hash;
 pub use summary::latency_text;
@@ -48,9 +44,11 @@ use crate::engine::ledger::Ledger;
 use crate::engine::recorder::{Counts, Timing, Window, Writes};
 use crate::engine::world::Checks;
 use crate::engine::{Load, SECONDS_CAPACITY, Stop, Work, set_up};
+use crate::launch::machine::Reading;
+pub use crate::launch::machine::{MUCH_STOLEN, MachineUse};
 use crate::results::{DelayBy, EventRow, LogStorage, ReplicaMailbox, ResultDir, ResultsError};
 use crate::scrape::{Scraped, Scraper};
-use crate::suite::{System, Targets};
+use crate::suite::{System, Targets, Tls};
 use crate::workload::plan::Share;
 use crate::workload::trace::{RecordError, Recording, RecordingPart};
 pub use crate::workload::{Scenario, ScenarioError};
@@ -80,6 +78,12 @@ pub struct Run {
     pub delay_by: Option<DelayBy>,
     /// The delay between clients and replicas, there and back.
     pub client_rtt: Duration,
+    /// Whether clients and replicas use TLS.
+    pub tls: Tls,
+    /// The host of each replica; empty unless the job has started them on other machines.
+    pub hosts: Vec<String>,
+    /// How far this machine's clock is ahead of the cluster's, in seconds. It is measured only for a share of a load.
+    pub clock_offset_s: Option<f64>,
     /// The trial's number, from 1.
     pub trial: u32,
     /// Seed of the plan.
@@ -117,8 +121,10 @@ pub struct Measured {
     pub began: SystemTime,
     /// Processor time of this process within the window, in seconds.
     pub generator_cpu_s: f64,
-    /// How busy this machine was within the window; none if the kernel does not say it.
+    /// How busy the busiest machine was within the window; none if the kernel does not say it.
     pub machine: Option<MachineUse>,
+    /// That machine, unless it is this one.
+    pub busiest_host: Option<String>,
     /// The scrapes of the replicas; empty if they were not scraped.
     pub scraped: Scraped,
     /// The disk's flushes for each write of a single client, before the load; none if that is unknown.
@@ -133,6 +139,18 @@ impl Measured {
     /// Returns the share of the processors' time that the host of this virtual machine took, if it was much.
     pub(crate) fn disturbance(&self) -> Option<f64> {
         Some(self.machine?.stolen).filter(|stolen| *stolen > MUCH_STOLEN)
+    }
+
+    /// Takes the processors of a host into account.
+    fn add_host(&mut self, name: String, used: MachineUse) {
+        let machine = self.machine.get_or_insert(MachineUse {
+            busy: 0.0,
+            stolen: 0.0,
+        });
+        if used.busy > machine.busy {
+            (machine.busy, self.busiest_host) = (used.busy, Some(name));
+        }
+        machine.stolen = machine.stolen.max(used.stolen);
     }
 
     /// Returns the address of a leader that the clients should have used but did not know.
@@ -331,6 +349,7 @@ impl Run {
             began,
             generator_cpu_s,
             machine,
+            busiest_host: None,
             scraped,
             flushes_per_write: None,
             system_version: None,

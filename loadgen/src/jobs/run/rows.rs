@@ -1,6 +1,7 @@
 //! Writes the results of a run.
 
-use std::num::NonZeroU64;
+use std::collections::BTreeSet;
+use std::num::{NonZeroU64, NonZeroUsize};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -18,7 +19,7 @@ use crate::results::{
     ArrivalModel, DelayBy, Operation, ReadConsistency, ResultDir, ResultsError, RunRow, Word as _,
     utc,
 };
-use crate::workload::{SEEN, Workload};
+use crate::workload::{SEEN, Tls, Workload};
 
 /// Everything that must be equal in trials of one configuration.
 #[derive(Serialize)]
@@ -42,6 +43,11 @@ struct HashedSettings<'a> {
     /// The text of a system file.
     #[serde(skip_serializing_if = "Option::is_none")]
     system_file: Option<&'a str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    tls: bool,
+    /// The number of hosts that the replicas ran on. Their names are left out, because a resumed suite may have others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hosts: Option<NonZeroUsize>,
 }
 
 /// Writes the histograms and the rows of a run.
@@ -190,6 +196,12 @@ impl RunFacts<'_> {
             election_max_ms: election.as_ref().map(|range| micros(*range.end()) / 1000),
             attempt_limit_ms: Some(micros(ATTEMPT_LIMIT) / 1000),
             transport: speaks_http.then_some(workload.transport.into()),
+            tls: Some(run.tls.into()),
+            hosts: (!run.hosts.is_empty()).then(|| run.hosts.join(" ")),
+            busiest_host: measured.busiest_host.clone(),
+            clock_offset_ms: run
+                .clock_offset_s
+                .map(|seconds| (seconds * 1e6).round() / 1e3),
             ..counts.run_row(op, seconds)
         }
     }
@@ -226,6 +238,8 @@ pub(crate) fn config_hash(run: &Run, scenario: &Scenario) -> String {
         conditions: Some(conditions).filter(|all| all.iter().any(|one| *one > 0)),
         proxies: run.delay_by == Some(DelayBy::Proxies),
         system_file: run.system.file().map(|file| file.text.as_str()),
+        tls: run.tls == Tls::On,
+        hosts: NonZeroUsize::new(BTreeSet::from_iter(&run.hosts).len()),
     };
     let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");
     format!("{:016x}", xxh3_64(&bytes))

@@ -13,7 +13,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use reqwest::Method;
+use hyper::Method;
 use telegraft_cluster::http::api::{MessageSent, NewMessage};
 use telegraft_history::{Completion, Op};
 use tokio::time::{Instant, sleep};

@@ -34,8 +34,8 @@ pub enum StressError {
     /// The run failed.
     #[error(transparent)]
     Run(#[from] RunFailure),
-    /// The run was interrupted before anything was recorded.
-    #[error("interrupted before the load began")]
+    /// The run was interrupted before anything was recorded on this machine.
+    #[error("interrupted before a history was recorded")]
     Interrupted,
     /// The run was interrupted while its history was checked, or twice. The history is complete.
     #[error("interrupted before the history was checked: `telegraft check {}` judges it", .0.display())]
@@ -49,6 +49,17 @@ pub enum StressError {
     /// A result file could not be written.
     #[error(transparent)]
     Results(#[from] ResultsError),
+}
+
+impl StressError {
+    /// The error of a run that was ended at once. The history is missing if it was on the generator's host.
+    pub(super) fn interrupted(history: PathBuf) -> Self {
+        if history.exists() {
+            StressError::Unchecked(history)
+        } else {
+            StressError::Interrupted
+        }
+    }
 }
 
 /// Why the options of a stress run make no sense, or this machine does not allow them.
@@ -103,6 +114,12 @@ pub enum Impossible {
         "only Telegraft's own replicas can get it. A system file allows kill, pause, restart, partition, delay and throttle"
     )]
     OnlyTelegraft,
+    /// The fault needs whole frames, and these are encrypted.
+    #[error("the proxies cannot read encrypted frames. --insecure turns TLS off")]
+    Encrypted,
+    /// The fault needs root on the hosts.
+    #[error("the agents on the hosts cannot mount small disks")]
+    OnHosts,
     /// The machine does not allow small disks.
     #[error(transparent)]
     NoSmallDisks(LocalError),

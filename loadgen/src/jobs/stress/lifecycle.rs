@@ -2,33 +2,94 @@
 //! and checks the history.
 
 use std::fs;
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use telegraft_cluster::local::{Extras, LinkFault};
+use serde::{Deserialize, Serialize};
 
-use super::files::{RunFiles, options};
+use super::files::{self, RunFiles};
 use super::journal::Journal;
 use super::load::{Checked, Running};
-use super::plan::Plan;
+use super::plan::{OnHosts, Plan};
 use super::progress::StressProgress;
 use super::rows::{self, Known};
 use super::summary::Kept;
 use super::verdict::{self, Facts};
-use super::{Outcome, StressError, summary};
-use crate::engine::Stop;
-use crate::jobs::environment;
-use crate::launch::local;
+use super::{Job, MoreOptions, Outcome, StressError, summary};
+use crate::jobs::{JobError, Workplace, generator};
 use crate::results::{LogStorage, ResultsError};
 use crate::workload::counted;
 
-/// Makes the run.
-pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outcome, StressError> {
-    let environment = environment(&files.data_dir, &plan.job.build).await?;
-    files.results.write_environment(&environment)?;
-    let durability = match plan.disk() {
-        Some(_) => LogStorage::Tmpfs,
-        None if environment.file_system == "tmpfs" => LogStorage::Tmpfs,
-        None => LogStorage::Fsync,
+/// A run whose result directory is prepared. The generator's host makes the same plan of it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::jobs) struct Work {
+    job: Job,
+    retain_messages: Option<u64>,
+    on_hosts: Option<OnHosts>,
+}
+
+impl Work {
+    pub(in crate::jobs) async fn carry_out(
+        self,
+        place: &Workplace,
+    ) -> Result<Outcome, StressError> {
+        let more = MoreOptions {
+            retain_messages: self.retain_messages,
+            ..MoreOptions::default()
+        };
+        carry_out(Plan::new(self.job, more, self.on_hosts)?, place).await
+    }
+}
+
+/// Describes the machines, and makes the run on that of the generator.
+pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<Outcome, StressError> {
+    let environment = place
+        .machines
+        .environment(&place.data_dir, &plan.job.build)
+        .await?;
+    place.results.write_environment(&environment)?;
+    place.is_in_memory = place.machines.record(&place.results, &environment)?;
+    if place.machines.are_hosts() {
+        let _ = fs::remove_dir(&place.data_dir);
+    }
+    let outcome = if place.has_generator() {
+        let history = files::history(&plan, &place.results);
+        let job = Job {
+            seed: Some(plan.seed),
+            ..plan.job
+        };
+        let work = Work {
+            job,
+            retain_messages: plan.retain_messages,
+            on_hosts: plan.on_hosts,
+        };
+        match place
+            .delegate(generator::Work::Stress(Box::new(work)), None)
+            .await
+        {
+            Err(_) if place.stop.is_stopped() => Err(StressError::interrupted(history)),
+            other => other.map_err(|error| JobError::from(error).into()),
+        }
+    } else {
+        carry_out(plan, &place).await
+    };
+    match (outcome, place.machines.lost()) {
+        (Ok(outcome), lost) if !outcome.verdict.is_well() => Ok(Outcome {
+            lost_host: lost.map(|lost| lost.to_string()),
+            ..outcome
+        }),
+        (Err(_), Some(lost)) => Err(JobError::from(lost).into()),
+        (outcome, _) => outcome,
+    }
+}
+
+async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError> {
+    let (files, stop) = (RunFiles::create(&plan, place)?, &place.stop);
+    let is_in_memory = plan.disk().is_some() || place.is_in_memory;
+    let durability = if is_in_memory {
+        LogStorage::Tmpfs
+    } else {
+        LogStorage::Fsync
     };
     let progress = StressProgress::new(plan.job.quiet, plan.job.duration);
     for line in &plan.notes() {
@@ -42,8 +103,9 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
     let journal = journal
         .map(Arc::new)
         .map_err(ResultsError::io("write", &files.history))?;
-    let options = options(&plan, &files.data_dir);
-    let starting = local::start(options, Extras::default(), LinkFault::default());
+    let starting = place
+        .machines
+        .start(files::spec(&plan), None, &place.data_dir);
     let Some(started) = stop.unless_stopped(starting).await else {
         return Err(StressError::Interrupted);
     };
@@ -52,7 +114,7 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
         plan: &plan,
         files: &files,
         journal,
-        stop: &stop,
+        stop,
         progress: &progress,
     };
     let Checked {
@@ -69,12 +131,14 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
     };
     let wrong = !loaded.live.wrong().is_empty() || !loaded.state.deaths.is_empty();
     let is_data_wanted = !history.is_consistent() || wrong || !loaded.failures.is_empty();
-    let mut kept = Kept {
-        logs: files.data_dir.clone(),
-        data: files.data_dir.clone(),
+    let hosts = cluster.hosts();
+    let both = |place: &PathBuf| Kept {
+        logs: place.clone(),
+        data: place.clone(),
     };
+    let mut kept = hosts.is_empty().then(|| both(&place.data_dir));
     match is_data_wanted.then(|| cluster.keep_data()) {
-        Some(Ok(Some(copies))) => kept.data = copies,
+        Some(Ok(Some(copies))) => kept.get_or_insert_with(|| both(&copies)).data = copies.clone(),
         Some(Err(error)) => {
             let why = format!("the replicas' data is not kept: {error}");
             loaded.failures.push(why);
@@ -107,6 +171,7 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
         plan: &plan,
         run_id: &files.run_id,
         durability,
+        hosts,
         collected: &loaded.collected,
         window: loaded.window,
         began: loaded.began,
@@ -120,12 +185,19 @@ pub(super) async fn run(plan: Plan, files: RunFiles, stop: Stop) -> Result<Outco
     progress.finish();
     if verdict.is_well() {
         // Nothing needs the replicas' data any more.
-        let _ = fs::remove_dir_all(&files.data_dir);
+        let _ = fs::remove_dir_all(&place.data_dir);
     }
     let elections = loaded.leaders.len();
     Ok(Outcome {
         directory: files.results.path().to_owned(),
-        summary: summary::text(&verdict, &plan, elections, files.results.path(), &kept),
+        summary: summary::text(
+            &verdict,
+            &plan,
+            elections,
+            files.results.path(),
+            kept.as_ref(),
+        ),
         verdict,
+        lost_host: None,
     })
 }

@@ -214,7 +214,9 @@ impl Running<'_> {
             over.stop();
             (failures, recovery, cluster_cpu_s)
         };
-        let watching = watch(
+        // It is a task of its own, because the nemesis blocks this one while it asks hosts.
+        let mut watching = JoinSet::new();
+        watching.spawn(watch(
             inspector.clone(),
             promises,
             Arc::clone(&live),
@@ -222,12 +224,13 @@ impl Running<'_> {
             files.run_id.clone(),
             window.from,
             over.clone(),
-        );
+        ));
         let showing = progress.show(Arc::clone(&live), window.from, window.to, over.clone());
         let passing = pass_seconds(&recorder, seconds, over.clone());
         let collecting = collector.run(passed, |_| {});
         let ((mut failures, recovery, cluster_cpu_s), leaders, (), (), collected) =
-            tokio::join!(faults, watching, showing, passing, collecting);
+            tokio::join!(faults, watching.join_all(), showing, passing, collecting);
+        let leaders = leaders.concat();
         let collected = collected?;
         let generator_cpu_s = own_cpu_s() - cpu_before;
         let mut heal = None;

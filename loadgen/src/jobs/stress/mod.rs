@@ -42,7 +42,9 @@ use std::pin::Pin;
 use std::time::Duration;
 
 pub use error::{Impossible, ReadError, RunFailure, StressError, UsageError};
+pub(super) use lifecycle::Work;
 use plan::Plan;
+use serde::{Deserialize, Serialize};
 pub use tally::{Tallies, Tally};
 use telegraft_cluster::node::Mailbox;
 pub use verdict::{Judgement, LinkTotals, StressVerdict};
@@ -51,11 +53,12 @@ use crate::driver::System;
 use crate::engine::Stop;
 pub use crate::faults::kind::{Action, FaultKind, Shape, Style, Which, Whom};
 pub use crate::faults::schedule::{Schedule, ScheduleOptions, ScheduledFault, TooShort, shortest};
-use crate::jobs::system_files;
+use crate::jobs::{Machines, Workplace, system_files};
 use crate::results::BuildInfo;
+use crate::suite::HostList;
 
 /// A stress run, as the user wants it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Job {
     /// The number of replicas.
     pub replicas: usize,
@@ -74,9 +77,14 @@ pub struct Job {
     /// Whether each replica runs in its own network namespace, instead of behind proxies.
     pub namespaces: bool,
     /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-stress`.
+    #[serde(skip)]
     pub out: Option<PathBuf>,
     /// The `telegraft` binary that the replicas run.
+    #[serde(skip)]
     pub binary: PathBuf,
+    /// The machines that they run on; by default this one.
+    #[serde(skip)]
+    pub hosts: Option<HostList>,
     /// The source that the binary was built from.
     pub build: BuildInfo,
     /// Whether to show no progress on stderr.
@@ -94,7 +102,7 @@ pub struct MoreOptions {
 }
 
 /// The outcome of a stress run. The files are in the result directory.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Outcome {
     /// The result directory.
     pub directory: PathBuf,
@@ -102,6 +110,8 @@ pub struct Outcome {
     pub verdict: StressVerdict,
     /// A summary of the verdict for the terminal.
     pub summary: String,
+    /// Names the host whose loss has interrupted the run: exit code 1.
+    pub lost_host: Option<String>,
 }
 
 /// Makes a stress run. When `interrupt` completes for the first time, the load ends early and its history
@@ -124,19 +134,30 @@ pub async fn run_with(
     mut interrupt: impl AsyncFnMut(),
 ) -> Result<Outcome, StressError> {
     plan::check(&job)?;
-    let plan = Plan::new(job, more)?;
+    let plan = Plan::of_job(job, more)?;
     let stop = Stop::default();
     let Job {
         replicas,
         binary,
+        hosts,
         quiet,
         ..
     } = &plan.job;
-    let checking = system_files::check(plan.system, *replicas, plan.links(), binary, &stop, *quiet);
-    stop.on(interrupt(), checking).await?;
-    let files = files::prepare(&plan)?;
-    let history = files.history.clone();
-    let mut work = boxed(plan, files, stop.clone());
+    let checking = async {
+        system_files::check(plan.system, *replicas, plan.links(), binary, &stop, *quiet).await?;
+        Machines::prepare(
+            binary,
+            hosts.as_ref(),
+            (*replicas, plan.has_tls()),
+            &stop,
+            *quiet,
+        )
+        .await
+    };
+    let machines = stop.on(interrupt(), checking).await?;
+    let place = files::prepare(&plan, machines, stop.clone())?;
+    let history = files::history(&plan, &place.results);
+    let mut work = boxed(plan, place);
     tokio::select! {
         outcome = &mut work => return outcome,
         () = interrupt() => stop.stop(),
@@ -144,17 +165,16 @@ pub async fn run_with(
     tokio::select! {
         outcome = work => outcome,
         // Dropping the future ends the processes that it has started.
-        () = interrupt() => Err(StressError::Unchecked(history)),
+        () = interrupt() => Err(StressError::interrupted(history)),
     }
 }
 
 /// Boxes the work, so that this crate compiles it and not each caller of [`run`].
 fn boxed(
     plan: Plan,
-    files: files::RunFiles,
-    stop: Stop,
+    place: Workplace,
 ) -> Pin<Box<dyn Future<Output = Result<Outcome, StressError>>>> {
-    Box::pin(lifecycle::run(plan, files, stop))
+    Box::pin(lifecycle::run(plan, place))
 }
 
 /// Describes the schedule without running it.
@@ -171,5 +191,5 @@ pub fn explain(job: Job) -> Result<String, StressError> {
 /// Those of [`explain`].
 pub fn explain_with(job: Job, more: MoreOptions) -> Result<String, StressError> {
     plan::check(&job)?;
-    Ok(Plan::new(job, more)?.text())
+    Ok(Plan::of_job(job, more)?.text())
 }

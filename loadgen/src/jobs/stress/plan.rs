@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use rand::TryRng as _;
 use rand::rngs::SysRng;
+use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
 use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Mailbox};
 use telegraft_history::MAX_HISTORY_BYTES;
@@ -22,7 +23,7 @@ const MAX_CLIENTS: usize = 10_000;
 /// The most rooms. A room has as many members as there are rooms, and each of these million
 /// memberships costs a write before the load begins.
 const MAX_ROOMS: usize = 1_000;
-/// The most replicas, which all run on this machine.
+/// The most replicas.
 const MAX_REPLICAS: usize = 99;
 /// What one client adds to the history in a second if faults seldom stop it, in bytes (measured).
 const HISTORY_PER_CLIENT: u64 = 25_000;
@@ -40,11 +41,20 @@ pub(super) const FLOOD: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
 /// The room on a disk for these messages, for each fault, in bytes: twice what they need.
 const DISK_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
 
+/// What it means for a run that its replicas are on hosts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct OnHosts {
+    /// The options that name the hosts.
+    options: String,
+    tls: bool,
+}
+
 /// The plan of a run.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     pub(super) job: Job,
     pub(super) system: System,
+    pub(super) on_hosts: Option<OnHosts>,
     /// How many messages the cluster keeps; none for all.
     pub(super) retain_messages: Option<u64>,
     pub(super) seed: u64,
@@ -60,7 +70,20 @@ impl Plan {
     ///
     /// # Errors
     /// [`StressError::Usage`] if an option makes no sense or this machine does not allow it.
-    pub(super) fn new(job: Job, more: MoreOptions) -> Result<Plan, StressError> {
+    pub(super) fn of_job(job: Job, more: MoreOptions) -> Result<Plan, StressError> {
+        let on_hosts = job.hosts.as_ref().map(|hosts| OnHosts {
+            options: hosts.options.clone(),
+            tls: !hosts.insecure,
+        });
+        Plan::new(job, more, on_hosts)
+    }
+
+    /// Like [`of_job`](Self::of_job), where the list of hosts is not at hand.
+    pub(super) fn new(
+        job: Job,
+        more: MoreOptions,
+        on_hosts: Option<OnHosts>,
+    ) -> Result<Plan, StressError> {
         if job.namespaces {
             can_use_namespaces().map_err(UsageError::Namespaces)?;
         }
@@ -71,7 +94,10 @@ impl Plan {
         let (mut kinds, mut skipped) = (Vec::new(), Vec::new());
         for kind in FaultKind::ALL {
             let asked = job.faults.as_ref().map(|kinds| kinds.contains(&kind));
-            match (asked, check_possible(kind, &job, more.system)) {
+            match (
+                asked,
+                check_possible(kind, &job, more.system, on_hosts.as_ref()),
+            ) {
                 (Some(false), _) => {}
                 // One line for each of these would hide the other notes.
                 (None, Err(Impossible::OnlyTelegraft)) => {}
@@ -104,12 +130,17 @@ impl Plan {
         Ok(Plan {
             schedule,
             system: more.system,
+            on_hosts,
             job,
             retain_messages: more.retain_messages,
             seed,
             kinds,
             skipped,
         })
+    }
+
+    pub(super) fn has_tls(&self) -> bool {
+        self.on_hosts.as_ref().is_some_and(|hosts| hosts.tls)
     }
 
     /// Whether the system promises this.
@@ -181,6 +212,9 @@ impl Plan {
         if self.job.namespaces {
             command.push_str(" --netns");
         }
+        if let Some(hosts) = &self.on_hosts {
+            command.push_str(&format!(" {}", hosts.options));
+        }
         command
     }
 
@@ -230,7 +264,12 @@ fn not_checked(file: &SystemFile, job: &Job, kinds: &[FaultKind]) -> Vec<String>
 }
 
 /// Checks whether a kind of fault is possible in this run and on this machine.
-fn check_possible(kind: FaultKind, job: &Job, system: System) -> Result<(), Impossible> {
+fn check_possible(
+    kind: FaultKind,
+    job: &Job,
+    system: System,
+    on_hosts: Option<&OnHosts>,
+) -> Result<(), Impossible> {
     use FaultKind::{DiskFull, Duplicate, Loss, Members, Reorder};
     if system.file().is_some() && matches!(kind, Loss | Duplicate | Reorder | DiskFull | Members) {
         return Err(Impossible::OnlyTelegraft);
@@ -242,6 +281,10 @@ fn check_possible(kind: FaultKind, job: &Job, system: System) -> Result<(), Impo
         });
     }
     match kind {
+        Loss | Duplicate | Reorder if on_hosts.is_some_and(|hosts| hosts.tls) => {
+            Err(Impossible::Encrypted)
+        }
+        DiskFull if on_hosts.is_some() => Err(Impossible::OnHosts),
         FaultKind::DiskFull => can_mount().map_err(Impossible::NoSmallDisks),
         FaultKind::Kill | FaultKind::Pause | FaultKind::Restart | FaultKind::Partition => Ok(()),
         _ if job.namespaces => Err(Impossible::CutsOnly),

@@ -67,6 +67,8 @@ pub(super) struct Known<'a> {
     pub(super) plan: &'a Plan,
     pub(super) run_id: &'a str,
     pub(super) durability: LogStorage,
+    /// The host of each replica, if they ran on hosts.
+    pub(super) hosts: Vec<String>,
     pub(super) collected: &'a Collected,
     pub(super) window: Window,
     pub(super) began: SystemTime,
@@ -93,6 +95,9 @@ struct HashedStressSettings<'a> {
     /// The text of a system file.
     #[serde(skip_serializing_if = "Option::is_none")]
     system_file: Option<&'a str>,
+    /// On hosts: whether the run used TLS.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    on_hosts: Option<bool>,
 }
 
 /// Writes the rows and the latency histograms.
@@ -130,6 +135,7 @@ impl Known<'_> {
             links: config::links(self.plan),
             kinds: &self.plan.kinds,
             system_file: self.plan.system.file().map(|file| file.text.as_str()),
+            on_hosts: (!self.hosts.is_empty()).then(|| self.plan.has_tls()),
         };
         let bytes = serde_json::to_vec(&configuration).expect("plain data has a JSON form");
         RunRow {
@@ -160,6 +166,8 @@ impl Known<'_> {
             audit: self.audit.clone(),
             verdict: self.verdict.into(),
             steady: "not judged: faults".into(),
+            tls: Some(super::files::spec(self.plan).tls.into()),
+            hosts: (!self.hosts.is_empty()).then(|| self.hosts.join(" ")),
             ..counts.run_row(op, seconds)
         }
     }

@@ -27,7 +27,7 @@ pub(super) fn text(
     plan: &Plan,
     elections: usize,
     directory: &Path,
-    kept: &Kept,
+    kept: Option<&Kept>,
 ) -> String {
     let mut lines = vec![headline(verdict, plan)];
     reasons(verdict, &mut lines);
@@ -116,7 +116,7 @@ pub(super) fn text(
     for skipped in verdict.skipped.iter().chain(&verdict.passed_over) {
         lines.push(field("Note", skipped));
     }
-    if !verdict.is_well() {
+    if let Some(kept) = kept.filter(|_| !verdict.is_well()) {
         for (name, path) in [
             ("Logs", kept.logs.join("node-<id>.log")),
             ("Data", kept.data.join("node-<id>")),

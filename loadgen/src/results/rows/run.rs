@@ -10,7 +10,7 @@ use crate::results::keywords::{
     ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
 };
 use crate::results::table::{BadValue, Row, finite, plain_name};
-use crate::workload::{Targets, Transport};
+use crate::workload::{Targets, Tls, Transport};
 
 /// One row of `runs.csv`: one operation of a run, or all its operations together.
 ///
@@ -123,7 +123,7 @@ pub struct RunRow {
     pub audited_replicas: Option<usize>,
     /// The share of the time for which the busiest thread of the generator had a processor, from 0 to 1.
     pub generator_busy: Option<f64>,
-    /// The share of all processors' time that this machine used, from 0 to 1.
+    /// The share of all processors' time that the busiest machine used, from 0 to 1.
     pub machine_busy: Option<f64>,
     /// The share of all processors' time that the host of this virtual machine gave to others.
     pub machine_stolen: Option<f64>,
@@ -155,6 +155,14 @@ pub struct RunRow {
     pub attempt_limit_ms: Option<u64>,
     /// How sends and reads reached the replicas; none for other protocols, and for stress runs. Older results used HTTP.
     pub transport: Option<OrOther<Transport>>,
+    /// Whether clients and replicas used TLS. Older results did not.
+    pub tls: Option<OrOther<Tls>>,
+    /// The host of each replica, with spaces between them; none unless the command had `--hosts`.
+    pub hosts: Option<String>,
+    /// The host that `machine_busy` is about; none for the generator's machine.
+    pub busiest_host: Option<String>,
+    /// How far the clock of a shard's generator was ahead of the cluster's.
+    pub clock_offset_ms: Option<f64>,
 }
 
 impl RunRow {
@@ -201,6 +209,7 @@ impl Row for RunRow {
         finite("generator_busy", self.generator_busy)?;
         finite("machine_busy", self.machine_busy)?;
         finite("machine_stolen", self.machine_stolen)?;
+        finite("clock_offset_ms", self.clock_offset_ms.map(f64::abs))?;
         finite("flushes_per_write", self.flushes_per_write)
     }
 }

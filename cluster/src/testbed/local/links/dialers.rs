@@ -1,14 +1,16 @@
 //! Finds the replica that has dialed a connection: one of its processes holds the socket at the other end.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::raft::NodeId;
+use crate::testbed::local::FindDialer;
 use crate::usage;
 
 /// The kernel's tables of sockets, in the order in which they are searched. A socket of IPv6 can dial an address of IPv4. A
@@ -21,14 +23,31 @@ const TABLES: [&str; 4] = [
 ];
 
 /// The processes that may dial the proxies.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(in crate::testbed::local) struct Dialers {
     pids: Mutex<BTreeMap<NodeId, u32>>,
     /// The number of connections whose dialer was not found.
     unknown: AtomicU64,
+    /// Searches all machines, if the cluster spans several.
+    anywhere: Option<FindDialer>,
+}
+
+impl fmt::Debug for Dialers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Dialers")
+            .field("pids", &self.pids)
+            .finish_non_exhaustive()
+    }
 }
 
 impl Dialers {
+    pub(in crate::testbed::local) fn anywhere(find: FindDialer) -> Self {
+        Dialers {
+            anywhere: Some(find),
+            ..Dialers::default()
+        }
+    }
+
     /// The first process of each replica. ⚠ Hold this lock from before a process starts until its id is noted: the process may dial
     /// at once, and the search then waits.
     pub(in crate::testbed::local) fn pids(&self) -> MutexGuard<'_, BTreeMap<NodeId, u32>> {
@@ -42,9 +61,25 @@ impl Dialers {
 
     /// Returns the replica that has dialed `proxy` from `source`, if it still holds the socket. Blocks.
     pub(super) fn find(&self, source: SocketAddr, proxy: SocketAddr) -> Option<NodeId> {
+        let found = match &self.anywhere {
+            Some(find) => find(source, proxy),
+            None => self.find_here(source, proxy),
+        };
+        if found.is_none() {
+            self.unknown.fetch_add(1, Ordering::Relaxed);
+        }
+        found
+    }
+
+    /// Like [`find`](Self::find), among the replicas of this machine.
+    pub(in crate::testbed::local) fn find_here(
+        &self,
+        source: SocketAddr,
+        proxy: SocketAddr,
+    ) -> Option<NodeId> {
         let mut tables = TABLES.into_iter();
         let inode = tables.find_map(|table| inode(table, source, proxy).ok().flatten());
-        let found = inode.and_then(|inode| {
+        inode.and_then(|inode| {
             let socket = PathBuf::from(format!("socket:[{inode}]"));
             let holds = |pid: u32| {
                 let files = fs::read_dir(format!("/proc/{pid}/fd"));
@@ -56,23 +91,23 @@ impl Dialers {
             let first = pids.iter().find(|(_, pid)| holds(**pid));
             let any = first.or_else(|| pids.iter().find(|(_, pid)| usage::group(**pid).any(holds)));
             any.map(|(id, _)| *id)
-        });
-        if found.is_none() {
-            self.unknown.fetch_add(1, Ordering::Relaxed);
-        }
-        found
+        })
     }
 }
 
 /// Returns the inode of the socket that connects `local` with `remote`. It is 0 if no process holds the socket any more.
 fn inode(table: &str, local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u64>> {
     // An address of IPv4 is at the end of its form in IPv6.
-    let (SocketAddr::V4(local), SocketAddr::V4(remote)) = (local, remote) else {
-        return Ok(None);
-    };
     let [local, remote] = [local, remote].map(|address| {
-        let host = u32::from_ne_bytes(address.ip().octets());
-        format!("{host:08X}:{:04X}", address.port())
+        let octets = match address.ip() {
+            IpAddr::V4(ip) => ip.octets().to_vec(),
+            IpAddr::V6(ip) => ip.octets().to_vec(),
+        };
+        let words = octets.as_chunks().0.iter();
+        let host: String = words
+            .map(|word| format!("{:08X}", u32::from_ne_bytes(*word)))
+            .collect();
+        format!("{host}:{:04X}", address.port())
     });
     for line in BufReader::new(File::open(table)?).lines() {
         let line = line?;

@@ -33,12 +33,12 @@ use tokio::sync::oneshot;
 
 use super::LocalError;
 use crate::raft::NodeId;
-use dialers::Dialers;
+pub(super) use dialers::Dialers;
 use link::{Counters, Link, LinkMap};
 pub(super) use proxy::Proxy;
 
 /// How the replicas of a local cluster are connected.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Links {
     /// Directly, on loopback.
     #[default]
@@ -60,7 +60,7 @@ pub enum Links {
 
 /// The faults of a link from one replica to another; by default none. Several faults apply in this
 /// order: cut, loss, duplication, throttling, delay, reordering.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct LinkFault {
     /// Whether and how the link is cut.
     pub cut: Option<LinkCut>,
@@ -79,7 +79,7 @@ pub struct LinkFault {
 }
 
 /// The two ways to cut a link.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum LinkCut {
     /// Open connections break, and so do new ones as soon as they are accepted.
     Reset,
@@ -90,7 +90,7 @@ pub enum LinkCut {
 
 /// What the proxies have done since the cluster was started, summed over all links. In namespaces,
 /// the kernel counts the packets that a cut stops, and all other counts are zero.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct LinkCounts {
     /// Frames that replicas sent.
     pub frames: u64,
@@ -111,6 +111,21 @@ pub struct LinkCounts {
     /// Connections that a cut has broken. In namespaces: packets answered with a reset, including
     /// those that would have opened a connection.
     pub broken: u64,
+}
+
+impl std::iter::Sum for LinkCounts {
+    fn sum<I: Iterator<Item = Self>>(counts: I) -> Self {
+        counts.fold(LinkCounts::default(), |sum, more| LinkCounts {
+            frames: sum.frames + more.frames,
+            lost: sum.lost + more.lost,
+            duplicated: sum.duplicated + more.duplicated,
+            reordered: sum.reordered + more.reordered,
+            delayed: sum.delayed + more.delayed,
+            throttled: sum.throttled + more.throttled,
+            dropped_by_cuts: sum.dropped_by_cuts + more.dropped_by_cuts,
+            broken: sum.broken + more.broken,
+        })
+    }
 }
 
 impl LinkFault {
@@ -174,8 +189,13 @@ pub(super) struct Route {
 }
 
 impl FaultLinks {
-    /// Starts the proxies.
-    pub(super) fn start(seed: u64, routes: &[Route], proxy: Proxy) -> Result<Self, LocalError> {
+    /// Starts the proxies. The replicas from 1 to `last_id` have links.
+    pub(super) fn start(
+        seed: u64,
+        last_id: NodeId,
+        routes: &[Route],
+        proxy: Proxy,
+    ) -> Result<Self, LocalError> {
         let mut listening = Vec::with_capacity(routes.len());
         for route in routes {
             let listener = TcpListener::bind(route.proxy).map_err(LocalError::io(format!(
@@ -184,12 +204,18 @@ impl FaultLinks {
             )))?;
             listening.push((listener, *route));
         }
-        FaultLinks::serve(seed, listening, proxy).map_err(LocalError::io("start the proxies"))
+        FaultLinks::serve(seed, last_id, listening, proxy)
+            .map_err(LocalError::io("start the proxies"))
     }
 
-    fn serve(seed: u64, listening: Vec<(TcpListener, Route)>, proxy: Proxy) -> io::Result<Self> {
+    fn serve(
+        seed: u64,
+        last_id: NodeId,
+        listening: Vec<(TcpListener, Route)>,
+        proxy: Proxy,
+    ) -> io::Result<Self> {
         let counters = Arc::<Counters>::default();
-        let ids: Vec<NodeId> = listening.iter().map(|(_, route)| route.id).collect();
+        let ids: Vec<NodeId> = (1..=last_id).collect();
         let links = ids.iter().flat_map(|from| {
             let counters = &counters;
             let others = ids.iter().filter(move |to| *to != from);
@@ -250,7 +276,7 @@ impl FaultLinks {
     }
 
     /// The processes that may dial, if the proxies pass bytes.
-    pub(super) fn dialers(&self) -> Option<&Dialers> {
+    pub(super) fn dialers(&self) -> Option<&Arc<Dialers>> {
         match &self.proxy {
             Proxy::Frames => None,
             Proxy::Bytes(dialers) => Some(dialers),

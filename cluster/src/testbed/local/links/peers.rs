@@ -51,7 +51,7 @@ impl Pair {
         }
         let proxy = listening[1].1.proxy;
         Pair {
-            links: FaultLinks::serve(1, listening, kind).expect("they start"),
+            links: FaultLinks::serve(1, 2, listening, kind).expect("they start"),
             proxy,
             replica,
         }

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use reqwest::Url;
+use url::Url;
 
 const EXAMPLE: &str = "write a replica's address as http://127.0.0.1:8351";
 
@@ -20,9 +20,6 @@ pub enum AddressError {
         /// Why not.
         reason: <Url as FromStr>::Err,
     },
-    /// The URL's scheme is `https`.
-    #[error("{0:?} asks for TLS, which replicas do not speak: {EXAMPLE}")]
-    Tls(String),
     /// The URL has another scheme.
     #[error("{0:?} is no HTTP address: {EXAMPLE}")]
     NotHttp(String),
@@ -53,10 +50,9 @@ pub fn parse_target(text: &str) -> Result<String, AddressError> {
         text: text.to_owned(),
         reason,
     })?;
-    match url.scheme() {
-        "http" => {}
-        "https" => return refused(AddressError::Tls),
-        _ => return refused(AddressError::NotHttp),
+    let scheme = url.scheme();
+    if !matches!(scheme, "http" | "https") {
+        return refused(AddressError::NotHttp);
     }
     let bare = url.path() == "/"
         && url.query().is_none()
@@ -68,7 +64,7 @@ pub fn parse_target(text: &str) -> Result<String, AddressError> {
     }
     // The address always has its port, so that messages show which one was tried.
     match (url.host_str(), url.port_or_known_default()) {
-        (Some(host), Some(port)) => Ok(format!("http://{host}:{port}")),
+        (Some(host), Some(port)) => Ok(format!("{scheme}://{host}:{port}")),
         _ => refused(AddressError::NoHost),
     }
 }
@@ -86,6 +82,7 @@ mod tests {
             ("localhost:8351", "http://localhost:8351"),
             ("10.0.0.7:8351", "http://10.0.0.7:8351"),
             ("http://[::1]:8351", "http://[::1]:8351"),
+            ("https://h", "https://h:443"),
             ("http://node-1.example", "http://node-1.example:80"),
         ] {
             assert_eq!(parse_target(written).expect(written), read);
@@ -94,7 +91,6 @@ mod tests {
             ("", "empty"),
             ("http://", "no URL"),
             ("http://h:99999", "invalid port"),
-            ("https://h:8351", "TLS"),
             ("ftp://h", "no HTTP address"),
             (
                 "http://h:8351/v1/status",

@@ -79,11 +79,19 @@ pub enum TargetError {
 #[derive(Debug, thiserror::Error)]
 pub enum StatusError {
     /// The request fails.
-    #[error("{}", if .0.status().is_some() { .0.to_string() } else { .0.cause().to_string() })]
+    #[error("{}", refusal(.0))]
     Request(#[from] AskError),
     /// The answer is not a replica's status.
     #[error("its answer to GET /v1/status is not that of a telegraft replica")]
     NotReplica,
+}
+
+fn refusal(error: &AskError) -> String {
+    match (error.problem(), error.status()) {
+        (Some(problem), Some(400 | 401)) => problem.detail,
+        (_, Some(_)) => error.to_string(),
+        (_, None) => error.cause().to_string(),
+    }
 }
 
 /// A running cluster that this program has not started.
@@ -98,6 +106,8 @@ pub(crate) struct TargetCluster {
     others: Vec<String>,
     /// The leader, if it is not a target.
     outside_leader: Option<LeaderInfo>,
+    /// The target with the lowest id. Its clock is that of the cluster.
+    timekeeper: String,
 }
 
 impl TargetCluster {
@@ -146,7 +156,9 @@ impl TargetCluster {
         let newest = answers.iter().max_by_key(|(_, status)| status.term);
         let leader = newest.and_then(|(_, status)| status.leader.clone());
         let others = first.members.iter().filter(|member| !is_target(member.id));
+        let lowest = answers.iter().min_by_key(|(_, status)| status.id);
         Ok(TargetCluster {
+            timekeeper: lowest.expect("there is a target").0.clone(),
             endpoints: endpoints.collect(),
             system,
             replicas: if system.promises().has(Promise::Stores) {
@@ -157,6 +169,14 @@ impl TargetCluster {
             others: others.filter_map(|member| address(member.id)).collect(),
             outside_leader: leader.filter(|leader| !is_target(leader.id)),
         })
+    }
+
+    /// Returns how many seconds this machine's clock is ahead of the cluster's; none if the cluster does not tell its time.
+    pub(crate) async fn clock_offset_s(&self) -> Option<f64> {
+        ReplicaClient::new(STATUS_TIMEOUT)
+            .clock_offset_s(&self.timekeeper)
+            .await
+            .ok()?
     }
 
     /// Returns which replicas the clients can talk to if the workload wants `wanted`. Without the

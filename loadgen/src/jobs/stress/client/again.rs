@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use reqwest::Method;
+use hyper::Method;
 use telegraft_cluster::http::api::MessageSent;
 
 use super::{ONCE, StressClient};

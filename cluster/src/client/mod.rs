@@ -2,34 +2,40 @@
 //!
 //! A URL may have a user with a password, a path prefix and a trailing slash. Errors never quote it.
 
+mod pool;
+mod server;
+
 use std::error::Error;
 use std::fmt::Display;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use bytes::{Bytes, BytesMut};
-use reqwest::header::CONTENT_TYPE;
-use reqwest::{Method, StatusCode, redirect, retry};
+use bytes::Bytes;
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
+use hyper::{Method, StatusCode};
+pub use pool::{ExchangeError, MAX_ANSWER_BYTES, Pool};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+pub use server::{CONNECT_TIMEOUT, Server, UrlError};
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
-use crate::http::api::{DigestAnswer, FullStatus, MemberWanted, NewLeader, NodeStatus, Problem};
-use crate::http::{MAX_BODY_BYTES, MAX_LIMIT};
+use crate::http::api::{
+    DigestAnswer, FullStatus, MemberWanted, NewLeader, NodeStatus, Problem, TIME_HEADER,
+};
 use crate::raft::{LogIndex, NodeId};
+use crate::tls::ClientCerts;
 
-/// The time limit for opening a connection. On one machine or network it takes far less.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long an unused connection is kept. A replica closes it after twice this time.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The longest answer, in bytes. A full page of the longest messages fits.
-const MAX_ANSWER_BYTES: usize = MAX_LIMIT * MAX_BODY_BYTES;
+/// The requests with which clocks are compared. The quickest one counts.
+const CLOCK_READINGS: usize = 20;
 /// The most characters of a refusal's body that an error quotes.
 const MAX_QUOTED_CHARS: usize = 500;
 
 /// Asks replicas over HTTP. It sends each request once, follows no redirect and uses no proxy.
 #[derive(Clone, Debug)]
 pub struct ReplicaClient {
-    http: reqwest::Client,
+    /// None if each request has a connection of its own.
+    pool: Option<Pool>,
+    certs: Option<ClientCerts>,
     limit: Duration,
 }
 
@@ -60,26 +66,25 @@ impl ReplicaClient {
     /// Creates a client whose requests take `limit` at most, each with its whole answer. It keeps connections open. The
     /// runtime that has opened one drops it when its replica ends.
     pub fn new(limit: Duration) -> Self {
-        Self::keeping(usize::MAX, limit).expect("a client without TLS has nothing to load")
+        ReplicaClient {
+            pool: Some(Pool::default()),
+            certs: ClientCerts::of_process(),
+            limit,
+        }
     }
 
-    /// Like [`new`](Self::new), but keeps at most so many unused `connections` to each replica.
-    pub(crate) fn keeping(connections: usize, limit: Duration) -> reqwest::Result<Self> {
-        let http = reqwest::Client::builder()
-            .no_proxy()
-            .redirect(redirect::Policy::none())
-            .retry(retry::never())
-            .tcp_nodelay(true)
-            .connect_timeout(CONNECT_TIMEOUT)
-            .pool_max_idle_per_host(connections)
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .build()?;
-        Ok(ReplicaClient { http, limit })
+    /// Creates a client that keeps no connection, and has certificates of its own.
+    pub fn alone(limit: Duration, certs: Option<ClientCerts>) -> Self {
+        ReplicaClient {
+            pool: None,
+            certs,
+            limit,
+        }
     }
 
     /// Returns the body of the answer to `path`, which begins with a slash. Any status but 2xx is an error.
     pub async fn get(&self, url: &str, path: &str) -> Result<Bytes, AskError> {
-        self.ask(Method::GET, url, path, None).await
+        Ok(self.ask(Method::GET, url, path, None).await?.1)
     }
 
     /// Returns the replica's status.
@@ -102,6 +107,33 @@ impl ReplicaClient {
         let mut answers = asked.join_all().await;
         answers.sort_by_key(|(position, _)| *position);
         answers.into_iter().map(|(_, answer)| answer).collect()
+    }
+
+    /// Returns how many seconds this machine's clock is ahead of the replica's; none for a replica of an earlier version. The
+    /// error is half a round trip at most.
+    pub async fn clock_offset_s(&self, url: &str) -> Result<Option<f64>, AskError> {
+        let now_s = || {
+            SystemTime::now()
+                .duration_since(UNIX_EPOCH)
+                .unwrap_or_default()
+                .as_secs_f64()
+        };
+        let mut readings = Vec::new();
+        for _ in 0..CLOCK_READINGS {
+            let asked = now_s();
+            let (headers, _) = self.ask(Method::GET, url, "/v1/status", None).await?;
+            let answered = now_s();
+            let theirs_us = headers
+                .get(TIME_HEADER)
+                .and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
+            readings.extend(
+                theirs_us.map(|us| (answered - asked, (asked + answered) / 2.0 - us as f64 / 1e6)),
+            );
+        }
+        let quickest = readings
+            .into_iter()
+            .min_by(|one, other| one.0.total_cmp(&other.0));
+        Ok(quickest.map(|(_, offset_s)| offset_s))
     }
 
     /// Returns the replica's digest after the entry at `index`.
@@ -162,37 +194,41 @@ impl ReplicaClient {
         url: &str,
         path: &str,
         json: Option<Vec<u8>>,
-    ) -> Result<Bytes, AskError> {
-        let target = format!("{}{path}", url.trim_end_matches('/'));
-        let mut request = self.http.request(method.clone(), target);
-        if let Some(json) = json {
-            request = request.header(CONTENT_TYPE, "application/json").body(json);
-        }
+    ) -> Result<(HeaderMap, Bytes), AskError> {
         // A boxed future keeps the futures of all callers small.
-        let answer = Box::pin(self.exchange(request)).await;
-        answer.map_err(|cause| AskError {
-            method,
-            path: path.to_owned(),
-            cause,
-        })
+        let asking = Box::pin(self.exchange(method.clone(), url, path, json));
+        let answer = timeout(self.limit, asking).await;
+        answer
+            .unwrap_or(Err(Cause::Timeout(self.limit)))
+            .map_err(|cause| AskError {
+                method,
+                path: path.to_owned(),
+                cause,
+            })
     }
 
-    async fn exchange(&self, request: reqwest::RequestBuilder) -> Result<Bytes, Cause> {
-        let failed = |error| Cause::of(error, self.limit);
-        let mut answer = request.timeout(self.limit).send().await.map_err(failed)?;
-        let mut body = BytesMut::new();
-        while let Some(chunk) = answer.chunk().await.map_err(failed)? {
-            if body.len() + chunk.len() > MAX_ANSWER_BYTES {
-                let reason = format!("it has more than {MAX_ANSWER_BYTES} bytes");
-                return Err(Cause::Unreadable(reason));
-            }
-            body.extend_from_slice(&chunk);
+    async fn exchange(
+        &self,
+        method: Method,
+        url: &str,
+        path: &str,
+        json: Option<Vec<u8>>,
+    ) -> Result<(HeaderMap, Bytes), Cause> {
+        let server = Server::with(url, self.certs.as_ref());
+        let server = server.map_err(|error| Cause::NotSent(error.to_string()))?;
+        let mut request = server.request(path);
+        *request.method_mut() = method;
+        if let Some(json) = json {
+            request
+                .headers_mut()
+                .insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+            *request.body_mut() = json.into();
         }
-        let (status, body) = (answer.status(), body.freeze());
-        if status.is_success() {
-            Ok(body)
-        } else {
-            Err(Cause::Refused { status, body })
+        let pool = self.pool.clone().unwrap_or_default();
+        let (head, body) = pool.exchange(&server, request).await?;
+        match head.status {
+            status if status.is_success() => Ok((head.headers, body)),
+            status => Err(Cause::Refused { status, body }),
         }
     }
 }
@@ -238,22 +274,18 @@ impl AskError {
     }
 }
 
-impl Cause {
-    fn of(error: reqwest::Error, limit: Duration) -> Self {
-        let error = error.without_url();
-        // The outer errors say only that a request has failed.
-        let mut innermost: &dyn Error = &error;
-        while let Some(source) = innermost.source() {
-            innermost = source;
-        }
-        match (error.is_connect() || error.is_builder(), error.is_timeout()) {
-            (true, true) => Cause::NotSent(format!(
-                "no connection within {} s",
-                CONNECT_TIMEOUT.as_secs()
-            )),
-            (true, false) => Cause::NotSent(innermost.to_string()),
-            (false, true) => Cause::Timeout(limit),
-            (false, false) => Cause::Broken(innermost.to_string()),
+impl From<ExchangeError> for Cause {
+    fn from(error: ExchangeError) -> Self {
+        match error {
+            ExchangeError::NotSent(error) => Cause::NotSent(error.to_string()),
+            ExchangeError::Broken(error) => {
+                // The outer errors say only that a request has failed.
+                let mut innermost: &dyn Error = &*error;
+                while let Some(source) = innermost.source() {
+                    innermost = source;
+                }
+                Cause::Broken(innermost.to_string())
+            }
         }
     }
 }

@@ -12,7 +12,7 @@ use quota::Quota;
 pub const MUCH_STOLEN: f64 = 0.1;
 
 /// The share of the processors' time that something took, from 0 to 1.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct MachineUse {
     /// The programs on this machine and its kernel. Under a quota, it is the used share of the quota if that is higher.
     pub busy: f64,
@@ -22,7 +22,7 @@ pub struct MachineUse {
 
 /// The counters of the processors at one moment.
 #[derive(Debug)]
-pub(super) struct Reading {
+pub(crate) struct Reading {
     at: Instant,
     ticks: Ticks,
     quotas: Vec<Quota>,
@@ -30,7 +30,7 @@ pub(super) struct Reading {
 
 impl Reading {
     /// Reads the counters; none without `/proc`.
-    pub(super) fn now() -> Option<Self> {
+    pub(crate) fn now() -> Option<Self> {
         let read = |path| fs::read_to_string(path).ok();
         let status = read("/proc/self/status").unwrap_or_default();
         let cgroups = read("/proc/self/cgroup").unwrap_or_default();
@@ -42,7 +42,7 @@ impl Reading {
     }
 
     /// Returns what took the time since `earlier`; none if no tick has passed.
-    pub(super) fn since(&self, earlier: &Reading) -> Option<MachineUse> {
+    pub(crate) fn since(&self, earlier: &Reading) -> Option<MachineUse> {
         let used = self.ticks.since(earlier.ticks)?;
         let quotas = self.quotas.iter().zip(&earlier.quotas);
         let shares = quotas.map(|(now, before)| now.used_since(before, self.at - earlier.at));

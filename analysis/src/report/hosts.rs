@@ -1,0 +1,117 @@
+//! The hosts that runs were measured on.
+
+use telegraft_loadgen::results::{Testbed, TestbedHost};
+
+use super::conditions::processor;
+use super::design::memory;
+use super::lists::{distinct, listed};
+use super::table::{Cell, Column, Table};
+use super::text::Text;
+use crate::input::data::Data;
+use crate::input::hosts::names;
+use crate::number::{sig3, spread};
+
+const CAPTION: &str = "\
+Medians, measured before the first run on the idle hosts. A round trip is that of one byte over TCP.";
+
+/// Returns the round trips from a host to the others, in milliseconds.
+fn round_trips_ms(host: &TestbedHost) -> impl Iterator<Item = f64> {
+    let others = host.round_trips_us.iter();
+    let others = others.filter(|(name, _)| **name != host.name);
+    others.map(|(_, us)| us / 1e3)
+}
+
+fn sync_ms(host: &TestbedHost) -> f64 {
+    let e = &host.environment;
+    e.fdatasync_overwrite.unwrap_or(e.fdatasync).p50_us / 1e3
+}
+
+/// Returns `1.20 to 3.40`, or one number if all are equal.
+fn range(values: impl Iterator<Item = f64>) -> Option<String> {
+    let found = spread(values)?;
+    Some(distinct([found.min, found.max].into_iter().map(sig3)).join(" to "))
+}
+
+/// Describes the hosts in one line.
+pub(super) fn in_short(testbed: &Testbed) -> String {
+    let hosts = || testbed.hosts.iter();
+    let plural = if hosts().len() == 1 { "" } else { "s" };
+    let processors = distinct(hosts().map(|host| processor(&host.environment)));
+    let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
+    let mut parts = vec![
+        format!("{} host{plural}: {}", hosts().len(), processors.join("; ")),
+        listed(&file_systems, "and"),
+    ];
+    parts.extend(range(hosts().map(sync_ms)).map(|ms| format!("fdatasync p50 {ms} ms")));
+    parts.extend(range(hosts().flat_map(round_trips_ms)).map(|ms| format!("round trip {ms} ms")));
+    parts.join(" · ")
+}
+
+/// A row for each host.
+pub(super) fn table(data: &Data) -> Table {
+    let columns = [
+        Column::text("host", "host"),
+        Column::text("processor", "processor"),
+        Column::text("memory", "memory"),
+        Column::text("file_system", "file system"),
+        Column::number("fdatasync_ms", "fdatasync", "ms"),
+        Column::number("generator_rtt_ms", "round trip from the generator", "ms"),
+        Column::number("farthest_rtt_ms", "to the farthest host", "ms"),
+    ];
+    let mut table = Table::new("hosts", Text::parse(CAPTION), &columns);
+    for source in &data.sources {
+        let Some(testbed) = &source.testbed else {
+            continue;
+        };
+        for host in &testbed.hosts {
+            let from_generator = testbed.round_trips_us.get(&host.name);
+            table.row(vec![
+                Cell::text(match data.sources.len() {
+                    1 => host.name.clone(),
+                    _ => format!("{}/{}", source.name, host.name),
+                }),
+                Cell::text(processor(&host.environment)),
+                Cell::text(memory(&host.environment)),
+                Cell::text(&host.environment.file_system),
+                Cell::number(Some(sync_ms(host))),
+                Cell::number(from_generator.map(|us| us / 1e3)),
+                Cell::number(round_trips_ms(host).reduce(f64::max)),
+            ]);
+        }
+    }
+    table.without_empty_columns()
+}
+
+/// Says what the hosts share, because it makes them less than separate machines.
+pub(super) fn limits(data: &Data) -> Vec<Text> {
+    let mut found = Vec::new();
+    let shared = data.runs.iter().map(|run| names(run.any()));
+    let shared = shared.filter(|names| distinct(names.iter()).len() < names.len());
+    if let Some(fewest) = shared.map(|names| names.len()).min() {
+        found.push(format!(
+            "In clusters of {fewest} or more replicas, several replicas share a host, and so its processors and its disk."
+        ));
+    }
+    for source in &data.sources {
+        let Some(testbed) = &source.testbed else {
+            continue;
+        };
+        let hosts = testbed.hosts.iter();
+        let hosts = hosts.map(|host| (&*host.name, Some(&host.environment)));
+        let all = hosts.chain([("the generator", source.environment.as_ref())]);
+        let boots: Vec<_> = all
+            .filter_map(|(name, e)| Some((e?.boot_id.as_ref()?, name)))
+            .collect();
+        for boot in distinct(boots.iter().map(|(boot, _)| boot)) {
+            let together = boots.iter().filter(|(other, _)| other == boot);
+            let together: Vec<String> = together.map(|(_, name)| (*name).to_owned()).collect();
+            if together.len() > 1 {
+                found.push(format!(
+                    "One kernel runs {}. They are one machine, so the numbers do not show a real network between them.",
+                    listed(&together, "and")
+                ));
+            }
+        }
+    }
+    distinct(found).into_iter().map(Text::plain).collect()
+}

@@ -1,0 +1,110 @@
+//! Who may use the server. With certificates, a client needs TLS and a token.
+
+use std::io;
+use std::time::Duration;
+
+use hyper::header::{AUTHORIZATION, HeaderMap, HeaderValue};
+use tokio::io::{AsyncWriteExt, copy, sink};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::io::refusal;
+use super::origin::Origin;
+use super::problem::{self, Failure};
+use super::route::Route;
+use crate::env::Stream;
+use crate::tls::{ReplicaCerts, Right};
+
+/// The first byte that a client of TLS sends (RFC 8446, section 5.1).
+const HANDSHAKE_RECORD: u8 = 22;
+/// How long a client without TLS may take to read its refusal.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Who may use a server. By default, every program may.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Access {
+    /// The web pages that may open a socket, besides those at the server's own address.
+    pub origins: Vec<Origin>,
+    /// With these, the server speaks only TLS and asks for a token.
+    pub certs: Option<ReplicaCerts>,
+}
+
+/// Checks connections and requests. Without certificates, all pass.
+#[derive(Debug)]
+pub(super) struct Guard(pub(super) Option<ReplicaCerts>);
+
+impl Guard {
+    pub(super) fn is_on(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Makes the TLS handshake on a new connection. A client of plain HTTP learns why it is refused.
+    pub(super) async fn secure(&self, mut stream: TcpStream) -> io::Result<Box<dyn Stream>> {
+        let Some(certs) = &self.0 else {
+            return Ok(Box::new(stream));
+        };
+        let mut first = [0];
+        if stream.peek(&mut first).await? == 1 && first == [HANDSHAKE_RECORD] {
+            return certs.accept_client(Box::new(stream)).await;
+        }
+        let detail = "this replica speaks only TLS: use https://, or --certs with telegraft";
+        let answer = refusal(&Failure::new(problem::TLS_REQUIRED, detail), None);
+        let refusing = async {
+            stream.write_all(&answer).await?;
+            stream.shutdown().await?;
+            // Closing a socket with unread bytes resets the connection, and the client may lose the answer.
+            copy(&mut stream, &mut sink()).await
+        };
+        timeout(REFUSAL_TIMEOUT, refusing).await??;
+        Err(io::Error::other("the client does not speak TLS"))
+    }
+
+    /// Refuses a request whose token does not allow its route.
+    pub(super) fn check(&self, route: Route, headers: &HeaderMap) -> Result<(), Failure> {
+        if !self.is_on() {
+            return Ok(());
+        }
+        let (needed, given) = match (route, headers.get(AUTHORIZATION)) {
+            // A browser cannot set this header on a socket. Its first frame has the token.
+            (Route::Healthz | Route::Readyz, _) | (Route::Socket, None) => return Ok(()),
+            (_, None) => {
+                return Err(no_token(
+                    "the header `Authorization: Bearer TOKEN` is missing",
+                ));
+            }
+            (Route::Change(_), Some(given)) => (Right::Admin, given),
+            (_, Some(given)) => (Right::Chat, given),
+        };
+        let scheme = b"bearer ";
+        let token = given.as_bytes().split_at_checked(scheme.len());
+        let token = token.filter(|(given, _)| given.eq_ignore_ascii_case(scheme));
+        let (_, token) =
+            token.ok_or_else(|| no_token("the header Authorization does not begin with Bearer"))?;
+        if self.right_of(token.trim_ascii())? < needed {
+            let detail = "this is the chat's token, and changes of the members or the leader need admin-token";
+            return Err(Failure::new(problem::ADMIN_ONLY, detail));
+        }
+        Ok(())
+    }
+
+    /// Returns what a token allows.
+    pub(super) fn right_of(&self, token: &[u8]) -> Result<Right, Failure> {
+        let right = self
+            .0
+            .as_ref()
+            .map_or(Some(Right::Admin), |certs| certs.right_of(token));
+        right.ok_or_else(|| {
+            no_token("the token is neither this cluster's token nor its admin-token")
+        })
+    }
+
+    /// The header `Authorization` with which a send from a socket is forwarded. Every token allows a send.
+    pub(super) fn for_sends(&self) -> Option<HeaderValue> {
+        self.0.as_ref().map(ReplicaCerts::chat_authorization)
+    }
+}
+
+pub(super) fn no_token(detail: &'static str) -> Failure {
+    Failure::new(problem::UNAUTHORIZED, detail)
+}

@@ -1,0 +1,84 @@
+//! The side of Telegraft's own clients.
+
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use hyper::header::HeaderValue;
+use rustls::ClientConfig;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+
+use super::files::{self, CertsError};
+use super::token::{Right, Token};
+use super::{HANDSHAKE_TIMEOUT, explained, provider, replica_name};
+use crate::env::Stream;
+
+/// A process talks to one cluster at a time.
+static OF_PROCESS: Mutex<Option<ClientCerts>> = Mutex::new(None);
+
+/// The authority that a client trusts, and its token.
+#[derive(Clone, Debug)]
+pub struct ClientCerts {
+    config: Arc<ClientConfig>,
+    authorization: HeaderValue,
+}
+
+impl ClientCerts {
+    /// Reads `ca.pem`, and the token with this right.
+    ///
+    /// # Errors
+    /// A file cannot be read, or has the wrong content.
+    pub fn load(directory: &Path, right: Right) -> Result<Self, CertsError> {
+        let config = ClientConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()
+            .expect("the provider has these versions")
+            .with_root_certificates(files::authorities(directory)?)
+            .with_no_client_auth();
+        Ok(ClientCerts {
+            config: Arc::new(config),
+            authorization: Token::read(directory, right)?.header(),
+        })
+    }
+
+    /// From now on, all clients of this process use these for `https://` addresses. No other address gets the token.
+    pub fn use_in_process(self) {
+        *OF_PROCESS.lock().unwrap_or_else(PoisonError::into_inner) = Some(self);
+    }
+
+    pub(crate) fn of_process() -> Option<Self> {
+        OF_PROCESS
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// The header `Authorization`.
+    pub(crate) fn authorization(&self) -> HeaderValue {
+        self.authorization.clone()
+    }
+
+    pub(crate) async fn connect(&self, stream: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
+        connect(Arc::clone(&self.config), stream).await
+    }
+}
+
+/// Makes the handshake with a replica.
+pub(super) async fn connect(
+    config: Arc<ClientConfig>,
+    stream: Box<dyn Stream>,
+) -> io::Result<Box<dyn Stream>> {
+    let connecting = TlsConnector::from(config).connect(replica_name(), stream);
+    match timeout(HANDSHAKE_TIMEOUT, connecting).await {
+        Ok(Ok(stream)) => Ok(Box::new(stream)),
+        Ok(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => Err(io::Error::new(
+            error.kind(),
+            "it closed the connection in the TLS handshake, as a replica without --certs does",
+        )),
+        Ok(Err(error)) => Err(explained(error)),
+        Err(_) => Err(io::Error::new(
+            io::ErrorKind::TimedOut,
+            "the TLS handshake timed out",
+        )),
+    }
+}

@@ -1,0 +1,46 @@
+//! TLS and tokens. One directory of files secures a cluster.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `files` | makes, writes and reads the files |
+//! | `token` | the secrets that clients send |
+//! | `replica` | a replica's side: its port for clients, and both ends of its links |
+//! | `client` | the side of Telegraft's own clients |
+//! | `explain` | the causes of failed handshakes, in words |
+//!
+//! Replicas and Telegraft's clients check the one name [`REPLICA_NAME`], so a new address needs no new certificate.
+
+mod client;
+mod explain;
+mod files;
+mod replica;
+mod token;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use client::ClientCerts;
+pub(crate) use explain::explained;
+pub use files::{CertFiles, CertsError};
+pub use replica::ReplicaCerts;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::ServerName;
+pub use token::Right;
+
+/// The name that every replica's certificate has.
+pub const REPLICA_NAME: &str = "replica.telegraft";
+
+/// How long the other side may take for a handshake.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+
+fn replica_name() -> ServerName<'static> {
+    ServerName::try_from(REPLICA_NAME).expect("it is a valid name")
+}
+
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but the provider that has one takes minutes to build"
+)]
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}

@@ -1,0 +1,352 @@
+//! The agent on a host. It starts, signals and measures replicas for the user's command.
+//!
+//! ⚠ It outlives no command: when its input ends or stays silent, it kills its replicas and removes its directory.
+
+use std::collections::BTreeMap;
+use std::io::{self, BufReader};
+use std::net::{IpAddr, TcpListener};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::{Duration, Instant};
+use std::{env, thread};
+
+use serde_json::Value;
+use telegraft_cluster::local::{Extras, FindDialer, free_addresses};
+use telegraft_cluster::tls::{ClientCerts, Right};
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+
+use super::channel::Channel;
+use super::part::Part;
+use super::protocol::{Described, Preparation, Request, Reservation, Reserved, json};
+use super::survey::{reach, resolve};
+use super::workspace::Workspace;
+use super::{HostIndex, Hosts, Way, blocking, echo, lock};
+use crate::driver::{System, find};
+use crate::launch::machine::Reading;
+use crate::launch::{Launcher as _, Used};
+use crate::results::{BuildInfo, Environment};
+use crate::stop::Stop;
+
+/// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a margin.
+const BYTES_PER_REPLICA: u64 = 128 << 20;
+
+/// Does a job's work on the generator's host. It gets the hosts, the signal that ends the work, a directory, and the task.
+pub(crate) type Generate = fn(Arc<Hosts>, Stop, &Path, Value) -> Result<Value, String>;
+
+struct Agent {
+    binary: PathBuf,
+    build: BuildInfo,
+    generate: Generate,
+    workspace: Workspace,
+    command: Arc<Channel>,
+    runtime: Handle,
+    /// The agent's clock counts from here.
+    started: Instant,
+    stop: Stop,
+    role: OnceLock<Role>,
+    echoes: Mutex<JoinSet<()>>,
+    /// The programs of other systems.
+    programs: Mutex<BTreeMap<System, PathBuf>>,
+    /// None once the agent has cleaned up. The inner one is none between two runs.
+    part: Mutex<Option<Option<Part>>>,
+    /// It is apart from `part`, because a proxy must not wait while a replica stops.
+    dialers: Mutex<Option<FindDialer>>,
+}
+
+/// What the command has told the agent about itself.
+struct Role {
+    hosts: Arc<Hosts>,
+    own: HostIndex,
+    address: Option<IpAddr>,
+    base_port: Option<u16>,
+    certs: Option<PathBuf>,
+}
+
+/// Serves the command on standard input and output, until it is gone or `interrupt` completes. The agent's files are below
+/// `directory`.
+pub(crate) async fn serve(
+    directory: &Path,
+    (binary, build): (PathBuf, BuildInfo),
+    generate: Generate,
+    interrupt: impl Future<Output = ()>,
+) -> io::Result<()> {
+    let (command, queued) = Channel::new();
+    let agent = Arc::new(Agent {
+        binary,
+        build,
+        generate,
+        workspace: Workspace::create(directory)?,
+        command,
+        runtime: Handle::current(),
+        started: Instant::now(),
+        stop: Stop::default(),
+        role: OnceLock::new(),
+        echoes: Mutex::default(),
+        programs: Mutex::default(),
+        part: Mutex::new(Some(None)),
+        dialers: Mutex::default(),
+    });
+    let (serving, ended) = oneshot::channel::<()>();
+    let (answering, command) = (Arc::clone(&agent), Arc::clone(&agent.command));
+    thread::spawn(move || {
+        let pipes = (BufReader::new(io::stdin()), io::stdout());
+        command.serve(queued, pipes, move |request| answering.answer(request));
+        drop(serving);
+    });
+    tokio::select! {
+        _ = ended => {}
+        () = interrupt => drop(agent.command.end("the agent ends".to_owned())),
+    }
+    blocking(move || agent.clean_up()).await;
+    Ok(())
+}
+
+fn text(error: impl ToString) -> String {
+    error.to_string()
+}
+
+impl Agent {
+    fn answer(&self, request: Request) -> Result<Value, String> {
+        let _inside = self.runtime.enter();
+        match request {
+            Request::Prepare(preparation) => self.prepare(*preparation).map(json),
+            Request::Echo(replicas) => self.echo(replicas),
+            Request::Reach(addresses) => Ok(json(reach(&addresses))),
+            Request::Find(system, programs, durabilities) => {
+                let found = find(system, &programs, &durabilities)
+                    .ok_or("the system has no program")?
+                    .map_err(text)?;
+                lock(&self.programs).insert(system, found.binary.clone());
+                Ok(json(found))
+            }
+            Request::Reserve(reservation) => self.reserve(*reservation).map(json),
+            Request::Steer(step) => self
+                .with_part(|part| part.steer(step, &self.runtime))?
+                .map_err(text),
+            Request::FindDialer { source, proxy } => {
+                let find = lock(&self.dialers).clone();
+                Ok(json(find.and_then(|find| find(source, proxy))))
+            }
+            Request::Measure(from, to) => self.measure(from, to).map(json),
+            Request::Dissolve { cleanly, keep_data } => {
+                // The lock is held until the replicas are gone, so that cleaning up waits for that.
+                let mut slot = lock(&self.part);
+                let part = slot.as_mut().and_then(Option::take);
+                part.map_or(Ok(()), |part| {
+                    part.dissolve(cleanly, keep_data, &self.runtime)
+                })
+                .map(json)
+            }
+            Request::Store(piece) => piece.store(self.workspace.path()).map(json),
+            Request::Generate(task) => {
+                let hosts = Arc::clone(&self.role()?.hosts);
+                (self.generate)(hosts, self.stop.clone(), self.workspace.path(), task)
+            }
+            Request::Interrupt => {
+                self.stop.stop();
+                Ok(Value::Null)
+            }
+            Request::CleanUp => {
+                self.clean_up();
+                Ok(Value::Null)
+            }
+            Request::Relay(..) => Err("only the user's command can do this".to_owned()),
+        }
+    }
+
+    fn role(&self) -> Result<&Role, String> {
+        self.role
+            .get()
+            .ok_or_else(|| text("the agent is not prepared"))
+    }
+
+    fn with_part<T>(&self, work: impl FnOnce(&mut Part) -> T) -> Result<T, String> {
+        let mut slot = lock(&self.part);
+        slot.as_mut()
+            .and_then(Option::as_mut)
+            .map(work)
+            .ok_or_else(|| text("it runs no cluster"))
+    }
+
+    fn prepare(&self, preparation: Preparation) -> Result<Described, String> {
+        let directory = self.workspace.path();
+        let is_generator = preparation.roster.generator == Some(preparation.own);
+        let space = rustix::fs::statvfs(directory).map_err(text)?;
+        let replicas = if is_generator {
+            1
+        } else {
+            preparation.replicas
+        };
+        let (free, needed) = (
+            space.f_bavail * space.f_frsize,
+            BYTES_PER_REPLICA * replicas as u64,
+        );
+        if free < needed {
+            let (place, free, needed) = (
+                directory.parent().unwrap_or(directory).display(),
+                free >> 20,
+                needed >> 20,
+            );
+            return Err(format!(
+                "{place} has {free} MiB free, and the runs need {needed}. Make room, or name another data_dir"
+            ));
+        }
+        let environment = Environment::probe(directory, &self.build).map_err(text)?;
+        let address = (!is_generator)
+            .then(|| own_address(&preparation, &environment.host))
+            .transpose()?;
+        let certs = preparation.certs.as_ref().map(|files| {
+            let certs = directory.join("certs");
+            files.write(&certs).map_err(text)?;
+            ClientCerts::load(&certs, Right::Admin)
+                .map_err(text)?
+                .use_in_process();
+            Ok::<_, String>(certs)
+        });
+        let way = Way::Relayed(Arc::clone(&self.command));
+        let role = Role {
+            hosts: Arc::new(Hosts::new(preparation.roster, way, self.stop.clone())),
+            own: preparation.own,
+            address,
+            base_port: preparation.base_port,
+            certs: certs.transpose()?,
+        };
+        self.role
+            .set(role)
+            .map_err(|_| "the agent is prepared already")?;
+        Ok(Described {
+            address,
+            environment,
+        })
+    }
+
+    fn echo(&self, replicas: usize) -> Result<Value, String> {
+        let (role, mut echoes) = (self.role()?, lock(&self.echoes));
+        self.runtime.block_on(echoes.shutdown());
+        let ip = role.address.ok_or("the generator does not listen")?;
+        let pairs = free_addresses(ip, role.base_port, replicas).map_err(text)?;
+        let addresses = pairs.iter().map(|pair| pair.addresses());
+        let addresses: Vec<_> = addresses.collect();
+        for pair in pairs {
+            let [for_clients, for_peers] = pair.addresses().map(|address| {
+                let listener = self
+                    .runtime
+                    .block_on(tokio::net::TcpListener::bind(address));
+                listener.map_err(|error| format!("cannot listen on {address}: {error}"))
+            });
+            let (for_clients, for_peers) = (for_clients?, for_peers?);
+            echoes.spawn(async move {
+                // No other cluster on this host may take the ports meanwhile.
+                let _reserved = pair;
+                tokio::join!(echo::serve(for_clients), echo::serve(for_peers));
+            });
+        }
+        Ok(json(addresses))
+    }
+
+    fn reserve(
+        &self,
+        Reservation {
+            spec,
+            cluster_id,
+            placement,
+        }: Reservation,
+    ) -> Result<Reserved, String> {
+        let role = self.role()?;
+        let program = lock(&self.programs).get(&spec.system).cloned();
+        let mut options = spec.options(
+            &self.binary,
+            program.as_deref(),
+            &self.workspace.path().join(&cluster_id),
+        );
+        options.base_port = role.base_port;
+        let kept = self.workspace.kept(&cluster_id);
+        let extras = Extras {
+            address: role.address,
+            cluster_id: Some(cluster_id),
+            ..spec.extras(role.certs.clone())
+        };
+        let mut slot = lock(&self.part);
+        let slot = slot.as_mut().ok_or("the agent has ended")?;
+        let place = (Arc::clone(&role.hosts), role.own);
+        let part = slot.insert(
+            Part::reserve((options, extras), place, placement, kept.clone()).map_err(text)?,
+        );
+        *lock(&self.dialers) = part.local.cluster.own_dialers();
+        Ok(Reserved {
+            replicas: part.local.replicas(),
+            now: self.started.elapsed(),
+            kept: kept.display().to_string(),
+        })
+    }
+
+    /// Measures the replicas and the machine. If the request comes late, the rest of the time stands for all of it.
+    fn measure(&self, from: Duration, to: Duration) -> Result<Used, String> {
+        let read_at = |time: Duration| {
+            thread::sleep(time.saturating_sub(self.started.elapsed()));
+            self.with_part(|part| (part.local.cpu_s(), Reading::now(), Instant::now()))
+        };
+        let ((cpu_before, before, began), (cpu_after, after, ended)) =
+            (read_at(from)?, read_at(to)?);
+        let role = self.role()?;
+        let machine = after
+            .zip(before)
+            .and_then(|(after, before)| after.since(&before));
+        let name = &role.hosts.roster.names[role.own];
+        Ok(Used {
+            cpu_s: (cpu_after - cpu_before) * (to - from).as_secs_f64()
+                / (ended - began).as_secs_f64().max(1e-3),
+            hosts: machine
+                .map(|used| (name.clone(), used))
+                .into_iter()
+                .collect(),
+        })
+    }
+
+    fn clean_up(&self) {
+        self.stop.stop();
+        // Dropping the replicas sends SIGKILL, which also ends a paused one.
+        *lock(&self.part) = None;
+        self.workspace.remove();
+    }
+}
+
+/// Returns the address at which this host's replicas listen. `hostname` is what the host calls itself.
+fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, String> {
+    let is_own = |ip: &IpAddr| !ip.is_unspecified() && TcpListener::bind((*ip, 0)).is_ok();
+    if let Some(given) = &preparation.address {
+        return resolve(given)
+            .into_iter()
+            .find(is_own)
+            .ok_or_else(|| format!("{given:?} is no address of this host"));
+    }
+    // The name may be an alias of ssh, or that of a pod.
+    let name = &preparation.roster.names[preparation.own];
+    let of_ssh = env::var("SSH_CONNECTION")
+        .ok()
+        .and_then(|words| words.split(' ').nth(2)?.parse().ok());
+    let own_names = [name.as_str(), hostname].into_iter().flat_map(resolve);
+    let mut candidates = preparation
+        .resolved
+        .iter()
+        .copied()
+        .chain(of_ssh)
+        .chain(own_names)
+        .filter(is_own)
+        .peekable();
+    // Debian gives a machine's own name a loopback address. That is of use only if all hosts are one machine.
+    let first = candidates.peek().copied();
+    let is_local = preparation
+        .resolved
+        .first()
+        .is_some_and(IpAddr::is_loopback)
+        && name.ends_with("localhost");
+    let found = candidates
+        .find(|ip| is_local || !ip.is_loopback())
+        .or(first);
+    found.ok_or_else(|| {
+        text("its name has no address that belongs to it: give its address in a hosts file")
+    })
+}

@@ -1,0 +1,191 @@
+//! Requests and answers in both directions of a pair of pipes, as lines of JSON.
+//!
+//! Each end sends something every second. ⚠ Only silence shows that a link is down: the pipes stay open then.
+
+use std::collections::HashMap;
+use std::io::{self, BufRead, Read, Write};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::lock;
+use super::protocol::Request;
+
+const HEARTBEAT: Duration = Duration::from_secs(1);
+/// After so long without a message, the other end is lost.
+pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(10);
+/// How long an answer may take, unless its request takes as long as a run.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The most messages that wait to be written, or to be handled.
+const QUEUE: usize = 64;
+/// The longest message, in bytes. The verdict of a stress run with many violations fits.
+const MAX_LINE_BYTES: u64 = 64 << 20;
+/// The stack of a thread that answers. It may run a whole job, as a main thread does.
+const STACK_BYTES: usize = 8 << 20;
+
+type Reply = Result<Value, String>;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Message {
+    Heartbeat,
+    Ask(u64, Request),
+    Answer(u64, Reply),
+}
+
+/// Why a request has no answer.
+#[derive(Debug)]
+pub(super) enum ChannelError {
+    /// The other end cannot do it.
+    Refused(String),
+    /// The other end is lost.
+    Ended(String),
+}
+
+#[derive(Debug)]
+pub(super) struct Channel {
+    outgoing: SyncSender<Message>,
+    calls: Mutex<Calls>,
+}
+
+#[derive(Debug, Default)]
+struct Calls {
+    next_id: u64,
+    waiting: HashMap<u64, SyncSender<Reply>>,
+    /// Why the channel has ended.
+    ended: Option<String>,
+}
+
+impl Channel {
+    /// Returns a channel, and the messages that [`serve`](Self::serve) must write.
+    pub(super) fn new() -> (Arc<Channel>, Receiver<Message>) {
+        let (outgoing, queued) = mpsc::sync_channel(QUEUE);
+        let calls = Mutex::default();
+        (Arc::new(Channel { outgoing, calls }), queued)
+    }
+
+    /// Carries messages until the other end is lost, and returns why. Each request gets a thread, on which `answer` handles it.
+    pub(super) fn serve(
+        self: &Arc<Self>,
+        queued: Receiver<Message>,
+        (input, output): (impl BufRead + Send + 'static, impl Write + Send + 'static),
+        answer: impl Fn(Request) -> Reply + Send + Sync + 'static,
+    ) -> String {
+        let (received, incoming) = mpsc::sync_channel(QUEUE);
+        let channel = Arc::clone(self);
+        thread::spawn(move || channel.write(&queued, output));
+        thread::spawn(move || read(input, &received));
+        let answer = Arc::new(answer);
+        let why = loop {
+            match incoming.recv_timeout(SILENCE_LIMIT) {
+                Ok(Ok(Message::Heartbeat)) => {}
+                Ok(Ok(Message::Answer(id, reply))) => {
+                    let caller = lock(&self.calls).waiting.remove(&id);
+                    // The caller may have given up.
+                    drop(caller.map(|caller| caller.send(reply)));
+                }
+                Ok(Ok(Message::Ask(id, request))) => {
+                    let (outgoing, answer) = (self.outgoing.clone(), Arc::clone(&answer));
+                    let answering = move || {
+                        let reply = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+                            answer(request)
+                        }));
+                        let reply =
+                            reply.unwrap_or_else(|_| Err("telegraft has panicked".to_owned()));
+                        drop(outgoing.send(Message::Answer(id, reply)));
+                    };
+                    if let Err(error) = thread::Builder::new()
+                        .stack_size(STACK_BYTES)
+                        .spawn(answering)
+                    {
+                        break format!("no thread can answer it: {error}");
+                    }
+                }
+                Ok(Err(error)) => break format!("its messages cannot be read: {error}"),
+                Err(RecvTimeoutError::Timeout) => {
+                    break format!("nothing came from it for {} s", SILENCE_LIMIT.as_secs());
+                }
+                Err(RecvTimeoutError::Disconnected) => break "its connection has ended".to_owned(),
+            }
+        };
+        self.end(why)
+    }
+
+    /// Sends a request, and waits for its answer.
+    pub(super) fn ask(&self, request: Request) -> Result<Value, ChannelError> {
+        let (reply, replied) = mpsc::sync_channel(1);
+        let id = {
+            let mut calls = lock(&self.calls);
+            if let Some(why) = &calls.ended {
+                return Err(ChannelError::Ended(why.clone()));
+            }
+            calls.next_id += 1;
+            let id = calls.next_id;
+            calls.waiting.insert(id, reply);
+            id
+        };
+        let limit = if request.is_long() {
+            Duration::MAX
+        } else {
+            ANSWER_TIMEOUT
+        };
+        // If the writer has ended, the reader will notice the loss too.
+        drop(self.outgoing.send(Message::Ask(id, request)));
+        match replied.recv_timeout(limit) {
+            Ok(reply) => reply.map_err(ChannelError::Refused),
+            Err(_) => Err(ChannelError::Ended(
+                self.end(format!("it did not answer within {} s", limit.as_secs())),
+            )),
+        }
+    }
+
+    /// Fails all requests, and closes the output. Returns the first reason for that.
+    pub(super) fn end(&self, why: String) -> String {
+        let mut calls = lock(&self.calls);
+        calls.waiting.clear();
+        // This wakes the writer. If the queue is full, it is awake.
+        drop(self.outgoing.try_send(Message::Heartbeat));
+        calls.ended.get_or_insert(why).clone()
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        lock(&self.calls).ended.is_some()
+    }
+
+    fn write(&self, queued: &Receiver<Message>, mut output: impl Write) -> io::Result<()> {
+        loop {
+            let message = queued.recv_timeout(HEARTBEAT).unwrap_or(Message::Heartbeat);
+            if self.has_ended() {
+                return Ok(());
+            }
+            let mut line = serde_json::to_vec(&message)?;
+            line.push(b'\n');
+            output.write_all(&line)?;
+            output.flush()?;
+        }
+    }
+}
+
+/// Reads messages until the input ends, or nobody takes them.
+fn read(mut input: impl BufRead, received: &SyncSender<io::Result<Message>>) {
+    loop {
+        let mut line = Vec::new();
+        let message = match (&mut input)
+            .take(MAX_LINE_BYTES)
+            .read_until(b'\n', &mut line)
+        {
+            Ok(length) if !line.ends_with(b"\n") && (length as u64) < MAX_LINE_BYTES => return,
+            // The parser's own text could quote a secret.
+            Ok(_) => {
+                serde_json::from_slice(&line).map_err(|_| io::Error::other("a line is no message"))
+            }
+            Err(error) => Err(error),
+        };
+        if received.send(message).is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,348 @@
+//! A cluster on the hosts. Each agent has a part of it.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::local::{LinkCounts, LinkFault, Links, LocalError, Replica};
+use telegraft_cluster::raft::NodeId;
+use tokio::time::{Instant, sleep};
+
+use super::protocol::{PartState, Request, Reservation, Reserved, Step};
+use super::{HostError, HostIndex, Hosts, at_once, blocking};
+use crate::driver::Promise;
+use crate::launch::{Launcher, Launching, Spec, Used, delay_links, together};
+
+/// How often to ask whether a new cluster serves.
+const READY_POLL: Duration = Duration::from_millis(20);
+
+impl From<HostError> for LocalError {
+    fn from(error: HostError) -> Self {
+        LocalError::Unavailable(error.to_string())
+    }
+}
+
+/// Starts a cluster whose replicas take turns at the hosts, and waits until it serves.
+pub(crate) async fn start(
+    hosts: Arc<Hosts>,
+    spec: Spec,
+    cluster_id: String,
+) -> Result<Box<dyn Launcher>, LocalError> {
+    let serving = hosts.roster.for_replicas();
+    let mut cluster = OnHosts {
+        placement: serving
+            .iter()
+            .copied()
+            .cycle()
+            .take(spec.replicas)
+            .collect(),
+        hosts,
+        serving,
+        spec,
+        replicas: Vec::new(),
+        clocks: Vec::new(),
+        kept: String::new(),
+        keeps_data: false,
+        cpu_s: 0.0,
+        is_dissolved: false,
+    };
+    let mut cluster = blocking(move || cluster.start(cluster_id).map(|()| cluster)).await?;
+    cluster.wait_until_ready().await?;
+    let delay = cluster.spec.delay;
+    delay_links(&mut cluster, delay)?;
+    Ok(Box::new(cluster))
+}
+
+struct OnHosts {
+    hosts: Arc<Hosts>,
+    /// The hosts that may get replicas.
+    serving: Vec<HostIndex>,
+    spec: Spec,
+    /// The host of each replica, from id 1.
+    placement: Vec<HostIndex>,
+    replicas: Vec<Replica>,
+    /// For each serving host: a moment, and its agent's clock then.
+    clocks: Vec<(Instant, Duration)>,
+    /// The directory on the hosts that gets the data, if that is kept.
+    kept: String,
+    keeps_data: bool,
+    /// The processor time when it was last known, in seconds.
+    cpu_s: f64,
+    is_dissolved: bool,
+}
+
+impl OnHosts {
+    fn start(&mut self, cluster_id: String) -> Result<(), HostError> {
+        let reservation = Box::new(Reservation {
+            spec: self.spec.clone(),
+            cluster_id,
+            placement: self.placement.clone(),
+        });
+        for reserved in at_once(&self.serving, |host| {
+            let asked = Instant::now();
+            let reserved: Reserved = self
+                .hosts
+                .ask(*host, Request::Reserve(reservation.clone()))?;
+            Ok::<_, HostError>((asked + asked.elapsed() / 2, reserved))
+        }) {
+            let (
+                moment,
+                Reserved {
+                    replicas,
+                    now,
+                    kept,
+                },
+            ) = reserved?;
+            self.replicas.extend(replicas);
+            self.clocks.push((moment, now));
+            self.kept = kept;
+        }
+        self.replicas.sort_by_key(|replica| replica.id);
+        // Replica 1 starts the first election, so the others must be there.
+        let (first, others) = self.serving.split_at(1);
+        for hosts in [others, first] {
+            self.hosts.ask_all::<()>(hosts, |_| {
+                Request::Steer(Step::Start(self.replicas.clone()))
+            })?;
+        }
+        Ok(())
+    }
+
+    async fn wait_until_ready(&self) -> Result<(), LocalError> {
+        // Only the way to ask the replicas matters here, and none of the paths.
+        let options = self
+            .spec
+            .options(Path::new(""), Some(Path::new("")), Path::new(""));
+        let deadline = Instant::now() + options.ready_timeout;
+        let (driver, urls) = (self.spec.system.driver(), self.urls());
+        loop {
+            let why = match &options.program {
+                Some(program) => program
+                    .ready(&self.replicas)
+                    .await
+                    .err()
+                    .map(|why| why.to_string()),
+                None => {
+                    let serve = join_all(
+                        urls.iter()
+                            .map(|url| driver.serves(url))
+                            .collect::<Vec<_>>(),
+                    )
+                    .await;
+                    let has_leader = !driver.promises().has(Promise::Stores)
+                        || driver.leader(&urls).await.is_some();
+                    let mut idle = self
+                        .replicas
+                        .iter()
+                        .zip(serve)
+                        .filter(|(_, serves)| !serves || !has_leader);
+                    idle.next().map(|(replica, _)| {
+                        format!("replica {} at {} is not ready", replica.id, replica.url)
+                    })
+                }
+            };
+            let Some(why) = why else {
+                return Ok(());
+            };
+            if let Some((_, end)) = self.ended_in(self.look()?).into_iter().next() {
+                return Err(LocalError::NotServing(end));
+            }
+            if Instant::now() >= deadline {
+                let limit = options.ready_timeout;
+                return Err(LocalError::NotServing(format!(
+                    "the cluster does not serve after {limit:?}: {why}"
+                )));
+            }
+            sleep(READY_POLL).await;
+        }
+    }
+
+    fn host_of(&self, id: NodeId) -> Result<HostIndex, LocalError> {
+        let nth = self.replicas.iter().position(|replica| replica.id == id);
+        nth.map(|nth| self.placement[nth])
+            .ok_or(LocalError::UnknownReplica(id))
+    }
+
+    fn steer(&self, id: NodeId, step: fn(NodeId) -> Step) -> Launching<'static> {
+        let (hosts, host) = (Arc::clone(&self.hosts), self.host_of(id));
+        Box::pin(blocking(move || {
+            Ok(hosts.ask(host?, Request::Steer(step(id)))?)
+        }))
+    }
+
+    fn look(&self) -> Result<Vec<PartState>, HostError> {
+        self.hosts
+            .ask_all(&self.serving, |_| Request::Steer(Step::Look))
+    }
+
+    fn ended_in(&self, states: Vec<PartState>) -> Vec<(NodeId, String)> {
+        let hosts = self
+            .serving
+            .iter()
+            .map(|host| &self.hosts.roster.names[*host]);
+        let ended = hosts.zip(states).flat_map(|(name, state)| {
+            state
+                .ended
+                .into_iter()
+                .map(move |(id, text)| (id, format!("{name}: {text}")))
+        });
+        ended.collect()
+    }
+
+    fn dissolve(&mut self, cleanly: bool) -> Result<(), LocalError> {
+        if std::mem::replace(&mut self.is_dissolved, true) {
+            return Ok(());
+        }
+        let keep_data = |host| self.keeps_data && self.placement.contains(&host);
+        self.hosts
+            .ask_all::<()>(&self.serving, |host| Request::Dissolve {
+                cleanly,
+                keep_data: keep_data(host),
+            })?;
+        Ok(())
+    }
+}
+
+impl Drop for OnHosts {
+    fn drop(&mut self) {
+        // An agent that cannot be reached ends its replicas by itself.
+        drop(self.dissolve(false));
+    }
+}
+
+/// Where a method cannot fail, it knows nothing about a lost host. The job ends then anyway.
+impl Launcher for OnHosts {
+    fn replicas(&self) -> Vec<Replica> {
+        self.replicas.clone()
+    }
+
+    fn hosts(&self) -> Vec<String> {
+        self.placement
+            .iter()
+            .map(|host| self.hosts.roster.names[*host].clone())
+            .collect()
+    }
+
+    fn measure_hosts(&self, from: Instant, to: Instant) -> Option<BoxFuture<'static, Used>> {
+        let (hosts, serving) = (Arc::clone(&self.hosts), self.serving.clone());
+        let (clocks, placement) = (self.clocks.clone(), self.placement.clone());
+        Some(Box::pin(blocking(move || {
+            let request = |host| {
+                let (moment, then) = clocks[serving
+                    .iter()
+                    .position(|each| *each == host)
+                    .expect("it serves")];
+                Request::Measure(then + (from - moment), then + (to - moment))
+            };
+            let mut sum = Used::default();
+            for (host, used) in serving
+                .iter()
+                .zip(hosts.ask_each::<Used>(&serving, request))
+            {
+                let used = used.unwrap_or_default();
+                sum.cpu_s += used.cpu_s;
+                // A host without a replica limits nothing.
+                sum.hosts
+                    .extend(used.hosts.into_iter().filter(|_| placement.contains(host)));
+            }
+            sum
+        })))
+    }
+
+    fn has_lost_host(&self) -> bool {
+        self.hosts.lost().is_some()
+    }
+
+    fn kill(&mut self, id: NodeId) -> Launching<'_> {
+        self.steer(id, Step::Kill)
+    }
+
+    fn terminate(&mut self, id: NodeId) -> Launching<'_> {
+        self.steer(id, Step::Terminate)
+    }
+
+    fn restart(&mut self, id: NodeId) -> Launching<'_> {
+        self.steer(id, Step::Restart)
+    }
+
+    fn pause(&mut self, id: NodeId) -> Launching<'_> {
+        self.steer(id, Step::Pause)
+    }
+
+    fn resume(&mut self, id: NodeId) -> Launching<'_> {
+        self.steer(id, Step::Resume)
+    }
+
+    fn add(&mut self) -> Result<Replica, LocalError> {
+        let host = self.serving[self.placement.len() % self.serving.len()];
+        let replica: Replica = self
+            .hosts
+            .ask(host, Request::Steer(Step::Add(self.replicas.clone())))?;
+        self.placement.push(host);
+        self.replicas.push(replica.clone());
+        Ok(replica)
+    }
+
+    fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError> {
+        // The proxies at both ends carry something of this link, because either replica may have dialed.
+        let mut hosts = vec![self.host_of(from)?, self.host_of(to)?];
+        hosts.dedup();
+        let step = Step::SetLink(from, to, together(self.spec.delay, fault));
+        self.hosts
+            .ask_all::<()>(&hosts, |_| Request::Steer(step.clone()))?;
+        Ok(())
+    }
+
+    fn link_counts(&self) -> Result<LinkCounts, LocalError> {
+        Ok(self.look()?.iter().map(|state| state.links).sum())
+    }
+
+    fn counts_cuts(&self) -> bool {
+        self.spec.links != Links::Direct
+    }
+
+    fn carried_bytes(&self) -> u64 {
+        self.look()
+            .unwrap_or_default()
+            .iter()
+            .map(|state| state.carried_bytes)
+            .sum()
+    }
+
+    fn set_disk_full(&mut self, _: NodeId, _: bool) -> Result<(), LocalError> {
+        Err(LocalError::Invalid(
+            "an agent cannot fill a disk".to_owned(),
+        ))
+    }
+
+    fn ended(&self) -> Vec<(NodeId, String)> {
+        self.ended_in(self.look().unwrap_or_default())
+    }
+
+    fn cpu_s(&mut self) -> f64 {
+        if let Ok(states) = self.look() {
+            self.cpu_s = states.iter().map(|state| state.cpu_s).sum();
+        }
+        self.cpu_s
+    }
+
+    fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
+        // ⚠ If a lost host has spoiled the run, nothing may stay behind.
+        self.look().map_err(io::Error::other)?;
+        self.keeps_data = true;
+        let names = self.hosts();
+        let names = &names[..names.len().min(self.serving.len())];
+        Ok(Some(format!("{}:{}", names.join(","), self.kept).into()))
+    }
+
+    fn stop(mut self: Box<Self>) -> Launching<'static> {
+        Box::pin(blocking(move || self.dissolve(true)))
+    }
+
+    fn kill_all(mut self: Box<Self>) -> Launching<'static> {
+        Box::pin(blocking(move || self.dissolve(false)))
+    }
+}

@@ -1,0 +1,418 @@
+//! Logs in to the hosts, copies this program there, and starts it as their agent.
+//!
+//! The launcher only ever runs `sh`, and the script goes to its input. So it does not matter whether the launcher passes its
+//! arguments through a shell, as `ssh` does, or as they are, as `srun` and `kubectl exec` do.
+
+use std::collections::VecDeque;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use std::{env, thread};
+
+use rustix::process::{Pid, Signal, kill_process_group};
+use telegraft_cluster::say;
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::channel::{Channel, Message};
+use super::protocol::Request;
+use super::{HostError, HostIndex, Hosts, Roster, Way, at_once, lock};
+use crate::stop::Stop;
+use crate::suite::HostList;
+use crate::workload::printable;
+
+const SCRIPT: &str = include_str!("connect.sh");
+/// How the script's own lines begin.
+const TOLD: &str = "telegraft: ";
+/// How long a login may take.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
+/// The slowest link that the copy of the program waits for, in bytes a second.
+const SLOWEST_BYTES_PER_S: u64 = 20_000;
+/// How long a launcher may take to end after its agent.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
+const EXIT_POLL: Duration = Duration::from_millis(5);
+/// The longest line of a login, in bytes, and how many of the last ones an error quotes.
+const MAX_LINE_BYTES: u64 = 4096;
+const QUOTED_LINES: usize = 5;
+
+/// The launcher's process for one host, and the channel through it.
+#[derive(Debug)]
+pub(super) struct Login {
+    pub(super) channel: Arc<Channel>,
+    /// The channel's messages, until the agent runs.
+    queued: Mutex<Option<Receiver<Message>>>,
+    process: Mutex<Option<Child>>,
+    stderr: Arc<Stderr>,
+}
+
+/// What a launcher writes to its standard error.
+#[derive(Debug, Default)]
+struct Stderr {
+    /// Once the agent runs, the user sees each line.
+    is_shown: AtomicBool,
+    last_lines: Mutex<VecDeque<String>>,
+}
+
+/// This program, as the hosts get it.
+struct Program {
+    bytes: Vec<u8>,
+    hash: u128,
+    /// The oldest GNU C library that it runs with; none if it is linked statically.
+    glibc: Option<[u32; 2]>,
+}
+
+impl Hosts {
+    /// Returns the hosts of the list. None has an agent yet.
+    pub(crate) fn of(list: &HostList, stop: Stop) -> Arc<Hosts> {
+        let roster = Roster {
+            names: list.hosts.iter().map(|host| host.name.clone()).collect(),
+            generator: list.hosts.iter().position(|host| host.is_generator),
+        };
+        let login = |_| {
+            let (channel, queued) = Channel::new();
+            Login {
+                channel,
+                queued: Mutex::new(Some(queued)),
+                process: Mutex::default(),
+                stderr: Arc::default(),
+            }
+        };
+        Arc::new(Hosts::new(
+            roster,
+            Way::Direct(list.hosts.iter().map(login).collect()),
+            stop,
+        ))
+    }
+
+    /// Starts `program` as the agent on all hosts.
+    pub(crate) fn connect(
+        self: &Arc<Self>,
+        list: &HostList,
+        program: Vec<u8>,
+    ) -> Result<(), HostError> {
+        let program = Program {
+            hash: xxh3_128(&program),
+            glibc: needed_glibc(&program),
+            bytes: program,
+        };
+        let hosts: Vec<HostIndex> = (0..list.hosts.len()).collect();
+        let connected = at_once(&hosts, |host| {
+            self.start_agent(*host, list, &program)
+                .map_err(|why| self.failed(*host, why))
+        });
+        super::survey::all_or_problems(connected).map(drop)
+    }
+
+    fn start_agent(
+        self: &Arc<Self>,
+        host: HostIndex,
+        list: &HostList,
+        program: &Program,
+    ) -> Result<(), String> {
+        let Way::Direct(logins) = &self.way else {
+            unreachable!("only the user's command starts agents");
+        };
+        let (login, name) = (&logins[host], &self.roster.names[host]);
+        let label = (Some(host) != self.roster.generator).then(|| name.clone());
+        let (mut input, mut output) = login.start(&list.launcher, name, label)?;
+        let copy_timeout =
+            LOGIN_TIMEOUT + Duration::from_secs(program.bytes.len() as u64 / SLOWEST_BYTES_PER_S);
+        let system = login.within(LOGIN_TIMEOUT, || {
+            output.write_all(script(&list.data_dir, program).as_bytes())?;
+            told(&mut input)
+        });
+        let system = system.map_err(|why| no_login(&list.launcher[0], name, &why))?;
+        check_system(&system, program.glibc)?;
+        let told = login.within(copy_timeout, || {
+            output.write_all(b"go\n")?;
+            let mut line = told(&mut input)?;
+            if line == "send" {
+                // If the host stops reading, its next line says why.
+                drop(output.write_all(&program.bytes));
+                line = told(&mut input)?;
+            }
+            Ok(line)
+        })?;
+        if told != "agent" {
+            return Err(problem(&told, &list.data_dir));
+        }
+        login.stderr.is_shown.store(true, Ordering::Relaxed);
+        let queued = lock(&login.queued)
+            .take()
+            .expect("a host is connected once");
+        let (hosts, channel) = (Arc::clone(self), Arc::clone(&login.channel));
+        thread::spawn(move || {
+            let answering = Arc::clone(&hosts);
+            let why = channel.serve(queued, (input, output), move |request| {
+                answering.answer(request)
+            });
+            if why != CLOSED {
+                hosts.note(&hosts.loss(host, why));
+            }
+        });
+        Ok(())
+    }
+}
+
+/// Why a channel ends when its job is over.
+const CLOSED: &str = "the job is over";
+
+impl Login {
+    /// Starts the launcher. What it writes to its standard error is shown after `label`.
+    fn start(
+        &self,
+        launcher: &[String],
+        host: &str,
+        label: Option<String>,
+    ) -> Result<(BufReader<ChildStdout>, ChildStdin), String> {
+        let mut command = Command::new(&launcher[0]);
+        command
+            .args(
+                launcher[1..]
+                    .iter()
+                    .map(|word| word.replace("{host}", host)),
+            )
+            .arg("sh");
+        // In a group of its own, it gets no Ctrl-C from the terminal. The agent must stay until the run has ended.
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .process_group(0);
+        let mut child = command
+            .spawn()
+            .map_err(|error| format!("cannot start {}: {error}", launcher[0]))?;
+        let piped = "it is a pipe";
+        let pipes = (
+            BufReader::new(child.stdout.take().expect(piped)),
+            child.stdin.take().expect(piped),
+        );
+        let (stderr, pipe) = (Arc::clone(&self.stderr), child.stderr.take().expect(piped));
+        thread::spawn(move || stderr.follow(pipe, label.as_deref()));
+        *lock(&self.process) = Some(child);
+        Ok(pipes)
+    }
+
+    /// Does a step of the login, and kills the launcher if it takes longer than `limit`. The error has the launcher's last words.
+    fn within<T>(
+        &self,
+        limit: Duration,
+        step: impl FnOnce() -> io::Result<T>,
+    ) -> Result<T, String> {
+        let (done, waiting) = mpsc::channel::<()>();
+        let (result, is_late) = thread::scope(|scope| {
+            let watching = scope.spawn(move || {
+                let is_late = waiting.recv_timeout(limit) == Err(RecvTimeoutError::Timeout);
+                if is_late {
+                    self.end_process(Duration::ZERO);
+                }
+                is_late
+            });
+            let result = step();
+            drop(done);
+            (result, watching.join().expect("it does not panic"))
+        });
+        result.map_err(|_| {
+            self.end_process(EXIT_TIMEOUT);
+            // The thread that reads the standard error ends with it.
+            let deadline = Instant::now() + EXIT_TIMEOUT;
+            while Arc::strong_count(&self.stderr) > 1 && Instant::now() < deadline {
+                thread::sleep(EXIT_POLL);
+            }
+            let mut lines: Vec<String> = lock(&self.stderr.last_lines).drain(..).collect();
+            if is_late {
+                lines.push(format!("no answer within {} s", limit.as_secs()));
+            } else if lines.is_empty() {
+                lines.push("the launcher ended without a message. It must pass its input on, as `kubectl exec -i` does".to_owned());
+            }
+            lines.join(" ")
+        })
+    }
+
+    /// Lets the agent clean up, and ends the launcher.
+    pub(super) fn close(&self) {
+        let runs = lock(&self.queued).is_none();
+        let is_clean = runs && self.channel.ask(Request::CleanUp).is_ok();
+        // A launcher may comment on its own end.
+        self.stderr.is_shown.store(false, Ordering::Relaxed);
+        self.channel.end(CLOSED.to_owned());
+        self.end_process(if is_clean {
+            EXIT_TIMEOUT
+        } else {
+            Duration::ZERO
+        });
+    }
+
+    /// Waits for the launcher to end, and kills it after `patience`.
+    fn end_process(&self, patience: Duration) {
+        let Some(mut child) = lock(&self.process).take() else {
+            return;
+        };
+        let deadline = Instant::now() + patience;
+        while matches!(child.try_wait(), Ok(None)) {
+            if Instant::now() >= deadline {
+                // Both fail only if the process is gone.
+                let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
+                let _ = child.wait();
+            }
+            thread::sleep(EXIT_POLL);
+        }
+    }
+}
+
+impl Stderr {
+    fn follow(&self, pipe: ChildStderr, label: Option<&str>) {
+        let mut pipe = BufReader::new(pipe);
+        while let Ok(line) = next_line(&mut pipe) {
+            match label {
+                _ if !self.is_shown.load(Ordering::Relaxed) => {
+                    let mut lines = lock(&self.last_lines);
+                    lines.extend(Some(line).filter(|line| !line.is_empty()));
+                    let surplus = lines.len().saturating_sub(QUOTED_LINES);
+                    lines.drain(..surplus);
+                }
+                Some(label) => say!("{label}: {line}"),
+                None => say!("{line}"),
+            }
+        }
+    }
+}
+
+/// Returns the script as one command, so that `sh` has read all of it before it begins. What follows is for the script.
+fn script(data_dir: &str, program: &Program) -> String {
+    let data_dir = data_dir.replace('\'', r"'\''");
+    let (hash, bytes) = (program.hash, program.bytes.len());
+    format!("{{\ndata_dir='{data_dir}' hash={hash:032x} bytes={bytes}\n{SCRIPT}}}\n")
+}
+
+fn next_line(input: &mut impl BufRead) -> io::Result<String> {
+    let mut line = Vec::new();
+    match input.take(MAX_LINE_BYTES).read_until(b'\n', &mut line)? {
+        0 => Err(io::ErrorKind::UnexpectedEof.into()),
+        _ => Ok(printable(String::from_utf8_lossy(&line).trim_end()).to_string()),
+    }
+}
+
+/// Reads what the script tells next.
+fn told(input: &mut impl BufRead) -> io::Result<String> {
+    loop {
+        if let Some(told) = next_line(input)?.strip_prefix(TOLD) {
+            return Ok(told.to_owned());
+        }
+    }
+}
+
+fn no_login(launcher: &str, host: &str, why: &str) -> String {
+    let advice = if why.contains("Host key verification failed") {
+        format!(" Check its key with `ssh {host}` first.")
+    } else if why.contains("Permission denied") && launcher.ends_with("ssh") {
+        format!(
+            " `ssh {host}` must work without a prompt: use ssh-copy-id, or ssh-add for a key with a password."
+        )
+    } else {
+        String::new()
+    };
+    format!("no login: {why}{advice}")
+}
+
+/// Explains a line with which the script has failed.
+fn problem(told: &str, data_dir: &str) -> String {
+    let other = "Name another data_dir in a hosts file";
+    match told.split_once(' ').unwrap_or((told, "")) {
+        ("directory", why) => format!("{why}. {other}"),
+        ("foreign", directory) => {
+            format!("{directory} is a link, or belongs to another user. {other}")
+        }
+        ("copy", "") => {
+            "the copy of the program has the wrong length: the launcher must not use a terminal"
+                .to_owned()
+        }
+        ("copy", why) => format!("cannot copy the program into {data_dir}: {why}"),
+        ("run", why) if why.contains("Permission denied") => {
+            format!(
+                "programs in {data_dir} cannot be executed, as on a file system with noexec. {other}"
+            )
+        }
+        ("run", why) => {
+            format!("this build of telegraft does not run there, perhaps for its C library: {why}")
+        }
+        _ => format!("unexpected answer: {told}"),
+    }
+}
+
+/// Checks a line like `system Linux x86_64 glibc 2.36`. A host that does not name its C library gets a try.
+fn check_system(told: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
+    let words: Vec<&str> = told.split_whitespace().collect();
+    let build = "Build telegraft on such a machine, and run the command there";
+    if let [_, kernel, machine, ..] = words[..]
+        && (kernel != "Linux"
+            || !machine
+                .replace("ppc", "powerpc")
+                .starts_with(env::consts::ARCH))
+    {
+        return Err(format!(
+            "it runs {kernel} on {machine}, and this program is for Linux on {}. {build}",
+            env::consts::ARCH
+        ));
+    }
+    match (
+        words.get(4).and_then(|text| version(text.as_bytes())),
+        needed,
+    ) {
+        (Some(has @ [major, minor]), Some(needs)) if has < needs => Err(format!(
+            "it has glibc {major}.{minor}, and this program needs {}.{}. {build}",
+            needs[0], needs[1]
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Returns the newest version of the C library's symbols that a program names.
+fn needed_glibc(program: &[u8]) -> Option<[u32; 2]> {
+    let names = program.split(|byte| *byte == 0);
+    names
+        .filter_map(|name| version(name.strip_prefix(b"GLIBC_")?))
+        .max()
+}
+
+fn version(text: &[u8]) -> Option<[u32; 2]> {
+    let mut numbers = str::from_utf8(text)
+        .ok()?
+        .split('.')
+        .map(|number| number.parse().ok());
+    Some([numbers.next()??, numbers.next()??])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_machine_or_an_older_c_library_is_named() {
+        let needed = needed_glibc(b"\0GLIBC_2.2.5\0GLIBC_2.34\0GLIBC_2.9\0GLIBC_PRIVATE\0");
+        assert_eq!(needed, Some([2, 34]));
+        let own = format!("system Linux {}", env::consts::ARCH);
+        for fine in [
+            format!("{own} glibc 2.34"),
+            format!("{own} glibc 2.41"),
+            own.clone(),
+        ] {
+            assert_eq!(check_system(&fine, needed), Ok(()));
+        }
+        let old = check_system(&format!("{own} glibc 2.28"), needed).unwrap_err();
+        assert!(
+            old.starts_with("it has glibc 2.28, and this program needs 2.34"),
+            "{old}"
+        );
+        for other in ["system Linux mips glibc 2.36", "system Darwin arm64"] {
+            assert!(
+                check_system(other, needed)
+                    .unwrap_err()
+                    .starts_with("it runs ")
+            );
+        }
+    }
+}

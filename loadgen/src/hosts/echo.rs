@@ -1,0 +1,54 @@
+//! Echoes on the ports that replicas will use. They show that no firewall is in the way, and how long a round trip takes.
+
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::time::{Duration, Instant};
+
+use tokio::io::{AsyncReadExt, copy};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
+
+/// How long a connection or an echo may take.
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// The most round trips that are measured, and the time after which no other one begins.
+const ROUND_TRIPS: (usize, Duration) = (51, Duration::from_secs(1));
+const WORD: [u8; 9] = *b"telegraft";
+
+/// Answers one connection after the other, so that no measurement disturbs another one.
+pub(super) async fn serve(listener: TcpListener) {
+    while let Ok((mut stream, _)) = listener.accept().await {
+        let _ = stream.set_nodelay(true);
+        let (input, mut output) = stream.split();
+        let mut input = input.take((ROUND_TRIPS.0 * WORD.len()) as u64);
+        // The other end reports a failure.
+        let _ = timeout(TIMEOUT, copy(&mut input, &mut output)).await;
+    }
+}
+
+/// Returns the median round trip to an echo, in microseconds.
+pub(super) fn round_trip_us(address: SocketAddr) -> Result<f64, String> {
+    measure(address).map_err(|error| match error.kind() {
+        ErrorKind::TimedOut | ErrorKind::WouldBlock => {
+            format!("no answer within {} s", TIMEOUT.as_secs())
+        }
+        _ => error.to_string(),
+    })
+}
+
+fn measure(address: SocketAddr) -> io::Result<f64> {
+    let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
+    stream.set_nodelay(true)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    let (began, mut times) = (Instant::now(), Vec::new());
+    while times.is_empty() || times.len() < ROUND_TRIPS.0 && began.elapsed() < ROUND_TRIPS.1 {
+        let (sent, mut echo) = (Instant::now(), [0; WORD.len()]);
+        stream.write_all(&WORD)?;
+        stream.read_exact(&mut echo)?;
+        if echo != WORD {
+            return Err(io::Error::other("another program answers there"));
+        }
+        times.push(sent.elapsed());
+    }
+    times.sort_unstable();
+    Ok((times[times.len() / 2].as_secs_f64() * 1e7).round() / 10.0)
+}

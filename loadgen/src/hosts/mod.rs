@@ -1,0 +1,232 @@
+//! Clusters on other machines.
+//!
+//! The user's command starts one agent on each host, and talks to it over the agent's standard input and output. Agents do not
+//! know each other. If one needs another, the command passes the request on.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `protocol.rs`, `channel.rs` | the requests, and how they travel with heartbeats |
+//! | `connect.rs`, `connect.sh` | logs in, copies this program, and starts it as the agent |
+//! | `survey.rs`, `echo.rs` | checks the hosts before the first run, and measures their network |
+//! | `cluster.rs` | the launcher of a cluster on the hosts |
+//! | `transfer.rs` | files to and from the generator's host |
+//! | `agent.rs`, `part.rs`, `workspace.rs` | the agent, its replicas, and its directory |
+
+pub(crate) mod agent;
+mod channel;
+pub(crate) mod cluster;
+mod connect;
+mod echo;
+mod part;
+pub(crate) mod protocol;
+pub(crate) mod survey;
+pub(crate) mod transfer;
+mod workspace;
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::thread;
+
+use channel::{Channel, ChannelError};
+use connect::Login;
+use protocol::Request;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::stop::Stop;
+
+/// The position of a host in the user's list.
+pub(crate) type HostIndex = usize;
+
+/// Why the hosts cannot do their work.
+#[derive(Clone, Debug, thiserror::Error, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum HostError {
+    /// The agent is gone, or cannot be reached any more.
+    #[error("host {host} is lost: {why}")]
+    Lost {
+        /// The host's name.
+        host: String,
+        /// How it was noticed.
+        why: String,
+    },
+    /// A host cannot do something.
+    #[error("{host}: {why}")]
+    Failed {
+        /// The host's name.
+        host: String,
+        /// Why not.
+        why: String,
+    },
+    /// The check before the first run has found these problems.
+    #[error("the hosts are not ready:{}", .0.iter().map(|each| format!("\n  {each}")).collect::<String>())]
+    NotReady(Vec<HostError>),
+}
+
+/// The names and the roles of the hosts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Roster {
+    pub(crate) names: Vec<String>,
+    pub(crate) generator: Option<HostIndex>,
+}
+
+impl Roster {
+    pub(crate) fn for_replicas(&self) -> Vec<HostIndex> {
+        (0..self.names.len())
+            .filter(|host| Some(*host) != self.generator)
+            .collect()
+    }
+}
+
+/// The agents of a job. All requests block.
+#[derive(Debug)]
+pub(crate) struct Hosts {
+    pub(crate) roster: Roster,
+    way: Way,
+    /// Ends the job when a host is lost.
+    stop: Stop,
+    lost: OnceLock<HostError>,
+    /// The directory that gets the generator's files.
+    inbox: Mutex<Option<PathBuf>>,
+}
+
+/// How requests reach the agents.
+#[derive(Debug)]
+enum Way {
+    /// This is the user's command.
+    Direct(Vec<Login>),
+    /// This is an agent, and the command passes them on.
+    Relayed(Arc<Channel>),
+}
+
+impl Hosts {
+    fn new(roster: Roster, way: Way, stop: Stop) -> Self {
+        Hosts {
+            roster,
+            way,
+            stop,
+            lost: OnceLock::new(),
+            inbox: Mutex::default(),
+        }
+    }
+
+    /// Asks a host, and waits for its answer.
+    pub(crate) fn ask<T: DeserializeOwned>(
+        &self,
+        host: HostIndex,
+        request: Request,
+    ) -> Result<T, HostError> {
+        let answer = self
+            .ask_for_json(host, request)
+            .inspect_err(|error| self.note(error))?;
+        T::deserialize(answer)
+            .map_err(|error| self.failed(host, format!("its answer cannot be read: {error}")))
+    }
+
+    fn ask_for_json(&self, host: HostIndex, request: Request) -> Result<Value, HostError> {
+        let named = |error| match error {
+            ChannelError::Refused(why) => self.failed(host, why),
+            ChannelError::Ended(why) => self.loss(host, why),
+        };
+        match &self.way {
+            Way::Direct(logins) => logins[host].channel.ask(request).map_err(named),
+            Way::Relayed(command) => {
+                let relayed = command
+                    .ask(Request::Relay(host, Box::new(request)))
+                    .map_err(named)?;
+                Result::deserialize(relayed).map_err(|error| self.failed(host, error))?
+            }
+        }
+    }
+
+    /// Asks several hosts at once. Returns their answers in the same order.
+    pub(crate) fn ask_each<T: DeserializeOwned + Send>(
+        &self,
+        hosts: &[HostIndex],
+        request: impl Fn(HostIndex) -> Request + Sync,
+    ) -> Vec<Result<T, HostError>> {
+        at_once(hosts, |host| self.ask(*host, request(*host)))
+    }
+
+    /// Like [`ask_each`](Self::ask_each), and fails if one of them fails.
+    pub(crate) fn ask_all<T: DeserializeOwned + Send>(
+        &self,
+        hosts: &[HostIndex],
+        request: impl Fn(HostIndex) -> Request + Sync,
+    ) -> Result<Vec<T>, HostError> {
+        self.ask_each(hosts, request).into_iter().collect()
+    }
+
+    /// Carries out a request of an agent to the user's command.
+    fn answer(&self, request: Request) -> Result<Value, String> {
+        match request {
+            Request::Relay(host, request) if host < self.roster.names.len() => {
+                Ok(protocol::json(self.ask::<Value>(host, *request)))
+            }
+            Request::Store(piece) => {
+                let inbox = lock(&self.inbox).clone().ok_or("no files are expected")?;
+                piece.store(&inbox).map(protocol::json)
+            }
+            _ => Err("only an agent can do this".to_owned()),
+        }
+    }
+
+    /// The first host that was lost.
+    pub(crate) fn lost(&self) -> Option<HostError> {
+        self.lost.get().cloned()
+    }
+
+    /// ⚠ Stops the job before a request to a lost host returns. So the run is marked as interrupted, and a resumed suite repeats it.
+    fn note(&self, error: &HostError) {
+        if let HostError::Lost { .. } = error {
+            self.lost.get_or_init(|| error.clone());
+            self.stop.stop();
+        }
+    }
+
+    /// Lets all agents clean up and end, if this is the user's command.
+    pub(crate) fn close(&self) {
+        if let Way::Direct(logins) = &self.way {
+            at_once(logins, Login::close);
+        }
+    }
+
+    pub(crate) fn failed(&self, host: HostIndex, why: impl ToString) -> HostError {
+        HostError::Failed {
+            host: self.roster.names[host].clone(),
+            why: why.to_string(),
+        }
+    }
+
+    fn loss(&self, host: HostIndex, why: String) -> HostError {
+        let host = self.roster.names[host].clone();
+        HostError::Lost { host, why }
+    }
+}
+
+/// Runs `work` for all items, each on a thread of its own.
+fn at_once<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    thread::scope(|scope| {
+        let threads: Vec<_> = items
+            .iter()
+            .map(|item| scope.spawn(|| work(item)))
+            .collect();
+        let ended = threads.into_iter().map(|thread| thread.join());
+        ended
+            .map(|ended| ended.expect("the work does not panic"))
+            .collect()
+    })
+}
+
+/// Runs requests without blocking the caller's task. They begin at once.
+pub(crate) fn blocking<R: Send + 'static>(
+    work: impl FnOnce() -> R + Send + 'static,
+) -> impl Future<Output = R> + Send {
+    let working = tokio::task::spawn_blocking(work);
+    async { working.await.expect("the work does not panic") }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,136 @@
+//! What the user's command and its agents ask of each other. Both ends are the same program, so there are no versions.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use telegraft_cluster::local::{LinkCounts, LinkFault, Replica};
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::raft::NodeId;
+use telegraft_cluster::tls::CertFiles;
+
+use super::transfer::Piece;
+use super::{HostIndex, Roster};
+use crate::driver::{Programs, System};
+use crate::launch::Spec;
+use crate::results::Environment;
+
+/// A request. The comments name the answers that are not empty.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Request {
+    /// Comes first. The answer is [`Described`].
+    Prepare(Box<Preparation>),
+    /// Listens for echoes on the ports that so many replicas would get, instead of earlier ones. The answer has each one's address
+    /// for clients and for peers.
+    Echo(usize),
+    /// Measures the round trips to these addresses. The answer has the result of each, in microseconds.
+    Reach(Vec<SocketAddr>),
+    /// Finds the program of another system. The answer is [`Installed`](crate::driver::Installed).
+    Find(System, Programs, Vec<Durability>),
+    /// Reserves the addresses of a host's replicas. The answer is [`Reserved`].
+    Reserve(Box<Reservation>),
+    /// Does something to the replicas that were reserved last.
+    Steer(Step),
+    /// Finds the replica that has dialed a proxy from a source address. The answer may have its id.
+    FindDialer {
+        source: SocketAddr,
+        proxy: SocketAddr,
+    },
+    /// Measures between two times of the agent's clock. The answer is [`Used`](crate::launch::Used).
+    Measure(Duration, Duration),
+    /// Ends the replicas, and removes their data unless it is kept. `cleanly` means with SIGTERM.
+    Dissolve { cleanly: bool, keep_data: bool },
+    /// Writes a piece of a file.
+    Store(Piece),
+    /// Does a job's work on the generator's host. The answer is its outcome.
+    Generate(Value),
+    /// Ends that work early.
+    Interrupt,
+    /// Removes everything. The agent ends when its input does.
+    CleanUp,
+    /// From an agent to the user's command: asks another agent. The answer is the result of that.
+    Relay(HostIndex, Box<Request>),
+}
+
+impl Request {
+    /// Whether it takes as long as a run.
+    pub(super) fn is_long(&self) -> bool {
+        match self {
+            Request::Relay(_, request) => request.is_long(),
+            other => matches!(other, Request::Generate(_) | Request::Measure(..)),
+        }
+    }
+}
+
+/// What an agent must know before its first run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Preparation {
+    pub(super) roster: Roster,
+    pub(super) own: HostIndex,
+    /// The address that the user has given.
+    pub(super) address: Option<String>,
+    /// The addresses that the host's name has on the user's machine.
+    pub(super) resolved: Vec<IpAddr>,
+    pub(super) base_port: Option<u16>,
+    /// The most replicas that it will run at once.
+    pub(super) replicas: usize,
+    pub(super) certs: Option<CertFiles>,
+}
+
+/// A host, as its agent sees it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Described {
+    /// None for the generator, which does not listen.
+    pub(super) address: Option<IpAddr>,
+    pub(super) environment: Environment,
+}
+
+/// A new cluster.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Reservation {
+    pub(super) spec: Spec,
+    pub(super) cluster_id: String,
+    /// The host of each replica, from id 1.
+    pub(super) placement: Vec<HostIndex>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Reserved {
+    pub(super) replicas: Vec<Replica>,
+    /// The agent's clock.
+    pub(super) now: Duration,
+    /// The directory that would get the replicas' data if that is kept.
+    pub(super) kept: String,
+}
+
+/// A step of the [`Launcher`](crate::launch::Launcher).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Step {
+    /// Starts this host's replicas of a cluster of these.
+    Start(Vec<Replica>),
+    /// Starts a replica that joins these. The answer is the new one.
+    Add(Vec<Replica>),
+    Kill(NodeId),
+    Terminate(NodeId),
+    Restart(NodeId),
+    Pause(NodeId),
+    Resume(NodeId),
+    SetLink(NodeId, NodeId, LinkFault),
+    /// The answer is [`PartState`].
+    Look,
+}
+
+/// The state of a host's replicas and proxies.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct PartState {
+    /// The replicas that have ended by themselves, each with a description.
+    pub(super) ended: Vec<(NodeId, String)>,
+    pub(super) cpu_s: f64,
+    pub(super) links: LinkCounts,
+    pub(super) carried_bytes: u64,
+}
+
+pub(crate) fn json(answer: impl Serialize) -> Value {
+    serde_json::to_value(answer).expect("answers are plain data")
+}

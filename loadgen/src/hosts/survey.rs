@@ -1,0 +1,173 @@
+//! Checks all hosts before the first run, and measures their disks and their network.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+
+use telegraft_cluster::tls::CertFiles;
+
+use super::protocol::{Described, Preparation, Request};
+use super::{HostError, HostIndex, Hosts, at_once, echo};
+use crate::results::{Environment, SCHEMA_VERSION, Testbed, TestbedHost};
+use crate::suite::HostList;
+
+/// What the check has found.
+#[derive(Debug)]
+pub(crate) struct Survey {
+    pub(crate) testbed: Testbed,
+    /// The generator's host, if there is one.
+    pub(crate) generator: Option<Environment>,
+}
+
+/// An address at which a host will listen.
+type Port = (HostIndex, SocketAddr);
+
+impl Hosts {
+    /// Prepares the agents for clusters of so many `replicas` at most.
+    pub(crate) fn survey(
+        &self,
+        list: &HostList,
+        replicas: usize,
+        certs: Option<&CertFiles>,
+    ) -> Result<Survey, HostError> {
+        let (names, serving) = (&self.roster.names, self.roster.for_replicas());
+        let each = replicas.div_ceil(serving.len());
+        let all: Vec<HostIndex> = (0..names.len()).collect();
+        let prepare = |own: HostIndex| {
+            let address = list.hosts[own].address.clone();
+            Request::Prepare(Box::new(Preparation {
+                roster: self.roster.clone(),
+                own,
+                resolved: if address.is_none() {
+                    resolve(&names[own])
+                } else {
+                    Vec::new()
+                },
+                address,
+                base_port: list.base_port,
+                replicas: each,
+                certs: certs.cloned(),
+            }))
+        };
+        let described: Vec<Described> = all_or_problems(self.ask_each(&all, prepare))?;
+
+        let listening: Vec<Vec<[SocketAddr; 2]>> =
+            all_or_problems(self.ask_each(&serving, |_| Request::Echo(each)))?;
+        let ports = |nth: usize| -> Vec<Port> {
+            let hosts = serving.iter().zip(&listening);
+            hosts
+                .flat_map(|(host, pairs)| pairs.iter().map(move |pair| (*host, pair[nth])))
+                .collect()
+        };
+        // Followers forward requests to the leader's port for clients.
+        let (for_clients, for_both) = (ports(0), [ports(0), ports(1)].concat());
+        let mut reached = vec![self.round_trips(self.roster.generator, &for_clients)];
+        reached.extend(
+            serving
+                .iter()
+                .map(|host| self.round_trips(Some(*host), &for_both)),
+        );
+        let mut reached = all_or_problems(reached)?.into_iter();
+        self.ask_all::<Vec<[SocketAddr; 2]>>(&serving, |_| Request::Echo(0))?;
+
+        let round_trips_us = reached.next().expect("the generator comes first");
+        let hosts = serving
+            .iter()
+            .zip(reached)
+            .filter_map(|(host, round_trips_us)| {
+                Some(TestbedHost {
+                    name: names[*host].clone(),
+                    address: described[*host].address?,
+                    round_trips_us,
+                    environment: described[*host].environment.clone(),
+                })
+            });
+        let testbed = Testbed {
+            schema_version: SCHEMA_VERSION,
+            generator: self.roster.generator.map(|host| names[host].clone()),
+            round_trips_us,
+            hosts: hosts.collect(),
+        };
+        let generator = self
+            .roster
+            .generator
+            .map(|host| described[host].environment.clone());
+        Ok(Survey { testbed, generator })
+    }
+
+    /// Returns the round trip to each host, from a host or from this machine. Fails if one of the ports cannot be reached.
+    fn round_trips(
+        &self,
+        from: Option<HostIndex>,
+        ports: &[Port],
+    ) -> Result<BTreeMap<String, f64>, HostError> {
+        let addresses: Vec<SocketAddr> = ports.iter().map(|(_, address)| *address).collect();
+        let results = match from {
+            Some(host) => self.ask(host, Request::Reach(addresses))?,
+            None => reach(&addresses),
+        };
+        let (mut round_trips, mut blocked) = (BTreeMap::new(), Vec::new());
+        for ((host, address), result) in ports.iter().zip(results) {
+            let name = &self.roster.names[*host];
+            match result {
+                Ok(us) => drop(round_trips.entry(name.clone()).or_insert(us)),
+                Err(_) if address.ip().is_loopback() => blocked.push(format!(
+                    "{name} at {address} (a loopback address, which only that host reaches)"
+                )),
+                Err(why) => blocked.push(format!("{name} at {address} ({why})")),
+            }
+        }
+        if blocked.is_empty() {
+            return Ok(round_trips);
+        }
+        let (host, or_generator) = match from {
+            Some(host) => (self.roster.names[host].clone(), ""),
+            None => (
+                "this machine".to_owned(),
+                " If only the hosts reach this network, mark one of them as the generator.",
+            ),
+        };
+        let why = format!(
+            "cannot reach {}. Open these ports in the firewall, or set another address or base_port in a hosts file.{or_generator}",
+            blocked.join(", ")
+        );
+        Err(HostError::Failed { host, why })
+    }
+}
+
+/// Returns the round trip to each of these echoes, in microseconds.
+pub(super) fn reach(addresses: &[SocketAddr]) -> Vec<Result<f64, String>> {
+    // Ports that do not answer take seconds, so try all at once first. The figures come from one measurement at a time.
+    let tried = at_once(addresses, |address| echo::round_trip_us(*address));
+    let mut measured = BTreeMap::new();
+    let again = |(address, tried): (&SocketAddr, Result<f64, String>)| {
+        tried.and_then(|_| {
+            measured
+                .entry(address.ip())
+                .or_insert_with(|| echo::round_trip_us(*address))
+                .clone()
+        })
+    };
+    addresses.iter().zip(tried).map(again).collect()
+}
+
+/// Returns the addresses of a name like `me@h1`, those of IPv4 first.
+pub(super) fn resolve(name: &str) -> Vec<IpAddr> {
+    let host = name.rsplit('@').next().unwrap_or(name);
+    let found = (host, 0).to_socket_addrs().into_iter().flatten();
+    let mut found: Vec<IpAddr> = found.map(|address| address.ip()).collect();
+    found.sort_by_key(IpAddr::is_ipv6);
+    found
+}
+
+/// Returns all answers, or all that is wrong.
+pub(super) fn all_or_problems<T>(results: Vec<Result<T, HostError>>) -> Result<Vec<T>, HostError> {
+    let problems: Vec<HostError> = results
+        .iter()
+        .filter_map(|result| result.as_ref().err().cloned())
+        .collect();
+    if problems.is_empty() {
+        results.into_iter().collect()
+    } else {
+        Err(HostError::NotReady(problems))
+    }
+}

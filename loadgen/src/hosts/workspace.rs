@@ -1,0 +1,79 @@
+//! An agent's directory, which has its certificates and the data of its replicas.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// How often to try to remove the directory. A job that is ending may still write into it.
+const REMOVAL_ATTEMPTS: usize = 10;
+
+/// A directory that is locked as long as its agent lives.
+#[derive(Debug)]
+pub(super) struct Workspace {
+    path: PathBuf,
+    _lock: File,
+}
+
+impl Workspace {
+    /// Makes a directory in `parent`. Removes those of this machine's agents that were killed before they could do that.
+    pub(super) fn create(parent: &Path) -> io::Result<Workspace> {
+        // Machines may share `parent` without sharing its locks.
+        let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+        let prefix = format!("agent-{}@", host.trim().replace('/', "_"));
+        // This keeps others from removing a new directory before it is locked. Without locks, nothing is removed.
+        let turn = File::open(parent)?;
+        if turn.lock().is_ok() {
+            for entry in fs::read_dir(parent)?.flatten() {
+                let is_ours = entry.file_name().to_string_lossy().starts_with(&prefix);
+                if is_ours
+                    && File::open(entry.path()).is_ok_and(|directory| directory.try_lock().is_ok())
+                {
+                    drop(fs::remove_dir_all(entry.path()));
+                }
+            }
+        }
+        let path = tempfile::Builder::new()
+            .prefix(&prefix)
+            .tempdir_in(parent)?
+            .keep();
+        let lock = File::open(&path)?;
+        drop(lock.try_lock());
+        Ok(Workspace { path, _lock: lock })
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns a place beside the directory, which stays.
+    pub(super) fn kept(&self, cluster_id: &str) -> PathBuf {
+        self.path.with_file_name(format!("kept-{cluster_id}"))
+    }
+
+    pub(super) fn remove(&self) {
+        for _ in 0..REMOVAL_ATTEMPTS {
+            if fs::remove_dir_all(&self.path).is_ok() {
+                return;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_directory_of_an_agent_that_has_ended_is_removed() {
+        let parent = tempfile::tempdir().unwrap();
+        let [living, killed] = [(); 2].map(|()| Workspace::create(parent.path()).unwrap());
+        let (left, kept) = (killed.path().to_owned(), killed.kept("c"));
+        fs::create_dir(&kept).unwrap();
+        killed._lock.unlock().unwrap();
+        Workspace::create(parent.path()).unwrap();
+        assert_eq!(
+            [living.path(), &left, &kept].map(Path::exists),
+            [true, false, true]
+        );
+    }
+}

@@ -1,0 +1,149 @@
+//! Makes the runs of a suite whose result directory is prepared.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::fresh::{Bench, Planned};
+use super::slos::{Slos, Trial};
+use super::{Outcome, plan};
+use crate::check::audit;
+use crate::driver::Installed;
+use crate::engine::DRAIN;
+use crate::jobs::run::Done;
+use crate::jobs::{JobError, Lengths, Progress, Workplace, generator};
+use crate::results::ResultsError;
+use crate::suite::Suite;
+
+/// The file in which the generator's host records operations, below the result directory.
+const RECORDING: &str = "latency/recording.csv";
+
+/// The runs to make.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::jobs) struct Work {
+    pub(super) ids: BTreeSet<String>,
+    /// The number of runs that are finished already.
+    pub(super) resumed: usize,
+    /// The programs of the other systems in the suite.
+    pub(super) installed: Vec<Installed>,
+    /// The file that the operations are recorded in.
+    pub(super) record: Option<PathBuf>,
+}
+
+impl Work {
+    /// Lets the generator's host make the runs.
+    pub(super) async fn delegate(
+        mut self,
+        suite: &Suite,
+        place: &Workplace,
+    ) -> Result<Outcome, JobError> {
+        let record = self
+            .record
+            .as_mut()
+            .map(|file| std::mem::replace(file, RECORDING.into()));
+        let mut outcome: Outcome = place
+            .delegate(generator::Work::Bench(self), Some(suite))
+            .await?;
+        let arrived = place.results.path().join(RECORDING);
+        if let Some(file) = record.filter(|_| arrived.exists()) {
+            let moved = fs::copy(&arrived, &file).and_then(|_| fs::remove_file(&arrived));
+            moved.map_err(ResultsError::io("write", &file))?;
+            let shown = |path: &Path| path.display().to_string();
+            for note in &mut outcome.notes {
+                *note = note.replace(&shown(&arrived), &shown(&file));
+            }
+        }
+        Ok(outcome)
+    }
+
+    /// Plans the runs once more, and makes them. This is for the generator's host.
+    pub(in crate::jobs) async fn carry_out_anew(
+        mut self,
+        suite: &Suite,
+        place: &Workplace,
+    ) -> Result<Outcome, JobError> {
+        let mut runs = plan(suite)?;
+        runs.retain(|run| self.ids.contains(&run.id));
+        self.record = self.record.map(|file| place.results.path().join(file));
+        self.carry_out(suite, &runs, place).await
+    }
+
+    pub(super) async fn carry_out(
+        self,
+        suite: &Suite,
+        runs: &[Planned],
+        place: &Workplace,
+    ) -> Result<Outcome, JobError> {
+        let lengths: Vec<Lengths> = runs.iter().map(|run| run.lengths).collect();
+        let mut progress = Progress::new(place.quiet, self.resumed, Some(&lengths));
+        let (mut outcome, mut slos) = (Outcome::default(), Slos::default());
+        let bench = Bench {
+            place: place.clone(),
+            suite_name: suite.name.clone(),
+            drain: DRAIN,
+            // Beside other systems, the results must say which of them sync their writes.
+            checks_syncs: !self.installed.is_empty()
+                || suite.systems.iter().any(|it| it.file().is_some()),
+            record: self.record,
+            installed: self.installed,
+        };
+        for run in runs {
+            progress.begin(&run.id, run.lengths);
+            match bench.run(run, &mut progress).await {
+                Ok(Some(done)) => {
+                    // SLOs are only for whole runs.
+                    if !place.stop.is_stopped() {
+                        slos.add(&run.configuration, &run.workload, &trial(run, &done));
+                    }
+                    outcome.add(done);
+                }
+                Ok(None) => outcome.interrupted = true,
+                // The job names the host.
+                Err(JobError::Run { .. }) if place.machines.lost().is_some() => {}
+                // The next runs may succeed, and the results so far are kept.
+                Err(error @ JobError::Run { .. }) => {
+                    outcome.failed += 1;
+                    outcome.notes.push(error.to_string());
+                }
+                Err(error) => return Err(error),
+            }
+            outcome.interrupted |= place.stop.is_stopped();
+            if outcome.interrupted {
+                break;
+            }
+        }
+        progress.finish();
+        for notes in slos.missed() {
+            outcome.slo_missed += 1;
+            outcome.notes.extend(notes);
+        }
+        Ok(outcome)
+    }
+}
+
+fn trial<'a>(run: &'a Planned, done: &'a Done) -> Trial<'a> {
+    Trial {
+        id: &run.id,
+        counts: &done.measured.collected.total,
+        seen: &done.measured.seen,
+        length: done.measured.window.length(),
+        is_disturbed: done.measured.disturbance().is_some(),
+        misses: &done.judgement.misses,
+    }
+}
+
+impl Outcome {
+    /// Counts a run whose results were written.
+    fn add(&mut self, done: Done) {
+        self.runs += 1;
+        self.failed += usize::from(!done.stopped);
+        match done.facts.audit {
+            audit::Verdict::Violated(_) => self.violated += 1,
+            audit::Verdict::Impossible(_) => self.not_audited += 1,
+            audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {}
+        }
+        self.notes.extend(done.notes);
+    }
+}

@@ -1,0 +1,181 @@
+//! Moves a job's runs to the generator's host.
+//!
+//! The user's command checks the job, and prepares the result directory. The agent makes the runs, and hands their files over
+//! after each one. So the load, the audit and the history have one clock, and a lost host costs one run.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tokio::runtime::Handle;
+
+use super::{DATA, JobError, Machines, Workplace, bench, find_max, stress};
+use crate::engine::Stop;
+use crate::hosts::protocol::{Request, json};
+use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
+use crate::results::{BuildInfo, ResultDir};
+use crate::suite::{self, Arrival, Overrides, Suite};
+
+/// The part of a job that makes its runs.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Work {
+    Bench(bench::Work),
+    FindMax(find_max::job::Work),
+    Stress(Box<stress::Work>),
+}
+
+/// The work, with what its [`Workplace`] needs.
+#[derive(Debug, Serialize, Deserialize)]
+struct Task {
+    work: Work,
+    /// The text of the suite, if the job has one.
+    suite: Option<String>,
+    nonce: String,
+    is_in_memory: bool,
+    quiet: bool,
+    /// The result directory on the user's machine.
+    results: String,
+}
+
+/// Serves as the agent of a host, until the user's command is gone or `interrupt` completes. `binary` is this program.
+///
+/// # Errors
+/// No directory can be made in `directory`.
+pub async fn serve_as_agent(
+    directory: &Path,
+    binary: PathBuf,
+    build: BuildInfo,
+    interrupt: impl Future<Output = ()>,
+) -> io::Result<()> {
+    agent::serve(directory, (binary, build), carry_out, interrupt).await
+}
+
+impl Workplace {
+    fn generator(&self) -> Option<(&Arc<Hosts>, HostIndex)> {
+        let hosts = self.machines.hosts.as_ref()?;
+        Some((hosts, hosts.roster.generator?))
+    }
+
+    /// Whether a host generates the load.
+    pub(super) fn has_generator(&self) -> bool {
+        self.generator().is_some()
+    }
+
+    /// Lets the generator's host do the work, and returns its outcome.
+    pub(super) async fn delegate<T: DeserializeOwned + Send + 'static>(
+        &self,
+        work: Work,
+        suite: Option<&Suite>,
+    ) -> Result<T, HostError> {
+        let (hosts, generator) = self.generator().expect("the caller has asked for it");
+        hosts.receive_in(self.results.path());
+        let mut suite = suite.cloned();
+        let recordings = suite.as_mut().map(move_recordings).unwrap_or_default();
+        let task = Task {
+            work,
+            suite: suite.map(|suite| suite::resolved_text(&suite, &self.nonce)),
+            nonce: self.nonce.clone(),
+            is_in_memory: self.is_in_memory,
+            quiet: self.quiet,
+            results: self.results.path().display().to_string(),
+        };
+        let (asking, interrupting) = (Arc::clone(hosts), Arc::clone(hosts));
+        let mut working = Box::pin(blocking(move || {
+            for (file, path) in recordings {
+                asking.upload(generator, &file, &path)?;
+            }
+            asking.ask(generator, Request::Generate(json(task)))
+        }));
+        if let Some(outcome) = self.stop.unless_stopped(&mut working).await {
+            return outcome;
+        }
+        blocking(move || interrupting.ask::<()>(generator, Request::Interrupt)).await?;
+        working.await
+    }
+
+    /// Moves the result files to the user's machine, if this is the generator's host.
+    pub(super) fn hand_over(&self) -> Result<(), HostError> {
+        let Some((hosts, generator)) = self.generator() else {
+            return Ok(());
+        };
+        hosts
+            .hand_over(self.results.path())
+            .map_err(|why| hosts.failed(generator, why))
+    }
+}
+
+/// Gives the suite's recordings their paths on the generator's host. Returns the files with these paths.
+fn move_recordings(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
+    let mut moved: Vec<(PathBuf, PathBuf)> = Vec::new();
+    let of_parts = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
+    for workload in suite.workloads.iter_mut().chain(of_parts) {
+        if let Arrival::Trace { file, .. } = &mut workload.arrival {
+            let nth = moved
+                .iter()
+                .position(|(known, _)| known == file)
+                .unwrap_or(moved.len());
+            let path = Path::new("recordings")
+                .join(nth.to_string())
+                .join(file.file_name().unwrap_or_default());
+            let file = std::mem::replace(file, path.clone());
+            moved.extend((nth == moved.len()).then_some((file, path)));
+        }
+    }
+    moved
+}
+
+/// Does a task on the generator's host, whose agent has this `directory`.
+fn carry_out(
+    hosts: Arc<Hosts>,
+    stop: Stop,
+    directory: &Path,
+    task: Value,
+) -> Result<Value, String> {
+    let task = Task::deserialize(task).map_err(|error| error.to_string())?;
+    let path = directory.join("results");
+    let work = || -> Result<Value, Box<dyn std::error::Error>> {
+        fs::create_dir_all(path.join("latency"))?;
+        let place = Workplace {
+            machines: Arc::new(Machines::with(Some(hosts))),
+            results: ResultDir::open(&path)?,
+            data_dir: path.join(DATA),
+            nonce: task.nonce,
+            is_in_memory: task.is_in_memory,
+            stop,
+            quiet: task.quiet,
+        };
+        let suite = || -> Result<Suite, JobError> {
+            let file = directory.join("suite.toml");
+            let text = task.suite.as_deref().unwrap_or_default();
+            fs::write(&file, text).map_err(crate::results::ResultsError::io("write", &file))?;
+            Ok(suite::load(&file.to_string_lossy(), &Overrides::default())?)
+        };
+        let outcome = Handle::current().block_on(async {
+            Ok::<_, Box<dyn std::error::Error>>(match task.work {
+                Work::Bench(work) => json(work.carry_out_anew(&suite()?, &place).await?),
+                Work::FindMax(work) => json(work.carry_out(suite()?, &place).await?),
+                Work::Stress(work) => json(work.carry_out(&place).await?),
+            })
+        });
+        place.hand_over()?;
+        outcome
+    };
+    // The user knows the files by their place on the other machine.
+    let renamed = |text: &str| text.replace(&path.display().to_string(), &task.results);
+    let mut outcome = work().map_err(|error| renamed(&error.to_string()))?;
+    rewrite(&mut outcome, &renamed);
+    Ok(outcome)
+}
+
+/// Changes all texts in a value.
+fn rewrite(value: &mut Value, change: &impl Fn(&str) -> String) {
+    match value {
+        Value::String(text) => *text = change(text),
+        Value::Array(items) => items.iter_mut().for_each(|item| rewrite(item, change)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| rewrite(field, change)),
+        _ => {}
+    }
+}

@@ -1,0 +1,224 @@
+//! The machines on which a job starts its clusters: this one, or the hosts of `--hosts`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use telegraft_cluster::local::LocalError;
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::say;
+use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
+use tempfile::TempDir;
+
+use super::run::RunError;
+use super::{JobError, environment, new_nonce};
+use crate::driver::{Installed, NotInstalled, Programs, System, find};
+use crate::engine::Stop;
+use crate::hosts::protocol::Request;
+use crate::hosts::survey::Survey;
+use crate::hosts::{HostError, Hosts, blocking, cluster};
+use crate::launch::{Launcher, Spec, local};
+use crate::results::{BuildInfo, Environment, ResultDir, ResultsError};
+use crate::suite::HostList;
+use crate::workload::counted;
+
+/// Starts the clusters of a job. Dropping it ends the agents.
+#[derive(Debug)]
+pub(crate) struct Machines {
+    /// The `telegraft` binary that the replicas run.
+    binary: PathBuf,
+    /// The certificates of replicas on this machine.
+    certs: Option<TempDir>,
+    pub(super) hosts: Option<Arc<Hosts>>,
+    survey: Option<Survey>,
+}
+
+/// What all runs of a job share, on the machine that generates their load.
+#[derive(Clone, Debug)]
+pub(crate) struct Workplace {
+    pub(crate) machines: Arc<Machines>,
+    pub(crate) results: ResultDir,
+    /// The directory for the data of replicas on this machine.
+    pub(crate) data_dir: PathBuf,
+    pub(crate) nonce: String,
+    /// Whether replicas have their data on a tmpfs.
+    pub(crate) is_in_memory: bool,
+    pub(crate) stop: Stop,
+    pub(crate) quiet: bool,
+}
+
+impl Machines {
+    /// Prepares for clusters of so many `replicas` at most. If one of them uses `tls`, it makes certificates.
+    pub(crate) async fn prepare(
+        binary: &Path,
+        list: Option<&HostList>,
+        (replicas, tls): (usize, bool),
+        stop: &Stop,
+        quiet: bool,
+    ) -> Result<Arc<Machines>, JobError> {
+        let mut machines = Machines::with(list.map(|list| Hosts::of(list, stop.clone())));
+        binary.clone_into(&mut machines.binary);
+        let files = tls.then(|| machines.make_certs()).transpose();
+        let files = files.map_err(|error| JobError::in_run("certificates")(error.to_string()))?;
+        let Some((hosts, list)) = machines.hosts.clone().zip(list.cloned()) else {
+            return Ok(Arc::new(machines));
+        };
+        machines.certs = None;
+        let serving = hosts.roster.for_replicas().len();
+        if !quiet {
+            say!("Checking {}.", counted(list.hosts.len(), "host"));
+        }
+        let program = fs::read(binary).map_err(ResultsError::io("read", binary))?;
+        let checking = blocking(move || {
+            hosts.connect(&list, program)?;
+            hosts.survey(&list, replicas, files.as_ref())
+        });
+        match (stop.unless_stopped(checking).await, machines.lost()) {
+            (_, Some(lost)) => return Err(lost.into()),
+            (None, None) => return Err(JobError::in_run("hosts")(RunError::Interrupted)),
+            (Some(survey), None) => machines.survey = Some(survey?),
+        }
+        if replicas > serving {
+            say!(
+                "warning: {replicas} replicas run on {}, so some share a processor and a disk",
+                counted(serving, "host")
+            );
+        }
+        Ok(Arc::new(machines))
+    }
+
+    /// Returns machines that need no further preparation.
+    pub(super) fn with(hosts: Option<Arc<Hosts>>) -> Machines {
+        Machines {
+            binary: PathBuf::new(),
+            certs: None,
+            hosts,
+            survey: None,
+        }
+    }
+
+    fn make_certs(&mut self) -> Result<CertFiles, Box<dyn std::error::Error>> {
+        let files = CertFiles::generate(&[])?;
+        let directory = self.certs.insert(
+            tempfile::Builder::new()
+                .prefix("telegraft-certs-")
+                .tempdir()?,
+        );
+        files.write(directory.path())?;
+        ClientCerts::load(directory.path(), Right::Admin)?.use_in_process();
+        Ok(files)
+    }
+
+    /// Describes the machine that generates the load. If that is this one, it measures the disk under `directory`.
+    pub(crate) async fn environment(
+        &self,
+        directory: &Path,
+        build: &BuildInfo,
+    ) -> Result<Environment, ResultsError> {
+        match self
+            .survey
+            .as_ref()
+            .and_then(|survey| survey.generator.clone())
+        {
+            Some(environment) => Ok(environment),
+            None => environment(directory, build).await,
+        }
+    }
+
+    /// Says why these hosts cannot go on with the runs in `results`.
+    pub(crate) fn conflict_with(
+        &self,
+        results: &ResultDir,
+    ) -> Result<Option<String>, ResultsError> {
+        let both = results.read_testbed()?.zip(self.survey.as_ref());
+        Ok(both.and_then(|(earlier, now)| earlier.conflict_with(&now.testbed)))
+    }
+
+    /// Writes what is known of the hosts. Returns whether replicas have their data on a tmpfs.
+    pub(crate) fn record(
+        &self,
+        results: &ResultDir,
+        generator: &Environment,
+    ) -> Result<bool, ResultsError> {
+        let is_in_memory = |environment: &Environment| environment.file_system == "tmpfs";
+        let Some(Survey { testbed, .. }) = &self.survey else {
+            return Ok(is_in_memory(generator));
+        };
+        results.write_testbed(testbed.clone())?;
+        Ok(testbed
+            .hosts
+            .iter()
+            .any(|host| is_in_memory(&host.environment)))
+    }
+
+    /// Finds the program of a system wherever replicas run. Returns `None` if it needs none.
+    pub(crate) fn find(
+        &self,
+        system: System,
+        programs: &Programs,
+        durabilities: &[Durability],
+    ) -> Option<Result<Installed, NotInstalled>> {
+        let Some(hosts) = self
+            .hosts
+            .as_ref()
+            .filter(|_| system.driver().package().is_some())
+        else {
+            return find(system, programs, durabilities);
+        };
+        let request = |_| Request::Find(system, programs.clone(), durabilities.to_vec());
+        let found = hosts.ask_all::<Installed>(&hosts.roster.for_replicas(), request);
+        Some(
+            found
+                .map_err(|error| error.to_string())
+                .and_then(|mut found| {
+                    found.dedup_by(|one, other| one.version == other.version);
+                    match <[Installed; 1]>::try_from(found) {
+                        Ok([installed]) => Ok(installed),
+                        Err(found) => Err(format!(
+                            "the hosts have the versions {} and {} of {system}",
+                            found[0].version, found[1].version
+                        )),
+                    }
+                })
+                .map_err(NotInstalled::OnHost),
+        )
+    }
+
+    /// Starts a cluster, and waits until it serves. `program` and `data_dir` count only on this machine.
+    pub(crate) async fn start(
+        &self,
+        spec: Spec,
+        program: Option<&Path>,
+        data_dir: &Path,
+    ) -> Result<Box<dyn Launcher>, LocalError> {
+        if let Some(hosts) = &self.hosts {
+            // A replica that an earlier run has left behind must not take this cluster for its own.
+            let cluster_id =
+                new_nonce().map_err(|error| LocalError::Unavailable(error.to_string()))?;
+            return cluster::start(Arc::clone(hosts), spec, cluster_id).await;
+        }
+        let certs = self
+            .certs
+            .as_ref()
+            .map(|directory| directory.path().to_owned());
+        let options = spec.options(&self.binary, program, data_dir);
+        Ok(local::start(options, spec.extras(certs), spec.delay).await?)
+    }
+
+    pub(crate) fn are_hosts(&self) -> bool {
+        self.hosts.is_some()
+    }
+
+    /// The first host that was lost.
+    pub(crate) fn lost(&self) -> Option<HostError> {
+        self.hosts.as_ref()?.lost()
+    }
+}
+
+impl Drop for Machines {
+    fn drop(&mut self) {
+        if let Some(hosts) = &self.hosts {
+            hosts.close();
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! A cluster that a job wants, wherever it will run.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use telegraft_cluster::local::{DiskLimit, Extras, LinkFault, Links, LocalOptions};
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::node::{Mailbox, Retention};
+use telegraft_cluster::testbed::conditions::Conditions;
+
+use crate::driver::System;
+use crate::workload::Tls;
+
+/// How long a fresh cluster may take to start and elect a leader.
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The settings of a cluster. [`LocalOptions`] and [`Extras`] describe most of them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Spec {
+    pub(crate) system: System,
+    pub(crate) replicas: usize,
+    pub(crate) durability: Durability,
+    pub(crate) mailbox: Mailbox,
+    pub(crate) conditions: Conditions,
+    pub(crate) tls: Tls,
+    pub(crate) links: Links,
+    /// The delay of all links, from when the cluster serves.
+    pub(crate) delay: LinkFault,
+    pub(crate) byte_proxies: bool,
+    pub(crate) elects_early: bool,
+    pub(crate) disk_bytes: Option<u64>,
+    pub(crate) segment_bytes: Option<u64>,
+    pub(crate) retention: Retention,
+}
+
+impl Spec {
+    /// Returns the options of its replicas on one machine. `program` is that of another system than Telegraft.
+    pub(crate) fn options(
+        &self,
+        binary: &Path,
+        program: Option<&Path>,
+        data_dir: &Path,
+    ) -> LocalOptions {
+        let mut options = LocalOptions {
+            replicas: self.replicas,
+            durability: self.durability,
+            mailbox: self.mailbox,
+            conditions: self.conditions,
+            ready_timeout: READY_TIMEOUT,
+            links: self.links,
+            disk: self.disk_bytes.map(|bytes| DiskLimit { bytes }),
+            segment_bytes: self.segment_bytes,
+            retention: self.retention,
+            ..LocalOptions::new(binary, data_dir)
+        };
+        self.system.driver().configure(&mut options, program);
+        options
+    }
+
+    /// Returns the further options. `certs` is the directory of the job's certificates.
+    pub(crate) fn extras(&self, certs: Option<PathBuf>) -> Extras {
+        assert!(
+            self.tls == Tls::Off || certs.is_some(),
+            "a job with TLS makes certificates"
+        );
+        Extras {
+            elects_early: self.elects_early,
+            byte_proxies: self.byte_proxies,
+            certs: certs.filter(|_| self.tls == Tls::On),
+            ..Extras::default()
+        }
+    }
+}

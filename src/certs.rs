@@ -1,0 +1,74 @@
+//! `telegraft certs`, and the option `--certs` of other commands.
+
+use std::path::{Path, PathBuf};
+
+use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
+
+use crate::exit::{Exit, Failure};
+use crate::output;
+
+const EXAMPLES: &str = "\
+Examples:
+  Try TLS on this machine:
+    telegraft certs certs
+    telegraft cluster --certs certs
+    curl --cacert certs/ca.pem -H \"authorization: Bearer $(cat certs/token)\" \\
+      https://localhost:8351/v1/status
+
+  Let curl and browsers reach the replicas by other names:
+    telegraft certs certs --host chat.example.org --host 10.0.0.7
+
+Files:
+  ca.pem       the authority that replicas and clients trust
+  replica.pem  the certificate of all replicas, valid for ten years
+  replica.key  its key; only replicas need it
+  token        lets a client use the chat, and read status and metrics
+  admin-token  also lets it change the members and the leader";
+
+/// Make the certificates and tokens that secure a cluster.
+///
+/// Give the directory to replicas and clients with --certs. Clients need only ca.pem and a token. docs/tls.md says how to
+/// use files from your own authority.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// Directory for the files. It must not have any of them yet.
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+    /// Name or address by which curl and browsers reach a replica; repeat it for several.
+    ///
+    /// localhost and the loopback addresses are always covered. Replicas and telegraft's own commands need no name.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    host: Vec<String>,
+}
+
+pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
+    let paths = CertFiles::generate(&args.host)?.write(&args.directory)?;
+    let lines = paths.iter().map(|path| format!("{}\n", path.display()));
+    output::print(&lines.collect::<String>())?;
+    Ok(Exit::Done)
+}
+
+/// Lets this process use the token with this right, if the user has named a `directory`. Returns the addresses of the
+/// replicas, which then all use TLS.
+pub(crate) fn targets(
+    urls: Vec<String>,
+    directory: Option<&Path>,
+    right: Right,
+) -> Result<Vec<String>, Failure> {
+    let Some(directory) = directory else {
+        return match urls.iter().find(|url| url.starts_with("https://")) {
+            Some(url) => Err(Failure::usage(format!(
+                "{url} uses TLS: add --certs DIR, with ca.pem and a token in DIR"
+            ))),
+            None => Ok(urls),
+        };
+    };
+    // Whoever has only the chat's token can still ask for the status, and learns from the replica what is missing.
+    let has_right = directory.join(right.file()).exists();
+    ClientCerts::load(directory, if has_right { right } else { Right::Chat })?.use_in_process();
+    Ok(urls
+        .iter()
+        .map(|url| url.replacen("http://", "https://", 1))
+        .collect())
+}

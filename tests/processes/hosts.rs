@@ -1,0 +1,122 @@
+//! Tests `--hosts` with agents on this machine. `scripts/check-hosts` does it over SSH.
+
+use std::fs;
+use std::path::Path;
+
+use rustix::process::Signal;
+
+use crate::harness::{slot, until};
+use crate::runs::{Results, Running, file, path_in, processes_in, run, telegraft};
+
+/// Writes a hosts file with the hosts `a` and `b`, and `more` below them.
+fn hosts_file(dir: &Path, more: &str) -> String {
+    let text = format!(
+        "data_dir = {:?}\nlauncher = ['env', 'HOST={{host}}']\n\
+         [[host]]\nname = 'a'\naddress = '127.0.0.1'\n[[host]]\nname = 'b'\naddress = '127.0.0.1'\n{more}",
+        path_in(dir, "it's remote")
+    );
+    file(dir, "hosts.toml", &text)
+}
+
+const GENERATOR: &str = "[[host]]\nname = 'g'\ngenerator = true\n";
+
+fn start(command: &str, hosts: &str, out: &str) -> Running {
+    let arguments = command.split_whitespace();
+    let arguments: Vec<&str> = arguments
+        .chain(["--quiet", "--hosts", hosts, "--out", out])
+        .collect();
+    Running::start(&mut telegraft(&arguments))
+}
+
+/// Waits until only the copy of the program is left on the hosts.
+async fn nothing_stays(dir: &Path) {
+    let remote = dir.join("it's remote");
+    let entries = |path: &Path| {
+        fs::read_dir(path)
+            .expect("it can be read")
+            .map(|entry| entry.expect("it can be read").path())
+    };
+    let is_clean = async || {
+        let left = entries(&remote).flat_map(|private| entries(&private));
+        (processes_in(&remote).is_empty() && left.count() == 1).then_some(())
+    };
+    until("the hosts are clean", is_clean).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_generator_host_measures_and_the_results_come_back() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let (hosts, out) = (
+        hosts_file(dir.path(), GENERATOR),
+        path_in(dir.path(), "out"),
+    );
+    let command = "bench send-only --replicas 3 --systems telegraft --clients 2 --trials 1 --warmup 0s --duration 500ms";
+    let ended = start(command, &hosts, &out).ended().await;
+    ended.exits_with(0).says(&["3 replicas run on 2 hosts"]);
+    let results = Results::open(out);
+    let row = results.only();
+    assert_eq!(
+        (row.hosts.as_deref(), row.audit.as_str()),
+        (Some("a b a"), "ok")
+    );
+    let testbed = results.dir.read_testbed().unwrap().unwrap();
+    assert_eq!(testbed.generator.as_deref(), Some("g"));
+    assert!(testbed.host("a").unwrap().round_trips_us["b"] > 0.0);
+    let report = results.text("report.md");
+    assert!(
+        report.contains("network and disk alone") && report.contains("tls on"),
+        "{report}"
+    );
+    assert!(
+        report.contains("One kernel runs a, b and the generator") && !report.contains("loopback")
+    );
+    nothing_stays(dir.path()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_stays_after_the_command_is_killed() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let (hosts, out) = (hosts_file(dir.path(), ""), path_in(dir.path(), "out"));
+    let running = start(
+        "bench send-only --replicas 3 --systems telegraft --rate 20 --duration 10m",
+        &hosts,
+        &out,
+    );
+    let replicas = || {
+        processes_in(dir.path())
+            .into_iter()
+            .filter(|line| line.contains(" node "))
+    };
+    until("three replicas run", async || {
+        (replicas().count() == 3).then_some(())
+    })
+    .await;
+    running.signal(Signal::KILL);
+    nothing_stays(dir.path()).await;
+}
+
+#[tokio::test]
+async fn all_that_is_wrong_with_the_hosts_is_named_before_any_run() {
+    let dir = tempfile::tempdir().unwrap();
+    let out = path_in(dir.path(), "out");
+    let text = "launcher = ['sh', '-c', 'echo no way to $0 >&2', '{host}']\nhost = [{name = 'a'}, {name = 'b'}]";
+    let ended = start("bench", &file(dir.path(), "hosts.toml", text), &out)
+        .ended()
+        .await;
+    ended
+        .exits_with(1)
+        .says(&["a: no login: no way to a", "b: no login: no way to b"]);
+    let list = file(dir.path(), "list", "\u{feff}a # the first\r\n\r\n-b\r\n");
+    let ended = run(&["bench", "--hosts", &list]).await;
+    ended
+        .exits_with(2)
+        .says(&["list:3", "is no name of a host"]);
+    for name in ["--hosts=-oProxyCommand=true", "--hosts=a;b", "--hosts=a,,b"] {
+        run(&["bench", name])
+            .await
+            .exits_with(2)
+            .says(&["is no name of a host"]);
+    }
+}
