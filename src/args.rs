@@ -251,7 +251,7 @@ pub(crate) fn transport() -> impl TypedValueParser<Value = Transport> {
     let names = PossibleValuesParser::new([
         PossibleValue::new("http").help("Each client has a connection of its own"),
         PossibleValue::new("websocket")
-            .help("The clients of a thread share one socket to each replica"),
+            .help("Up to 1,024 clients share one socket to each replica"),
     ]);
     names.try_map(|name| name.parse::<Transport>())
 }

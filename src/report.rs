@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::export::{self, FileNames};
+use telegraft_analysis::report::write_paper;
 use telegraft_analysis::write_up::{Outcome, write_up};
 use telegraft_cluster::say;
 
@@ -20,6 +21,11 @@ Examples:
 
   Write one report about all results in a directory:
     telegraft report results --out all
+
+  Measure all five questions, and make a PDF of them:
+    telegraft bench exam --out results/exam
+    telegraft report results/exam --paper paper
+    cd paper && pdflatex main && pdflatex main
 
   Read the numbers with another program:
     telegraft report results/chat --export json | jq .tables.latency.rows
@@ -70,6 +76,12 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FORMAT", help_heading = INSTEAD)]
     #[arg(conflicts_with_all = ["write_up", "ReportArgs"])]
     export: Option<Export>,
+    /// Write a LaTeX project with the answers to the five questions.
+    ///
+    /// `main.tex` is written once and is then yours. The next time, only the files in `generated/` change.
+    #[arg(long, value_name = "OUT", help_heading = INSTEAD)]
+    #[arg(conflicts_with_all = ["out", "export", "write_up", "ReportArgs"])]
+    paper: Option<PathBuf>,
     /// Update the tables, figures and numbers in this text.
     ///
     /// No report is written. Figures are linked from `plots/` in the directory of --out.
@@ -103,6 +115,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         (None, Some(first)) => first,
         (None, None) => return Err(Failure::usage("no result directory is given")),
     };
+    if let Some(out) = &args.paper {
+        return paper(&args, out);
+    }
     if let Some(file) = &args.write_up {
         return refresh_write_up(&args, out, file);
     }
@@ -127,6 +142,33 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     })?;
     if !args.quiet && (args.out.is_some() || args.directories.len() > 1) {
         say!("Report: {}", out.join("report.md").display());
+    }
+    Ok(Exit::Done)
+}
+
+/// Runs `--paper`.
+fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
+    let paper = write_paper(&args.directories, out)?;
+    if !paper.unanswered.is_empty() {
+        say!(
+            "warning: these results have no answer on: {}. `telegraft bench exam` measures all five questions.",
+            paper.unanswered.join(", ")
+        );
+    }
+    if !args.quiet {
+        let main = out.join("main.tex");
+        if paper.is_new {
+            say!(
+                "Paper: {}. Fill its gaps, which are marked with \\gap.",
+                main.display()
+            );
+        } else {
+            say!(
+                "The numbers are refreshed. {} stays as it is.",
+                main.display()
+            );
+        }
+        say!("In {}, run: pdflatex main && pdflatex main", out.display());
     }
     Ok(Exit::Done)
 }

@@ -94,6 +94,7 @@ fn second(second: u32, replica: u64, role: &str) -> ClusterRow {
         commit_p99_us: None,
         apply_p50_us: None,
         apply_p99_us: None,
+        ..ClusterRow::default()
     }
 }
 

@@ -19,6 +19,10 @@ pub(crate) struct Launched {
 
 impl Launched {
     pub(crate) async fn start(more: &[&str]) -> Launched {
+        Launched::start_with(more, Stdio::inherit()).await
+    }
+
+    pub(crate) async fn start_with(more: &[&str], stderr: Stdio) -> Launched {
         let slot = slot().await;
         let mut child = Command::new(BINARY)
             .args(["cluster", "--replicas", "3", "--format", "json", "--quiet"])
@@ -26,6 +30,7 @@ impl Launched {
             .args(more)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
+            .stderr(stderr)
             .process_group(0)
             .spawn()
             .expect("the program runs");

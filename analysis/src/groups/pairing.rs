@@ -34,10 +34,18 @@ pub(crate) fn difference(
     op: &Op,
     metric: Metric,
 ) -> Option<Difference> {
+    difference_in(of, to, metric, |run| metric.of(run, op))
+}
+
+/// Like [`difference`], for another `value` of the runs that is judged like `metric`.
+pub(crate) fn difference_in(
+    of: &Group<'_>,
+    to: &Group<'_>,
+    metric: Metric,
+    value: impl Fn(&Run) -> Option<TrialValue>,
+) -> Option<Difference> {
     let pairs = pairs(of, to);
-    let values = |runs: &[&Run]| -> Vec<Option<TrialValue>> {
-        runs.iter().map(|run| metric.of(run, op)).collect()
-    };
+    let values = |runs: &[&Run]| -> Vec<_> { runs.iter().map(|run| value(run)).collect() };
     let (of, to) = (values(&pairs.of), values(&pairs.to));
     Difference::between(&of, &to, pairs.is_paired, metric, NOISE)
 }

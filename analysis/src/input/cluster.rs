@@ -11,6 +11,50 @@ pub(crate) struct Cluster {
     pub(crate) replicas: BTreeMap<u64, ReplicaTotals>,
     /// How often the leader or its term changed between two seconds with a known leader.
     pub(crate) leader_changes: u64,
+    /// What the consensus actor of the leader met.
+    pub(crate) actor: Actor,
+}
+
+/// The leader's seconds together. Older results have none of these values.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Actor {
+    /// The highest p99 of a second.
+    pub(crate) depth: Option<f64>,
+    pub(crate) batch: Option<Rate>,
+    pub(crate) refusals: Option<Rate>,
+    /// The highest p99 of a second.
+    pub(crate) heartbeat_ms: Option<f64>,
+}
+
+impl Actor {
+    #[allow(clippy::cast_precision_loss, reason = "depths and times are small")]
+    fn of(row: &ClusterRow) -> [Option<f64>; 4] {
+        [
+            row.mailbox_depth_p99.map(|depth| depth as f64),
+            row.batch_mean,
+            row.refusals_per_s,
+            row.heartbeat_p99_us.map(|us| us as f64 / 1e3),
+        ]
+    }
+
+    fn add(&mut self, [depth, batch, refusals, heartbeat_ms]: [Option<f64>; 4]) {
+        self.depth = self.depth.into_iter().chain(depth).reduce(f64::max);
+        add(&mut self.batch, batch);
+        add(&mut self.refusals, refusals);
+        self.heartbeat_ms = self
+            .heartbeat_ms
+            .into_iter()
+            .chain(heartbeat_ms)
+            .reduce(f64::max);
+    }
+}
+
+fn add(rate: &mut Option<Rate>, more: Option<f64>) {
+    if let Some(more) = more {
+        let rate = rate.get_or_insert_default();
+        rate.sum += more;
+        rate.seconds += 1;
+    }
 }
 
 /// Sums over all seconds of one replica.
@@ -95,6 +139,7 @@ struct SampleColumns {
     replica: u64,
     log_bytes: Option<f64>,
     fdatasyncs: Option<f64>,
+    actor: [Option<f64>; 4],
     seen: ReplicaSecond,
 }
 
@@ -119,6 +164,7 @@ impl RunRows {
             replica: row.replica,
             log_bytes: row.log_bytes_per_s,
             fdatasyncs: row.fdatasyncs_per_s,
+            actor: Actor::of(row),
             seen: ReplicaSecond {
                 second: row.second,
                 role: row.role.known(),
@@ -164,6 +210,7 @@ impl RunRows {
                 let known = (leader.replica, leader.seen.term);
                 cluster.leader_changes += u64::from(last_leader.is_some_and(|last| last != known));
                 last_leader = Some(known);
+                cluster.actor.add(leader.actor);
             }
             let committed = leader.and_then(|leader| leader.seen.commit_index);
             for row in second {
@@ -207,13 +254,6 @@ impl ReplicaTotals {
         self.seconds += u64::from(row.seen.role != Some(ReplicaRole::Unreachable));
         self.leader_seconds += u64::from(row.seen.leads());
         // Each row covers one second, so its rate is also the number in that second.
-        let add = |rate: &mut Option<Rate>, more: Option<f64>| {
-            if let Some(more) = more {
-                let rate = rate.get_or_insert_default();
-                rate.sum += more;
-                rate.seconds += 1;
-            }
-        };
         add(&mut self.log_bytes, row.log_bytes);
         add(&mut self.fdatasyncs, row.fdatasyncs);
     }

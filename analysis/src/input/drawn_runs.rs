@@ -73,6 +73,7 @@ fn runs_with_faults(runs: &[&Run]) -> Vec<Vec<usize>> {
         });
         faults[place].push(at);
     }
+    faults.sort_by_key(|shares| !runs[shares[0]].is_stress());
     faults
 }
 

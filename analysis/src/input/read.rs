@@ -241,7 +241,9 @@ impl Directory {
             if super::system::has_only_local_reads(&row) {
                 row.consistency = ReadConsistency::Local.into();
             }
-            if !suites.contains(&row.suite) && suites.len() < MAX_PROBLEMS {
+            // Any suite may end with a stress run.
+            let is_new = !row.is_stress() && !suites.contains(&row.suite);
+            if is_new && suites.len() < MAX_PROBLEMS {
                 if let Some(first) = suites.first() {
                     skipped.add(line, || {
                         format!(

@@ -69,6 +69,14 @@ impl Canvas {
         self.styled(at, text, side, Role::Ink, FontStyle::Normal);
     }
 
+    /// Draws text around `at` on a coloured area, which stays visible behind it.
+    pub(super) fn text_on_area(&self, at: (f64, f64), text: &str) {
+        self.text(at, text, Anchor::Middle);
+        if let Some(Element::Text(label)) = self.elements.borrow_mut().last_mut() {
+            label.has_rim = false;
+        }
+    }
+
     /// Draws lines of text below each other. The first begins at `(x, y)`.
     pub(super) fn lines(&self, (x, y): (f64, f64), lines: &[String], font: FontStyle) {
         for (nth, text) in lines.iter().enumerate() {
@@ -94,6 +102,7 @@ impl Canvas {
             side,
             size: SIZE,
             bold: font == FontStyle::Bold,
+            has_rim: true,
             paint: role.into(),
         }));
     }

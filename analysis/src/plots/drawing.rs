@@ -51,5 +51,7 @@ pub(super) struct Label {
     /// The font size, in pixels of the plot.
     pub(super) size: f64,
     pub(super) bold: bool,
+    /// Whether paper behind the text separates it from lines.
+    pub(super) has_rim: bool,
     pub(super) paint: Paint,
 }

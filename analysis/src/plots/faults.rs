@@ -1,4 +1,4 @@
-//! Plots the throughput of a run over time, with bands for its faults below.
+//! Plots a stress run over time: lanes for its replicas and its faults, above the throughput.
 
 use super::stack::{SECONDS, Stack};
 use crate::number::plain;
@@ -6,7 +6,8 @@ use crate::number::plain;
 use super::canvas::line;
 use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
-use super::panel::{Frame, Panel, Runs, values};
+use super::panel::{Frame, HEAD, Panel, Runs, values};
+use super::replica_lanes::{self, Replica};
 use super::scale::Scale;
 use super::style::{Marker, Paint, Role, looks};
 use super::text::{SIZE, fit, float, list, sane, three_digits, width};
@@ -31,7 +32,9 @@ pub(crate) struct Faults {
     pub(crate) heading: Heading,
     /// One series per operation. Only the first ten are drawn.
     pub(crate) series: Vec<Series>,
-    /// One lane per kind of fault.
+    /// One lane per replica. Only the first ten are drawn.
+    pub(crate) replicas: Vec<Replica>,
+    /// One lane per kind of fault that is in no lane of a replica.
     pub(crate) lanes: Vec<Lane>,
     /// When leader changes were observed, in seconds.
     pub(crate) leaders_s: Vec<f64>,
@@ -62,6 +65,7 @@ pub(crate) struct Lane {
 /// Draws the plot.
 pub(crate) fn draw(input: &Faults) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
+    let replicas = &input.replicas[..input.replicas.len().min(MOST_SERIES)];
     let lanes: Vec<(&Lane, Vec<(f64, f64)>)> = input
         .lanes
         .iter()
@@ -86,7 +90,8 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         .collect();
     let ops = Scale::linear(values(&lines), 4);
 
-    let mut labels: Vec<String> = lanes.iter().map(|(lane, _)| lane.label.clone()).collect();
+    let mut labels: Vec<String> = replicas.iter().map(|it| it.label.clone()).collect();
+    labels.extend(lanes.iter().map(|(lane, _)| lane.label.clone()));
     if !leaders.is_empty() {
         labels.push("new leader".to_owned());
     }
@@ -99,28 +104,53 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         .fold(0.0, f64::max);
 
     let looks = looks(shown.iter().map(|series| series.colour));
-    let mut entries = of_series(input.series.iter().map(|series| &*series.label), &looks);
+    let mut entries = replica_lanes::legend(replicas);
+    if input.series.len() > 1 {
+        entries.extend(of_series(
+            input.series.iter().map(|series| &*series.label),
+            &looks,
+        ));
+    }
     let band = Paint::from(Role::Ink);
-    if lanes.iter().any(|(_, bands)| !bands.is_empty()) {
+    if lanes.iter().any(|(_, bands)| !bands.is_empty())
+        || replicas.iter().any(|it| !it.faults.is_empty())
+    {
         entries.push((
             Symbol::Area {
                 fill: band.faint(0.3),
                 outline: band,
             },
-            "a fault goes on".to_owned(),
+            "fault".to_owned(),
         ));
     }
     let mut sides = Frame::beside(&[&ops], 0.0, 0.0);
     sides.left = sides.left.max(widest + 12.0);
-    let heights = [200.0, 0.0, float(labels.len().max(1)) * LANE];
+    let of_replicas = float(replicas.len()) * replica_lanes::HEIGHT;
+    let of_others = float(labels.len() - replicas.len()) * LANE;
+    let heights = [(of_replicas + of_others).max(LANE), HEAD, 130.0];
     let stack = Stack::new(&Legend::new(entries), sides, heights, end, &[]);
-    let [upper, lower] = stack.panels([ops, Scale::linear(std::iter::empty(), 1)]);
-    upper.axes(None, "throughput (successful operations/s)");
-    if !upper.lines(&lines, &looks) {
-        upper.empty();
+    let [upper, lower] = stack.panels([Scale::linear(std::iter::empty(), 1), ops]);
+    upper.x_axis(None);
+    let most_lag = replica_lanes::most_lag(replicas);
+    for (nth, replica) in replicas.iter().enumerate() {
+        let top = upper.frame.top + float(nth) * replica_lanes::HEIGHT;
+        name(
+            &upper,
+            top + replica_lanes::HEIGHT / 2.0 - 4.0,
+            labels.get(nth),
+        );
+        replica_lanes::draw(&upper, top, replica, most_lag);
     }
-    lower.x_axis(Some(SECONDS));
-    draw_lanes(&lower, &lanes, &leaders, &labels);
+    let below = upper.frame.top + of_replicas;
+    draw_lanes(&upper, below, &lanes, &leaders, &labels[replicas.len()..]);
+    let what = match shown {
+        [only] => format!("successful {}s per second", only.label),
+        _ => "successful operations per second".to_owned(),
+    };
+    lower.axes(Some(SECONDS), &what);
+    if !lower.lines(&lines, &looks) {
+        lower.empty();
+    }
 
     let caption = caption(input, length);
     let alt = alt(shown, &lanes, leaders.len());
@@ -154,12 +184,13 @@ fn caption(input: &Faults, length: f64) -> Vec<String> {
 /// Draws a lane for each kind of fault, and one for leader changes if there are any.
 fn draw_lanes(
     panel: &Panel,
+    top: f64,
     lanes: &[(&Lane, Vec<(f64, f64)>)],
     leaders_s: &[f64],
     labels: &[String],
 ) {
     let band = Paint::from(Role::Ink);
-    let mut y = panel.frame.top + LANE / 2.0;
+    let mut y = top + LANE / 2.0;
     let mut labels = labels.iter();
     for (_, bands) in lanes {
         name(panel, y, labels.next());

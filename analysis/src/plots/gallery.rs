@@ -389,6 +389,25 @@ pub(super) fn faults_input() -> Faults {
             lane("duplicate", &[(33.0, 38.5), (34.0, 41.0)]),
             lane("disk-full", &[(45.0, 52.0)]),
         ],
+        replicas: (1..=2_u8)
+            .map(|id| super::replica_lanes::Replica {
+                label: format!("replica {id}"),
+                seconds: (0..60_u8)
+                    .filter(|second| id == 2 || !(4..8).contains(second))
+                    .map(|second| super::replica_lanes::Second {
+                        begins_s: f64::from(second),
+                        leads: (id == 1) == (second < 4),
+                        term: if second < 4 { 1 } else { 2 },
+                        lag: f64::from(if id == 1 && second == 8 { 900 } else { 2 }),
+                    })
+                    .collect(),
+                faults: if id == 1 {
+                    vec![(4.0, 7.5, 'K')]
+                } else {
+                    Vec::new()
+                },
+            })
+            .collect(),
         leaders_s: vec![5.2, 12.1, 23.4],
         end_s: 60.0,
     }

@@ -31,6 +31,7 @@ pub(crate) mod floor;
 pub(crate) mod lag;
 pub(crate) mod offered;
 pub(crate) mod percentiles;
+pub(crate) mod replica_lanes;
 pub(crate) mod stages;
 pub(crate) mod sweep;
 pub(crate) mod timeline;

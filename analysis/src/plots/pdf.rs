@@ -212,17 +212,18 @@ impl Page {
         };
         let baseline = self.height - text.baseline;
 
-        // The paper behind the text separates it from lines.
-        let [red, green, blue] = rgb(Role::Paper.into());
-        self.content
-            .set_fill_rgb(red, green, blue)
-            .rect(
-                short(left - 1.5),
-                short(baseline - 0.22 * text.size),
-                short(wide + 3.0),
-                short(0.96 * text.size),
-            )
-            .fill_nonzero();
+        if text.has_rim {
+            let [red, green, blue] = rgb(Role::Paper.into());
+            self.content
+                .set_fill_rgb(red, green, blue)
+                .rect(
+                    short(left - 1.5),
+                    short(baseline - 0.22 * text.size),
+                    short(wide + 3.0),
+                    short(0.96 * text.size),
+                )
+                .fill_nonzero();
+        }
         let [red, green, blue] = rgb(text.paint);
         self.content
             .set_fill_rgb(red, green, blue)

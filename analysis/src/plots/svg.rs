@@ -129,9 +129,10 @@ fn written(text: &Label) -> String {
     } else {
         ""
     };
+    let rim = if text.has_rim { " rim" } else { "" };
     // Some viewers do not support `dominant-baseline`, so `y` is the baseline.
     format!(
-        r#"<text x="{}" y="{}" class="f-{} rim" fill="{}" font-size="{}" text-anchor="{anchor}"{weight}>{}</text>"#,
+        r#"<text x="{}" y="{}" class="f-{}{rim}" fill="{}" font-size="{}" text-anchor="{anchor}"{weight}>{}</text>"#,
         px(text.x),
         number(text.baseline),
         text.paint.role.class(),

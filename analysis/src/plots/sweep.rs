@@ -23,6 +23,10 @@ const OUTLYING: f64 = 1.5;
 /// Lines get a logarithmic axis if their values differ by more than this factor.
 const LOGARITHMIC: f64 = 40.0;
 
+/// A sentence of the caption, if a point has no interval.
+pub(crate) const NO_WHISKER: &str =
+    "Where there is no whisker, there were too few trials for an interval.";
+
 /// The input.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sweep {
@@ -254,10 +258,7 @@ fn caption(input: &Sweep) -> Vec<String> {
             any(&leaves),
             "A whisker without an end goes on beyond the axis.",
         ),
-        (
-            with(false),
-            "Where there is no whisker, there were too few trials for an interval.",
-        ),
+        (with(false), NO_WHISKER),
         (
             any(&|_, y| !y.manner().is_empty()),
             "Axes that do not begin at 0 are logarithmic.",

@@ -5,8 +5,8 @@ use super::conditions::conditions;
 use super::context::Context;
 use super::document::{Block, Document, Figure, Section};
 use super::results::{
-    consistency, delivery, efficiency, failover, find_max, floor, growth, latency, replicas,
-    settings, slos, speed, stages, stress, systems,
+    actors, consistency, delivery, efficiency, failover, find_max, floor, growth, latency,
+    replicas, settings, slos, speed, stages, stress, systems,
 };
 use super::setting::Setting;
 use super::summary::{Question, Summary};
@@ -39,6 +39,7 @@ pub(super) fn findings(context: &Context<'_>, summary: &Summary) -> Vec<Text> {
     found.extend(floor::answer(context).map(Text::plain));
     found.extend(settings::findings(context));
     found.extend(failover::findings(context));
+    found.extend(actors::answer(context).map(Text::plain));
     found
 }
 
@@ -52,7 +53,15 @@ fn title(data: &Data) -> String {
     };
     let mut title = "Telegraft".to_owned();
     let mut suites: Vec<&str> = Vec::new();
-    for run in &data.runs {
+    // A suite may end with a stress run.
+    let is_named = |run: &&Run| {
+        !run.is_stress()
+            || data
+                .runs
+                .iter()
+                .all(|it| it.source != run.source || it.is_stress())
+    };
+    for run in data.runs.iter().filter(is_named) {
         if !suites.contains(&run.any().suite.as_str()) {
             suites.push(&run.any().suite);
         }
@@ -112,7 +121,7 @@ const METHOD: [&str; 3] = [
     "Two configurations are compared in pairs: trials with the same number ran close together, so a slow moment of \
      the machine cancels out of their ratio. Configurations from different directories have no pairs, and get \
      Welch's interval. *Perhaps* marks a difference that may be chance: the test allows for three metrics \
-     (throughput, p50, p99), so it asks for a little more than an interval without \"no difference\". A trial is \
+     (throughput, p50, p99), so it asks for a little more than an interval without “no difference”. A trial is \
      *disturbed* if the host of a virtual machine took more than a tenth of the processors' time. It is left out, in \
      ratios with its partner, as long as half of the trials and at least three remain.",
 ];
@@ -245,6 +254,11 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
     failover.figures(failover::figure(context).into_iter().collect());
     failover.table(failover::table(context));
 
+    let mut actors = Section::new("actors", "How does the actor model serve Raft?");
+    actors.answer(actors::answer(context).as_deref());
+    actors.figures(actors::figure(context).into_iter().collect());
+    actors.table(actors::table(context));
+
     let mut growth = Section::new("growth", "What does a large log cost?");
     growth.answer(growth::answer(context).as_deref());
     growth.list(growth::findings(context));
@@ -265,6 +279,7 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
         replicas,
         settings,
         failover,
+        actors,
         growth,
         systems,
         original,

@@ -104,6 +104,12 @@ impl<'a> Context<'a> {
         workloads.find(|workload| workload.name == group.any().workload)
     }
 
+    /// Whether a group's workload is meant to be too much for the replicas.
+    pub(crate) fn is_overload(&self, group: &Group<'_>) -> bool {
+        self.workload(group)
+            .is_some_and(|workload| workload.overload)
+    }
+
     /// Returns an empty table with the conditions of the groups' valid runs, or of all their runs if
     /// none is valid.
     pub(crate) fn table(
@@ -168,7 +174,13 @@ impl<'a> Context<'a> {
     pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
         let mut workloads: Vec<&str> = Vec::new();
         let mut found: Vec<&Group<'_>> = Vec::new();
-        let compared = |group: &&Group<'_>| !group.is_baseline() && !group.is_stress();
+        let has_others = self
+            .groups
+            .iter()
+            .any(|it| !it.is_stress() && !self.is_overload(it));
+        let compared = |group: &&Group<'_>| {
+            !(group.is_baseline() || group.is_stress() || has_others && self.is_overload(group))
+        };
         for group in self.groups.iter().filter(compared) {
             let workload = group.any().workload.as_str();
             if workloads.contains(&workload) {

@@ -148,10 +148,7 @@ fn take_common(table: &mut Table) -> Vec<String> {
                 continue;
             }
         }
-        table.columns.remove(at);
-        for row in &mut table.rows {
-            row.remove(at);
-        }
+        table.remove_column(at);
     }
     common
 }

@@ -109,7 +109,10 @@ fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, 
     files
 }
 
-fn failed<'a>(action: &'static str, path: &'a Path) -> impl Fn(io::Error) -> ResultsError + 'a {
+pub(super) fn failed<'a>(
+    action: &'static str,
+    path: &'a Path,
+) -> impl Fn(io::Error) -> ResultsError + 'a {
     move |source| ResultsError::Io {
         action,
         path: path.to_owned(),

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `escape.rs` | text and attributes |
 //! | `table.rs` | tables |
-//! | `style.css`, `script.js` | embedded in the page |
+//! | `colours.css`, `style.css`, `script.js` | embedded in the page |
 
 mod escape;
 mod table;
@@ -21,6 +21,8 @@ use super::own_files::PAGE_MARK;
 use super::text::Text;
 use escape::{attribute, content, lines, mark, text};
 
+/// The colours of reports, as variables of a style sheet.
+pub const COLOURS: &str = include_str!("html/colours.css");
 const STYLE: &str = include_str!("html/style.css");
 const SCRIPT: &str = include_str!("html/script.js");
 
@@ -54,7 +56,7 @@ pub(crate) fn html(document: &Document) -> String {
          <meta http-equiv=\"Content-Security-Policy\" content=\"{}\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta name=\"color-scheme\" content=\"light dark\">\n\
-         {PAGE_MARK}\n<title>{}</title>\n<style>\n{STYLE}</style>\n</head>\n",
+         {PAGE_MARK}\n<title>{}</title>\n<style>\n{COLOURS}{STYLE}</style>\n</head>\n",
         attribute(&policy()),
         attribute(&document.title),
     );

@@ -11,6 +11,7 @@
 //! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
+//! | `paper/` | a LaTeX project with a part of the report |
 
 mod audit;
 mod cells;
@@ -33,6 +34,7 @@ mod not_counted;
 mod original;
 mod over_time;
 mod own_files;
+mod paper;
 mod phrases;
 mod reproduce;
 mod results;
@@ -57,6 +59,10 @@ use document::Document;
 use earlier::Contents;
 
 pub use audit::Audit;
+#[doc(hidden)]
+pub use html::COLOURS;
+#[doc(hidden)]
+pub use paper::{Paper, write_paper};
 pub use summary::{Answer, Question, Row, Summary};
 
 /// A report.
@@ -101,6 +107,8 @@ pub struct Draft {
     document: Document,
     report: Report,
     summary: Summary,
+    /// The content of `values.tex`.
+    values: String,
     contents: Contents,
     data: Data,
 }
@@ -120,6 +128,7 @@ pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
     };
     Ok(Draft {
         contents: Contents::of(&data),
+        values: values::values(&context, &summary, &document),
         summary,
         document,
         report,
@@ -156,8 +165,7 @@ impl Draft {
     /// the way, or if the existing report has runs that can no longer be read.
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
         self.contents.may_replace(out)?;
-        let values = values::values(&self.summary);
-        files::write(&self.document, &self.report.markdown, &values, out)
+        files::write(&self.document, &self.report.markdown, &self.values, out)
     }
 }
 

@@ -22,7 +22,7 @@ const HEAD_BYTES: u64 = 16 << 10;
 /// Sections that each `report.md` had before the mark was introduced.
 const OLDER_SECTIONS: [&str; 2] = ["\n## In short\n", "\n## Findings\n"];
 
-fn head(path: &Path) -> Option<String> {
+pub(super) fn head(path: &Path) -> Option<String> {
     let mut head = Vec::new();
     // Reading a pipe could block forever.
     let file = path.is_file().then(|| File::open(path).ok())??;

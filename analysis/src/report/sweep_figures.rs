@@ -226,7 +226,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
     }
 }
 
-fn throughput(group: &Group<'_>) -> Point {
+pub(super) fn throughput(group: &Group<'_>) -> Point {
     let trials = group.ok_per_s_by_trial(whole(group));
     Point {
         value: value(stats::typical(&trials)),

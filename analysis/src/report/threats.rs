@@ -17,6 +17,9 @@ use crate::stats::MIN_TRIALS;
 use telegraft_loadgen::jobs::stress::FaultKind;
 use telegraft_loadgen::results::{LogStorage, Promise};
 
+/// Refers to the section that lists the runs which do not count.
+pub(super) const SEE_RUNS: &str = " (see “Which runs count”)";
+
 /// The duration from which on the load generator checks whether a run was steady.
 pub(super) const STEADY_FROM_S: f64 = 20.0;
 
@@ -65,7 +68,7 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     let invalid = runs.iter().filter(|run| !run.valid()).count();
     if lost_many(context) {
         found.push(warning(format!(
-            "{invalid} of {total} runs {} not count (see “Which runs count”).",
+            "{invalid} of {total} runs {} not count{SEE_RUNS}.",
             if invalid == 1 { "does" } else { "do" },
         )));
     }
@@ -251,8 +254,9 @@ fn audit(context: &Context<'_>) -> Text {
         "The audit compares {compares}. During the load, clients check that reads contain what \
          was acknowledged before they began, except for local reads, which may be stale. The order of all \
          operations in time is not checked, and a run without faults says nothing about faults. For both, \
-         use `telegraft stress`."
+         use "
     ))
+    .then(Text::parse("`telegraft stress`."))
 }
 
 /// Whether all runs are stress runs.
@@ -287,7 +291,7 @@ fn stress(context: &Context<'_>) -> Vec<Text> {
         Text::plain(
             "Stress runs: what a killed process had written stays in the kernel's page cache, so a missing \
              fdatasync does not show. The faults do not include power loss, torn and corrupt writes, failing \
-             disks, jumping clocks, and changes of membership.",
+             disks, and jumping clocks.",
         ),
         Text::plain(
             "Stress runs: faults and the clients' choices follow from the seed, but their exact timing does not. \
@@ -303,7 +307,7 @@ fn stress(context: &Context<'_>) -> Vec<Text> {
     if !absent.is_empty() && verdicts().next().is_some() {
         let absent: Vec<String> = absent.into_iter().map(str::to_owned).collect();
         found.push(Text::plain(format!(
-            "Stress runs: these kinds of faults had no effect in any run, so nothing is known about them: {}.",
+            "Stress runs: these kinds of faults were in no run, or had no effect: {}.",
             absent.join(", ")
         )));
     }

@@ -1,4 +1,4 @@
-//! Writes the numbers of a summary as LaTeX macros, so that papers need not repeat them by hand.
+//! Writes the main numbers of a report as LaTeX macros, so that papers need not repeat them by hand.
 //!
 //! The name of a macro says which number it is: `\ThreeReplicasWriteHeavyThroughput`. TeX allows
 //! only letters in names.
@@ -9,45 +9,115 @@ use std::fmt::Write as _;
 use telegraft_loadgen::suite::System;
 
 use super::cells::{estimate, latency};
+use super::context::Context;
+use super::document::Document;
+use super::results::stress;
 use super::summary::{Row, Summary, percent};
-use super::table::Cell;
+use super::table::{Cell, MARK, Table};
 use super::text::one_line;
 
 const HEAD: &str = "\
 % Needs \\usepackage{siunitx} (siunitx 3).
-% The numbers of the summary. Write {} after a name if a space follows: \\Name{} operations.
+% The main numbers. Write {} after a name if a space follows: \\Name{} operations.
 % Throughput: operations per second. Interval: the 95 % interval of the throughput.
 % Share: the throughput in percent of the ceiling. PFifty, PNinetyNine: response times in ms.
 ";
 
-/// Returns the content of `values.tex`; empty if the summary has no rows.
-pub(super) fn values(summary: &Summary) -> String {
-    if summary.rows.is_empty() {
-        return String::new();
+/// The tables whose numbers get macros: the keys of the columns, with the ends of the macros' names.
+const FROM_TABLES: [(&str, &[(&str, &str)]); 4] = [
+    ("replicas", RATIOS),
+    ("settings", RATIOS),
+    ("floor", &[("floor_ms", "Floor"), ("p50_ms", "SendPFifty")]),
+    ("failover", &[("failover_ms", "Outage")]),
+];
+
+const RATIOS: &[(&str, &str)] = &[
+    ("ops_per_s_ratio", "ThroughputRatio"),
+    ("ops_per_s_ratio_95", "ThroughputRatioInterval"),
+    ("p99_ratio", "PNinetyNineRatio"),
+];
+
+/// Returns the content of `values.tex`; empty if there are no numbers.
+pub(super) fn values(context: &Context<'_>, summary: &Summary, document: &Document) -> String {
+    let mut text = of_summary(summary);
+    for (name, columns) in FROM_TABLES {
+        for table in document.tables().into_iter().filter(|it| it.name == name) {
+            define(&mut text, table.title(), of_table(table, columns));
+        }
     }
-    let mut text = HEAD.to_owned();
+    let stress = stress::values(context).into_iter();
+    let stress = stress.map(|(name, cell)| (format!("Stress{name}"), cell));
+    define(
+        &mut text,
+        "All stress runs together; times in ms",
+        stress.collect(),
+    );
+    if text.is_empty() {
+        text
+    } else {
+        HEAD.to_owned() + &text
+    }
+}
+
+/// Appends macros below a comment. LaTeX reports the use of an unknown number as an undefined macro.
+fn define(text: &mut String, comment: &str, macros: Vec<(String, Cell)>) {
+    if !macros.is_empty() {
+        let _ = writeln!(text, "\n% {}", one_line(comment));
+    }
+    for (name, cell) in macros {
+        let command = format!("\\newcommand{{\\{name}}}");
+        if cell != Cell::Unknown && !text.contains(&command) {
+            let _ = writeln!(text, "{command}{{{}}}", cell.latex());
+        }
+    }
+}
+
+/// Returns the macros for some columns of a table. Of a configuration with several operations, the last row counts, which
+/// has all of them.
+fn of_table(table: &Table, columns: &[(&str, &str)]) -> Vec<(String, Cell)> {
+    let mut rows: Vec<(String, &Vec<Cell>)> = Vec::new();
+    for row in &table.rows {
+        let text = |key| {
+            table
+                .position(key)
+                .map_or(String::new(), |at| row[at].shown())
+        };
+        // For example `telegraft ×3, added round trip 5 ms`.
+        let system = text("system");
+        let (system, rest) = system.split_once(" ×").unwrap_or((&system, ""));
+        let (replicas, label) = rest.split_once(", ").unwrap_or((rest, ""));
+        let system = system.trim_start_matches(MARK).trim_start();
+        let name = cluster_name(system, replicas.parse().unwrap_or(0))
+            + &letters(
+                &format!("{} {label} {}", text("workload"), text("change")).replace(',', ""),
+            );
+        rows.retain(|(known, _)| *known != name);
+        rows.push((name, row));
+    }
+    let macros = rows.iter().flat_map(|(name, row)| {
+        columns.iter().filter_map(move |(key, end)| {
+            Some((format!("{name}{end}"), row[table.position(key)?].clone()))
+        })
+    });
+    macros.collect()
+}
+
+fn of_summary(summary: &Summary) -> String {
+    let mut text = String::new();
     let rows = named_rows(&summary.rows);
     for (row, name) in rows.iter().zip(names(&rows)) {
-        let _ = writeln!(text, "\n% {}", one_line(&configuration(row)));
         let [throughput, interval] = estimate(row.ops_per_s);
         let share = row.of_ceiling.map(percent);
         let share = share.map_or(Cell::Unknown, Cell::Number);
-        for (quantity, cell) in [
+        let macros = [
             ("Throughput", throughput),
             ("Interval", interval),
             ("Share", share),
             ("PFifty", latency(row.p50)),
             ("PNinetyNine", latency(row.p99)),
-        ] {
-            // LaTeX reports the use of an unknown number as an undefined macro.
-            if cell != Cell::Unknown {
-                let _ = writeln!(
-                    text,
-                    "\\newcommand{{\\{name}{quantity}}}{{{}}}",
-                    cell.latex()
-                );
-            }
-        }
+        ];
+        let macros = macros.map(|(quantity, cell)| (format!("{name}{quantity}"), cell));
+        define(&mut text, &configuration(row), macros.into());
     }
     text
 }
@@ -90,16 +160,21 @@ fn names(rows: &[Row]) -> Vec<String> {
     names
 }
 
-fn name(row: &Row) -> String {
+/// For example `ThreeReplicas` or `EtcdOneReplica`.
+fn cluster_name(system: &str, replicas: usize) -> String {
     let mut name = String::new();
-    if row.system != System::default().to_string() {
-        name += &letters(&row.system);
+    if system != System::default().to_string() {
+        name += &letters(system);
     }
-    name += &match row.replicas {
+    name + &match replicas {
         0 => String::new(),
         1 => "OneReplica".to_owned(),
         n => number(&n.to_string()) + "Replicas",
-    };
+    }
+}
+
+fn name(row: &Row) -> String {
+    let name = cluster_name(&row.system, row.replicas);
     let settings = configuration(row).split_off(row.workload.len());
     // The comma between thousands does not end a number.
     name + &letters(&row.workload) + &letters(&settings.replace(',', ""))
@@ -264,10 +339,9 @@ mod tests {
             answers: Vec::new(),
             notes: Vec::new(),
         };
-        let text = values(&summary);
-        let after_head = text.strip_prefix(HEAD).expect("it begins so");
+        let text = of_summary(&summary);
         assert_eq!(
-            after_head,
+            text,
             "\n% write-heavy \\end{document}\n\
              \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentThroughput}{\\num{18800}}\n\
              \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentInterval}\

@@ -215,6 +215,7 @@ fn cluster(seconds: u32) -> Vec<ClusterRow> {
             commit_p99_us: timed(902),
             apply_p50_us: timed(9),
             apply_p99_us: timed(44),
+            ..ClusterRow::default()
         }
     };
     let of_second = |second| (1..=REPLICAS).map(move |replica| of(second, replica));

@@ -183,6 +183,19 @@ impl ReplicaClient {
         answer.map(drop)
     }
 
+    /// Sends any request, and returns the body of its answer.
+    #[doc(hidden)]
+    pub async fn send(
+        &self,
+        method: Method,
+        url: &str,
+        path: &str,
+        json: Option<Vec<u8>>,
+    ) -> Result<Bytes, AskError> {
+        let (_, body) = self.ask(method, url, path, json).await?;
+        Ok(body)
+    }
+
     async fn get_json<T: DeserializeOwned>(&self, url: &str, path: &str) -> Result<T, AskError> {
         let body = self.get(url, path).await?;
         serde_json::from_slice(&body).map_err(|error| AskError::unreadable(path, error))

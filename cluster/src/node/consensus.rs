@@ -2,6 +2,7 @@
 
 mod health;
 mod members;
+mod meter;
 mod upkeep;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -100,6 +101,7 @@ pub(crate) struct Consensus {
     asked_change: Option<AskedChange>,
     /// Changes of members that are not complete.
     changes: Vec<OpenChange>,
+    heartbeats: meter::Heartbeats,
 }
 
 impl Consensus {
@@ -119,6 +121,7 @@ impl Consensus {
             followed: (0, false, None),
             asked_change: None,
             changes: Vec::new(),
+            heartbeats: meter::Heartbeats::default(),
             context,
             core,
             mailbox,
@@ -174,6 +177,7 @@ impl Consensus {
     fn handle(&mut self, inputs: &mut Vec<Input>) {
         let mut timed = !self.mailbox.prioritised;
         let taken = inputs.len();
+        self.measure_wake_up(taken);
         for input in inputs.drain(..) {
             if !timed && matches!(input, Input::Client(_)) {
                 self.handle_timeouts();
@@ -217,6 +221,7 @@ impl Consensus {
                     observer.received(now, from, &message);
                 }
                 self.channels.peers.heard_from(from);
+                self.measure_received(&message, now);
                 self.core.step(now, from, message);
             }
             Input::Unreachable(peer) => self.core.peer_unreachable(now, peer),
@@ -358,6 +363,7 @@ impl Consensus {
             ) {
                 self.context.metrics.elections.inc();
             }
+            self.measure_sent(&envelope.message, now);
             let dropped = !self
                 .channels
                 .peers

@@ -146,6 +146,11 @@ pub(crate) fn mailbox(kind: Kind) -> (Lanes, Mailbox) {
 }
 
 impl Mailbox {
+    /// The number of messages that wait.
+    pub(crate) fn len(&self) -> usize {
+        self.lanes.iter().map(|(lane, _)| lane.len()).sum()
+    }
+
     /// Waits for messages, and takes those of each lane, the most urgent lane first. Dropping the
     /// future loses no message.
     pub(crate) async fn receive(&mut self, inputs: &mut Vec<Input>) {

@@ -13,15 +13,25 @@ use prometheus_client::registry::{Registry, Unit};
 
 use crate::log::Written;
 
-/// The buckets of all durations: from 10 µs to 21 s, each bound 1.6 times the one before. The bounds are
-/// labels that people read, so they are rounded to three digits.
+/// The buckets of most durations: from 10 µs to 21 s, each bound 1.6 times the one before.
 fn durations() -> Histogram {
-    let bounds = exponential_buckets(1e-5, 1.6, 32).map(|bound| {
+    buckets(1e-5, 1.6, 32)
+}
+
+/// The bounds are labels that people read, so they are rounded to three digits.
+fn buckets(first: f64, factor: f64, count: u16) -> Histogram {
+    let bounds = exponential_buckets(first, factor, count).map(|bound| {
         format!("{bound:.2e}")
             .parse::<f64>()
             .expect("it was written as a number")
     });
     Histogram::new(bounds)
+}
+
+/// The buckets of numbers of messages: powers of two up to 512, then steps of 512 up to more than the mailbox holds.
+fn counts() -> Histogram {
+    let steps = (2..=10).map(|step| f64::from(step * 512));
+    Histogram::new(exponential_buckets(1.0, 2.0, 10).chain(steps))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -56,6 +66,12 @@ pub(crate) struct Metrics {
     pub(crate) replication: Histogram,
     /// The time from committing an entry until it is applied.
     pub(crate) apply: Histogram,
+    /// The messages in the mailbox when the consensus actor wakes up.
+    pub(crate) mailbox_depth: Histogram,
+    /// The messages that it then takes.
+    pub(crate) batch: Histogram,
+    /// The time from sending a heartbeat until the leader has handled the first answer.
+    pub(crate) heartbeat: Histogram,
     /// The time of one write with its fdatasync.
     sync: Histogram,
     log_bytes: Counter,
@@ -92,6 +108,10 @@ impl Metrics {
             log_write: stage("log_write"),
             replication: stage("replication"),
             apply: stage("apply"),
+            mailbox_depth: counts(),
+            batch: counts(),
+            // A second has so few heartbeats that its p99 is only as exact as one bucket.
+            heartbeat: buckets(5e-4, 1.15, 60),
             sync: durations(),
             log_bytes: Counter::default(),
             log_syncs: Counter::default(),
@@ -123,6 +143,22 @@ impl Metrics {
             "One write to the log and its fdatasync",
             Unit::Seconds,
             metrics.sync.clone(),
+        );
+        registry.register(
+            "mailbox_depth",
+            "Messages in the mailbox when the consensus actor wakes up",
+            metrics.mailbox_depth.clone(),
+        );
+        registry.register(
+            "mailbox_batch",
+            "Messages that the consensus actor takes at one wake-up",
+            metrics.batch.clone(),
+        );
+        registry.register_with_unit(
+            "heartbeat",
+            "From sending a heartbeat until the leader has handled the first answer",
+            Unit::Seconds,
+            metrics.heartbeat.clone(),
         );
         registry.register_with_unit(
             "log_written",

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::{DiskLimit, Extras, LinkFault, Links, LocalOptions};
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::{Mailbox, Retention};
+use telegraft_cluster::node::{Mailbox, Retention, http_threads};
 use telegraft_cluster::testbed::conditions::Conditions;
 
 use crate::driver::System;
@@ -14,6 +14,9 @@ use crate::workload::Tls;
 
 /// How long a fresh cluster may take to start and elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The HTTP threads that take requests faster than the consensus actor handles them. With one, they wait in the sockets.
+const OVERLOAD_THREADS: usize = 4;
 
 /// The settings of a cluster. [`LocalOptions`] and [`Extras`] describe most of them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -29,6 +32,8 @@ pub(crate) struct Spec {
     pub(crate) delay: LinkFault,
     pub(crate) byte_proxies: bool,
     pub(crate) elects_early: bool,
+    /// Whether requests are meant to fill the mailbox of the consensus actor.
+    pub(crate) is_overloaded: bool,
     pub(crate) disk_bytes: Option<u64>,
     pub(crate) segment_bytes: Option<u64>,
     pub(crate) retention: Retention,
@@ -52,6 +57,9 @@ impl Spec {
             disk: self.disk_bytes.map(|bytes| DiskLimit { bytes }),
             segment_bytes: self.segment_bytes,
             retention: self.retention,
+            http_threads: self
+                .is_overloaded
+                .then(|| http_threads(self.replicas).max(OVERLOAD_THREADS)),
             ..LocalOptions::new(binary, data_dir)
         };
         self.system.driver().configure(&mut options, program);

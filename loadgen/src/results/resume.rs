@@ -23,6 +23,14 @@ const KEPT: &str = "before-resume";
 /// The directory of the histogram logs.
 const LATENCY: &str = "latency";
 
+/// The directories and the endings of the files that are named after a run.
+const OWN_FILES: [(&str, &str); 4] = [
+    (LATENCY, "hlog"),
+    (LATENCY, "total.hlog"),
+    ("history", "jsonl"),
+    ("verdict", "json"),
+];
+
 /// The content of a result directory whose suite is resumed.
 #[derive(Debug)]
 pub struct Recorded {
@@ -69,14 +77,14 @@ impl Recorded {
         &self.whole
     }
 
-    /// Removes the rows and histograms of the runs `missing`, and rewrites files to which rows
+    /// Removes the rows and files of the runs `missing`, and rewrites files to which rows
     /// could not be appended. Returns the directory with the old files, if any file changed.
     ///
     /// # Errors
     /// A file cannot be written. All rows still exist, in their files or in `before-resume`.
     pub fn make_room(&self, missing: &BTreeSet<String>) -> Result<Option<PathBuf>, ResultsError> {
-        let histograms = self.histograms(missing)?;
-        if self.changed.is_empty() && histograms.is_empty() {
+        let own_files = self.own_files(missing)?;
+        if self.changed.is_empty() && own_files.is_empty() {
             return Ok(None);
         }
         let kept = self.new_place()?;
@@ -88,28 +96,26 @@ impl Recorded {
         for (file, bytes) in &self.changed {
             self.directory.write(file, bytes)?;
         }
-        if !histograms.is_empty() {
-            let to = kept.join(LATENCY);
-            fs::create_dir(&to).map_err(ResultsError::io("make", &to))?;
-            for name in &histograms {
-                let from = self.directory.path().join(name);
-                fs::rename(&from, kept.join(name)).map_err(ResultsError::io("move", &from))?;
-            }
-            sync_directory(&to)?;
-            sync_directory(&self.directory.path().join(LATENCY))?;
+        for name in &own_files {
+            let (from, to) = (self.directory.path().join(name), kept.join(name));
+            let [old, new] = [&from, &to].map(|path| path.parent().expect("it is in a directory"));
+            fs::create_dir_all(new).map_err(ResultsError::io("make", new))?;
+            fs::rename(&from, &to).map_err(ResultsError::io("move", &from))?;
+            sync_directory(new)?;
+            sync_directory(old)?;
         }
         Ok(Some(kept))
     }
 
-    /// Returns the histogram logs of the runs `missing` that are not empty.
-    fn histograms(&self, missing: &BTreeSet<String>) -> Result<Vec<PathBuf>, ResultsError> {
+    /// Returns the files of the runs `missing` that are in the way. An empty histogram log is not.
+    fn own_files(&self, missing: &BTreeSet<String>) -> Result<Vec<PathBuf>, ResultsError> {
         let mut found = Vec::new();
         for run in missing {
-            for kind in ["", ".total"] {
-                let name = Path::new(LATENCY).join(format!("{run}{kind}.hlog"));
+            for (directory, ending) in OWN_FILES {
+                let name = Path::new(directory).join(format!("{run}.{ending}"));
                 let path = self.directory.path().join(&name);
                 match fs::symlink_metadata(&path) {
-                    Ok(there) if there.len() > 0 => found.push(name),
+                    Ok(there) if there.len() > 0 || directory != LATENCY => found.push(name),
                     Ok(_) => {}
                     Err(error) if error.kind() == ErrorKind::NotFound => {}
                     Err(error) => return Err(ResultsError::io("look at", &path)(error)),

@@ -10,6 +10,13 @@ const LABELS: [&str; 4] = ["queue", "log_write", "replication", "apply"];
 /// The index of the stage that has its own metric.
 const LOG_SYNC: usize = 4;
 
+/// The histograms of the consensus actor.
+const OF_ACTOR: [&str; 3] = [
+    "telegraft_mailbox_depth",
+    "telegraft_mailbox_batch",
+    "telegraft_heartbeat_seconds",
+];
+
 /// The values of one scrape. A missing, negative or infinite value is none.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Metrics {
@@ -23,13 +30,17 @@ pub(super) struct Metrics {
     pub(super) checkpoint_s: Option<f64>,
     /// In the order of [`STAGES`], in seconds.
     pub(super) stages: [Option<Histogram>; STAGES.len()],
+    /// In the order of [`OF_ACTOR`].
+    pub(super) actor: [Option<Histogram>; OF_ACTOR.len()],
+    /// The requests that were refused at any bound.
+    pub(super) refusals: f64,
 }
 
 impl Metrics {
     pub(super) fn of(text: &str) -> Metrics {
         let mut found = Metrics::default();
-        let mut buckets: [Vec<(f64, f64)>; STAGES.len()] = Default::default();
-        let mut sums = [None; STAGES.len()];
+        let mut buckets: [Vec<(f64, f64)>; STAGES.len() + OF_ACTOR.len()] = Default::default();
+        let mut sums = [None; STAGES.len() + OF_ACTOR.len()];
         for sample in samples(text) {
             let value = Some(sample.value).filter(|value| value.is_finite() && *value >= 0.0);
             match sample.name {
@@ -41,18 +52,20 @@ impl Metrics {
                 "telegraft_log_syncs_total" => found.syncs = value,
                 "telegraft_checkpoint_index" => found.checkpoint = value,
                 "telegraft_checkpoint_seconds" => found.checkpoint_s = value,
+                "telegraft_overloaded_total" => found.refusals += value.unwrap_or(0.0),
                 name => {
-                    if let Some(stage) = stage(name.strip_suffix("_bucket"), &sample) {
+                    if let Some(nth) = position(name.strip_suffix("_bucket"), &sample) {
                         let bound = sample.label("le").and_then(|le| le.parse().ok());
-                        buckets[stage].extend(bound.map(|bound| (bound, sample.value)));
-                    } else if let Some(stage) = stage(name.strip_suffix("_sum"), &sample) {
-                        sums[stage] = value;
+                        buckets[nth].extend(bound.map(|bound| (bound, sample.value)));
+                    } else if let Some(nth) = position(name.strip_suffix("_sum"), &sample) {
+                        sums[nth] = value;
                     }
                 }
             }
         }
-        for ((stage, buckets), sum) in found.stages.iter_mut().zip(buckets).zip(sums) {
-            *stage = Histogram::of(buckets).map(|histogram| histogram.with_sum(sum));
+        let histograms = found.stages.iter_mut().chain(&mut found.actor);
+        for ((place, buckets), sum) in histograms.zip(buckets).zip(sums) {
+            *place = Histogram::of(buckets).map(|histogram| histogram.with_sum(sum));
         }
         found
     }
@@ -70,14 +83,14 @@ impl Metrics {
     }
 }
 
-/// Returns the index of the stage whose histogram a sample belongs to.
-fn stage(histogram: Option<&str>, sample: &Sample<'_>) -> Option<usize> {
+/// Returns the position of a sample's histogram. Those of the stages come first, then those of the actor.
+fn position(histogram: Option<&str>, sample: &Sample<'_>) -> Option<usize> {
     match histogram? {
         "telegraft_stage_seconds" => {
             let label = sample.label("stage")?;
             LABELS.iter().position(|known| *known == label)
         }
         "telegraft_log_sync_seconds" => Some(LOG_SYNC),
-        _ => None,
+        name => Some(STAGES.len() + OF_ACTOR.iter().position(|known| *known == name)?),
     }
 }

@@ -1,14 +1,19 @@
 //! The requests to one replica, and the row from two of its answers.
 
+use std::time::Duration;
+
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::NodeStatus;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::metrics::Metrics;
 use crate::results::{ClusterRow, ReplicaRole, SCHEMA_VERSION};
 
 /// The longest accepted answer in bytes. `/metrics` has about ten thousand.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
+
+/// The pause before a refused request is sent again.
+const AFTER_REFUSAL: Duration = Duration::from_millis(5);
 
 /// The answers of a replica.
 #[derive(Clone, Debug)]
@@ -27,7 +32,13 @@ impl Scrape {
     /// A request failed, or an answer is unusable. The text is only logged.
     pub(super) async fn take(client: &ReplicaClient, url: &str) -> Result<Scrape, String> {
         let failed = |error| format!("{url}: {error}");
-        let status = client.status(url).await.map_err(failed)?;
+        // A replica whose mailbox is full refuses this request too. The caller limits the time.
+        let status = loop {
+            match client.status(url).await {
+                Err(error) if error.status() == Some(503) => sleep(AFTER_REFUSAL).await,
+                answer => break answer.map_err(failed)?,
+            }
+        };
         // `unreachable` is a word of the result files, and no replica reports it.
         let role = status.role.parse().ok();
         let role = role.filter(|role| *role != ReplicaRole::Unreachable);
@@ -90,6 +101,21 @@ impl Scrape {
         [row.log_write_p50_us, row.log_write_p99_us] = percentiles(1);
         [row.commit_p50_us, row.commit_p99_us] = percentiles(2);
         [row.apply_p50_us, row.apply_p99_us] = percentiles(3);
+        let [depth, batch, heartbeat] =
+            [0, 1, 2].map(|nth| now.actor[nth].as_ref()?.since(before.actor[nth].as_ref()?));
+        if let Some(depth) = depth {
+            row.mailbox_depth_p99 = depth.quantile(0.99).map(|depth| depth.round() as u64);
+            row.refusals_per_s = Some(rounded(
+                (now.refusals - before.refusals).max(0.0) / seconds,
+                1e1,
+            ));
+        }
+        row.batch_mean = batch
+            .and_then(|batch| batch.mean())
+            .map(|mean| rounded(mean, 1e2));
+        row.heartbeat_p99_us = heartbeat
+            .and_then(|delay| delay.quantile(0.99))
+            .map(microseconds);
         row
     }
 }

@@ -382,7 +382,9 @@ impl Explanation {
             workload.targets
         ));
         if workload.transport == Transport::WebSocket {
-            self.line("  Sends and reads share one WebSocket for each thread and replica.");
+            self.line(
+                "  Sends and reads share one WebSocket for each thread, replica and 1,024 clients.",
+            );
         }
     }
 
@@ -394,6 +396,9 @@ impl Explanation {
                 percent(share)
             )),
             None => self.line("  Any number of operations may fail."),
+        }
+        if workload.overload {
+            self.line("  It is meant to overload the replicas, so the generator may be late.");
         }
         for (operation, slo) in &workload.slo {
             self.line(format_args!(

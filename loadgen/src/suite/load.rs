@@ -10,8 +10,8 @@ use super::document::{Invalid, Table};
 use super::listed::{INLINE, from_command_line, inline, listed, replicas, systems, trials};
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
-    Conditions, Overrides, Short, Suite, SuiteError, Sweep, System, Workload, conditions,
-    overrides, parts, read, short, sweep,
+    Conditions, Overrides, Short, Stress, Suite, SuiteError, Sweep, System, Workload, conditions,
+    overrides, parts, read, short, stress, sweep,
 };
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
@@ -35,7 +35,7 @@ const KEYS: [&str; 15] = [
     "client_rtt",
 ];
 /// The tables of a suite's file.
-const TABLES: [&str; 3] = [INLINE, parts::KEY, short::KEY];
+const TABLES: [&str; 4] = [INLINE, parts::KEY, short::KEY, stress::KEY];
 /// Further keys of a suite's file, which replace settings of its workloads or its network.
 const SWEPT_ONLY: [&str; 7] = [
     "clients",
@@ -88,16 +88,22 @@ pub fn load_with_note(
     };
     overrides::apply(&mut suite, overrides)?;
     check_faults(&source, &suite, &offsets, overrides)?;
-    let note = (parts_left_out > 0).then(|| {
-        format!(
-            "because of {}, the [[also]] tables of the suite ({}) are left out",
-            overrides.product_options().join(", "),
-            match parts_left_out {
-                1 => "1 part".to_owned(),
-                parts => format!("{parts} parts"),
-            }
-        )
-    });
+    let options = overrides.product_options().join(", ");
+    let has_lost_stress = suite.stress.take_if(|_| !options.is_empty()).is_some();
+    let tables = match parts_left_out {
+        1 => "the [[also]] tables of the suite (1 part)".to_owned(),
+        parts => format!("the [[also]] tables of the suite ({parts} parts)"),
+    };
+    let note = match (parts_left_out, has_lost_stress) {
+        (0, false) => None,
+        (0, true) => Some(format!(
+            "because of {options}, the stress run of the suite is left out"
+        )),
+        (_, false) => Some(format!("because of {options}, {tables} are left out")),
+        (_, true) => Some(format!(
+            "because of {options}, {tables} and its stress run are left out"
+        )),
+    };
     Ok((suite, note))
 }
 
@@ -252,6 +258,7 @@ fn suite_of(workload: Workload) -> Suite {
         conditions: Conditions::default(),
         sweep: Sweep::default(),
         short: None,
+        stress: None,
         also: Vec::new(),
     }
 }
@@ -341,6 +348,7 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
             &["durability", "mailbox", "sync_time"],
         )?,
         short: table.read(short::KEY, Short::read)?,
+        stress: table.read(stress::KEY, Stress::read)?,
         also: Vec::new(),
     })
 }

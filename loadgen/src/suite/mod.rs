@@ -21,6 +21,7 @@ mod parts;
 mod read;
 mod short;
 mod source;
+mod stress;
 mod sweep;
 mod system_file;
 mod write;
@@ -39,6 +40,7 @@ pub use hosts_file::{Host, HostList};
 pub use load::{load, load_alone, load_with_note, load_workload};
 pub use outline::outline;
 pub use short::Short;
+pub use stress::Stress;
 pub use sweep::{Setting, Sweep};
 #[doc(hidden)]
 pub use system_file::load_system;
@@ -163,6 +165,8 @@ pub struct Suite {
     pub short: Option<Short>,
     /// Further runs with settings of their own, from `[[also]]`.
     pub also: Vec<Part>,
+    /// A stress run after all others, from `[stress]`.
+    pub stress: Option<Stress>,
 }
 
 /// An error in a suite, in a workload or in the overrides.

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use super::{Suite, SuiteError};
-use crate::workload::printable;
 use crate::workload::units::rounded_duration_text;
+use crate::workload::{counted, printable};
 
 /// Lists the configurations of a suite with their trials, and the total time under load.
 ///
@@ -52,5 +52,12 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         "\n{}: {load} of load,\nand the start and the audit of a cluster for each.\n",
         kinds.join(" and "),
     );
+    if let Some(stress) = &suite.stress {
+        text += &format!(
+            "Then a stress run of {} on {}.\n",
+            rounded_duration_text(stress.duration),
+            counted(stress.replicas, "replica")
+        );
+    }
     Ok(text)
 }

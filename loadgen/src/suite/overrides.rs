@@ -301,6 +301,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
         transport: Transport::default(),
         message_bytes: Sizes::Fixed(RECORDED_BYTES),
         max_errors: Some(MAX_ERRORS),
+        overload: false,
         population: Population::placeholder(),
         arrival: Arrival::Trace {
             file: path,

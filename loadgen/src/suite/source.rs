@@ -12,9 +12,10 @@ use super::document::Invalid;
 use crate::workload::{names, text};
 
 /// The suites that are built into the binary, so that their names work in any directory.
-pub(super) const SUITES: [(&str, &str); 9] = [
+pub(super) const SUITES: [(&str, &str); 10] = [
     ("default", include_str!("../../workloads/default.toml")),
     ("replicas", include_str!("../../workloads/replicas.toml")),
+    ("exam", include_str!("../../workloads/exam.toml")),
     ("full", include_str!("../../workloads/full.toml")),
     (
         "conditions",

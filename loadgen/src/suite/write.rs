@@ -47,6 +47,14 @@ pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
         out.key("warmup", time(short.warmup));
         out.key("duration", time(short.duration));
     }
+    if let Some(stress) = &suite.stress {
+        out.table("stress");
+        out.key("replicas", stress.replicas);
+        out.key("duration", time(stress.duration));
+        if let Some(faults) = &stress.faults {
+            out.key("faults", list(faults.iter().map(quoted)));
+        }
+    }
     for part in &suite.also {
         out.part(part, suite);
     }
@@ -186,6 +194,9 @@ impl TomlText {
         }
         if let Some(share) = workload.max_errors {
             self.key("max_errors", share);
+        }
+        if workload.overload {
+            self.key("overload", true);
         }
         self.arrival(&path, &workload.arrival);
         self.selection(&workload.selection);

@@ -36,6 +36,10 @@ pub struct Workload {
     /// more is `invalid:errors`. `None` is no limit: the default with faults, which make operations
     /// fail on purpose. The default without faults is 0.01.
     pub max_errors: Option<f64>,
+    /// Whether it is meant to overload the replicas. Then a generator that is late does not void a run, and each replica
+    /// takes requests on other threads than that of its consensus actor.
+    #[serde(skip_serializing_if = "is_default")]
+    pub overload: bool,
     /// The users and rooms that exist before the load begins.
     pub population: Population,
     /// When operations are due.
@@ -65,6 +69,25 @@ impl Workload {
             Arrival::Closed { clients, .. } => *clients,
             Arrival::Open { connections, .. } | Arrival::Trace { connections, .. } => *connections,
         }
+    }
+
+    /// Returns the number of connections that a replica needs a file for. Clients share their sockets.
+    pub(crate) fn open_files(&self, has_socket: bool) -> usize {
+        let is_shared =
+            has_socket && self.only_sends_and_reads() && self.transport == Transport::WebSocket;
+        self.listeners() + if is_shared { 0 } else { self.connections() }
+    }
+
+    fn only_sends_and_reads(&self) -> bool {
+        let Operations { send, read, .. } = self.operations;
+        self.polling.is_none()
+            && (send.is_some() || read.is_some())
+            && self.operations
+                == Operations {
+                    send,
+                    read,
+                    ..Operations::default()
+                }
     }
 
     /// Returns the number of listeners. Each has a connection of its own.
@@ -197,7 +220,7 @@ pub enum Transport {
     /// HTTP/1.1, with a connection for each client.
     #[default]
     Http,
-    /// The clients of a thread share one WebSocket to each replica.
+    /// Up to 1,024 clients of a thread share one WebSocket to each replica.
     WebSocket,
 }
 

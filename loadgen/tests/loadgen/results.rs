@@ -141,6 +141,10 @@ fn cluster_row(second: u32, role: &str) -> ClusterRow {
         commit_p99_us: None,
         apply_p50_us: known,
         apply_p99_us: None,
+        mailbox_depth_p99: known,
+        batch_mean: known.map(|_| 1.5),
+        refusals_per_s: None,
+        heartbeat_p99_us: known,
     }
 }
 
@@ -284,7 +288,7 @@ fn the_columns_are_the_documented_ones() {
         "schema_version,run_id,second,replica,role,term,commit_index,applied_index,last_index,\
          lag_entries,cpu_cores,anon_bytes,log_bytes_per_s,fdatasyncs_per_s,queue_p50_us,\
          queue_p99_us,log_write_p50_us,log_write_p99_us,commit_p50_us,commit_p99_us,\
-         apply_p50_us,apply_p99_us"
+         apply_p50_us,apply_p99_us,mailbox_depth_p99,batch_mean,refusals_per_s,heartbeat_p99_us"
     );
     assert_eq!(
         head("stages.csv"),

@@ -239,6 +239,7 @@ async fn each_replica_has_a_row_for_each_second() {
         commit_p99_us: Some(1900),
         apply_p50_us: Some(556),
         apply_p99_us: Some(1900),
+        ..ClusterRow::default()
     };
     assert_eq!(rows.len(), 4);
     assert_eq!(rows[0], expected);

@@ -1,5 +1,6 @@
 //! The results, one module per question.
 
+pub(super) mod actors;
 pub(super) mod consistency;
 pub(super) mod delivery;
 pub(super) mod efficiency;

@@ -11,7 +11,7 @@
 mod csv;
 mod files;
 mod json;
-mod latex;
+pub(super) mod latex;
 mod markdown;
 #[cfg(test)]
 mod samples;
@@ -207,6 +207,18 @@ impl Table {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.rows.is_empty()
+    }
+
+    /// Returns the index of the column with this key.
+    pub(crate) fn position(&self, key: &str) -> Option<usize> {
+        self.columns.iter().position(|column| column.key == key)
+    }
+
+    pub(crate) fn remove_column(&mut self, at: usize) {
+        self.columns.remove(at);
+        for row in &mut self.rows {
+            row.remove(at);
+        }
     }
 
     /// Removes the columns without any known value.

@@ -3,7 +3,8 @@
 use super::Table;
 
 /// All tables that a report can have: the names of their files, with their titles.
-pub(crate) const TITLES: [(&str, &str); 33] = [
+pub(crate) const TITLES: [(&str, &str); 34] = [
+    ("actors", "The consensus actor under overload"),
     ("configurations", "Configurations"),
     ("consistency", "Lag of the followers"),
     ("delivery", "Time from sent until seen"),

@@ -102,6 +102,12 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     command.args([name, &limit.to_string()]);
                 }
             }
+            command.args(
+                extras
+                    .origins
+                    .iter()
+                    .flat_map(|origin| ["--allow-origin", origin]),
+            );
             command.args(condition_arguments(&options.conditions));
         }
     }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use super::ports::{self, LOOPBACK, PortLease, PortPair};
-use super::reservation::Reservation;
+use super::reservation::of_pairs;
 use super::steer::stop_process;
 use super::{Links, LocalCluster, LocalError, Member, Replica, System, layout};
 use crate::http::NodeStatus;
@@ -22,7 +22,7 @@ impl LocalCluster {
     /// Starts one more replica under the next number. It gets no messages before the cluster makes it a member.
     ///
     /// # Errors
-    /// If there is no free port, if the replica cannot be started, or if the cluster's links are not direct.
+    /// If there is no free port, if the replica cannot be started, or if the cluster is in network namespaces.
     pub fn add(&mut self) -> Result<Replica, LocalError> {
         let present = self.all_replicas().into_iter().map(|replica| replica.id);
         let past = self.known.removed.iter().copied();
@@ -57,6 +57,9 @@ impl LocalCluster {
             layout::store(&self.options.data_dir, &self.known)?;
             if let Some(process) = member.process.take() {
                 stop_process(&member.replica, &process).await?;
+            }
+            if let Some(links) = &mut self.fault_links {
+                links.remove(id);
             }
             followed.stopped.push(id);
         }
@@ -101,12 +104,17 @@ impl LocalCluster {
     fn start_new(&mut self, id: NodeId, pair: PortPair) -> Result<Replica, LocalError> {
         let options = &self.options;
         let has_members = options.system == System::Telegraft && options.program.is_none();
-        if !has_members || options.links != Links::Direct {
+        if !has_members || options.links == Links::Namespaces {
             return Err(LocalError::invalid(
-                "replicas can only join a cluster of telegraft with direct links",
+                "replicas can only join a cluster of telegraft outside network namespaces",
             ));
         }
-        let reservation = Reservation::of_pair(pair, None);
+        let reservation = of_pairs(options, vec![pair])?
+            .pop()
+            .expect("one was asked for");
+        if let Some(links) = &mut self.fault_links {
+            links.add(reservation.route(id))?;
+        }
         self.known.removed.remove(&id);
         self.known.joined.insert(id, reservation.addresses());
         layout::store(&options.data_dir, &self.known)?;

@@ -59,6 +59,9 @@ pub use crate::usage::{anonymous_memory_bytes, cpu_seconds};
 /// The time limit for a replica's answer. A stopped process does not answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The number of replicas that can join a running cluster with proxies.
+const SPARE_IDS: NodeId = 32;
+
 /// One replica of a local cluster.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Replica {
@@ -163,9 +166,11 @@ impl LocalCluster {
                     } else {
                         Proxy::Frames
                     };
+                let ids = known.joined.keys().chain(&known.removed).copied();
+                let last_id = ids.fold(options.replicas as NodeId, NodeId::max);
                 Some(FaultLinks::start(
                     seed,
-                    options.replicas as NodeId,
+                    last_id + SPARE_IDS,
                     &routes,
                     proxy,
                 )?)

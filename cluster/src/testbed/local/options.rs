@@ -102,6 +102,8 @@ pub struct Extras {
     pub cluster_id: Option<String>,
     /// The address of this machine at which the replicas listen; by default that of loopback.
     pub address: Option<IpAddr>,
+    /// The origins of pages that may open sockets to the replicas.
+    pub origins: Vec<String>,
 }
 
 impl Extras {

@@ -24,7 +24,7 @@ pub(super) struct Reservation {
 }
 
 impl Reservation {
-    pub(super) fn of_pair(pair: PortPair, behind_proxy: Option<PortLease>) -> Self {
+    fn of_pair(pair: PortPair, behind_proxy: Option<PortLease>) -> Self {
         let peer = pair.peer_listen.address();
         Reservation {
             listen: pair.listen.address(),
@@ -107,11 +107,11 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
             )));
         }
     }
-    if options.links != Links::Direct
+    if options.links == Links::Namespaces
         && known.as_ref().is_some_and(|known| !known.joined.is_empty())
     {
         return Err(LocalError::invalid(format!(
-            "replicas have joined the cluster of {}, and only direct links reach them",
+            "replicas have joined the cluster of {}, and network namespaces do not reach them",
             layout::path(dir).display()
         )));
     }

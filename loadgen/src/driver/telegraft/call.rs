@@ -218,7 +218,9 @@ impl Caller {
             && let Some(operation) = Operation::of(request)
         {
             let sockets = &self.connections.sockets;
-            let answer = sockets.exchange(&self.routes, place, &operation).await?;
+            let answer = sockets
+                .exchange(&self.routes, place, self.client, &operation)
+                .await?;
             let leader = answer.leader.as_deref().map(str::as_bytes);
             self.reply(place, answer.status, leader, answer.body)
         } else {

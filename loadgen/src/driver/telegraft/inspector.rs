@@ -71,6 +71,11 @@ impl Inspector {
         &self.urls[usize::try_from(number - 1).expect("replicas are few")]
     }
 
+    /// The number of replicas.
+    pub(crate) fn replicas(&self) -> u64 {
+        self.urls.len() as u64
+    }
+
     /// Asks all replicas for their status.
     pub(crate) async fn statuses(&self) -> Statuses {
         let asked = self.urls.iter().map(|url| status(&self.client, url));

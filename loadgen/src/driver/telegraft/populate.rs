@@ -14,6 +14,10 @@ use super::routes::Routes;
 use super::session::HttpSession;
 use crate::driver::set_up::{at_once, distribute, to_u32};
 use crate::driver::{Endpoint, Populated, Promise, Promises, Scene, Session, SetUpError};
+use crate::workload::Transport;
+
+/// The most sessions of a shared socket that are opened at the same time.
+const MAX_OPENED_TOGETHER: usize = 256;
 
 pub(in crate::driver) async fn populate(
     scene: &Scene,
@@ -24,9 +28,21 @@ pub(in crate::driver) async fn populate(
     let connections = Connections::default();
     let scene = Arc::new(scene.clone());
     let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
-    let callers: Vec<Caller> = scene.clients().map(caller).collect();
-    let open = |caller| Builder::open(caller, promises);
-    let mut builders: Vec<Builder> = at_once(callers, open).await?;
+    // A session is opened over HTTP, but clients that share sockets must not need a file each.
+    let together = match scene.transport {
+        Transport::WebSocket => MAX_OPENED_TOGETHER,
+        _ => usize::MAX,
+    };
+    let mut callers = scene
+        .clients()
+        .map(caller)
+        .collect::<Vec<Caller>>()
+        .into_iter();
+    let mut builders: Vec<Builder> = Vec::new();
+    while callers.len() > 0 {
+        let some = callers.by_ref().take(together).collect();
+        builders.extend(at_once(some, |caller| Builder::open(caller, promises)).await?);
+    }
 
     let (users, rooms, unused_room);
     if promises.has(Promise::Accounts) {

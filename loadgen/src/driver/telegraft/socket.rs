@@ -28,6 +28,8 @@ use crate::driver::Trouble;
 
 /// The most requests that wait to be written. Further clients wait for room.
 const QUEUE: usize = 1024;
+/// The most clients that share a socket. A replica serves each socket on one thread.
+const CLIENTS_PER_SOCKET: usize = 1024;
 /// How much of the answers is read at once, in bytes.
 const READ_BYTES: usize = 64 << 10;
 /// The number of open requests from which those that their clients have given up are forgotten.
@@ -165,6 +167,8 @@ struct Call {
 struct Slot {
     /// The replica's address.
     address: String,
+    /// Which of the sockets to that replica it is.
+    number: usize,
     calls: OnceCell<mpsc::Sender<Call>>,
     next_id: AtomicU64,
 }
@@ -179,9 +183,10 @@ impl Sockets {
         &self,
         routes: &Routes,
         to: ReplicaIndex,
+        client: usize,
         operation: &Operation<'_>,
     ) -> Result<Answer, Trouble> {
-        let slot = self.slot(routes.address(to));
+        let slot = self.slot(routes.address(to), client / CLIENTS_PER_SOCKET);
         let calls = match slot.calls.get() {
             Some(calls) => calls,
             // This future is large. Without the box, every operation would copy it.
@@ -196,14 +201,18 @@ impl Sockets {
     }
 
     /// Returns the slot of a replica; a new one if its socket has ended.
-    fn slot(&self, address: &str) -> Arc<Slot> {
+    fn slot(&self, address: &str, number: usize) -> Arc<Slot> {
         let mut slots = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         slots.retain(|slot| !slot.calls.get().is_some_and(mpsc::Sender::is_closed));
-        if let Some(slot) = slots.iter().find(|slot| slot.address == address) {
+        if let Some(slot) = slots
+            .iter()
+            .find(|slot| slot.number == number && slot.address == address)
+        {
             return Arc::clone(slot);
         }
         let slot = Arc::new(Slot {
             address: address.to_owned(),
+            number,
             ..Slot::default()
         });
         slots.push(Arc::clone(&slot));

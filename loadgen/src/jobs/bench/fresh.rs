@@ -281,6 +281,7 @@ impl Bench {
             conditions: planned.conditions.cluster,
             tls: planned.tls,
             elects_early: true,
+            is_overloaded: planned.workload.overload,
             byte_proxies: planned.is_compared,
             ..Spec::default()
         };

@@ -6,6 +6,7 @@ mod plan;
 mod programs;
 mod resume;
 mod slos;
+mod stress;
 mod work;
 
 use std::collections::BTreeSet;
@@ -26,6 +27,7 @@ use crate::driver::{Programs, Promise};
 use crate::engine::Stop;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::run::Scenario;
+use crate::jobs::stress::Work as StressWork;
 use crate::jobs::{
     JobError, Machines, ResumeError, Workplace, create_data_dir, lengths, new_nonce, result_dir,
     system_files,
@@ -220,7 +222,7 @@ struct Prepared {
 }
 
 /// Creates the result directory, or prepares that of a suite that is resumed.
-fn prepare(job: &Job, suite: &Suite, runs: &[Planned]) -> Result<Prepared, JobError> {
+fn prepare(job: &Job, suite: &Suite, planned: &BTreeSet<String>) -> Result<Prepared, JobError> {
     let Some(path) = &job.resume else {
         let results = result_dir(job.out.as_deref(), &suite.name)?;
         let data_dir = create_data_dir(&results)?;
@@ -230,8 +232,7 @@ fn prepare(job: &Job, suite: &Suite, runs: &[Planned]) -> Result<Prepared, JobEr
             data_dir: Some(data_dir),
         });
     };
-    let planned: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
-    let resumed = resume::prepare(path, &planned, job.quiet);
+    let resumed = resume::prepare(path, planned, job.quiet);
     resumed.map_err(not_resumed(path))
 }
 
@@ -245,13 +246,15 @@ async fn run_all(
         suite.use_tls_by_default();
     }
     let mut runs = plan(&suite)?;
+    let mut stress = stress::plan(&job, &suite)?;
     check_tls(&job, &runs)?;
     fit_recording(&mut suite, &mut runs, &job.overrides)?;
     for run in &runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
         let enough = descriptors::check(
-            run.workload.connections() + run.workload.listeners(),
+            run.workload
+                .open_files(run.system.promises().has(Promise::Socket)),
             SERVER_RESERVE,
         );
         enough.map_err(JobError::in_run(&run.id))?;
@@ -262,14 +265,14 @@ async fn run_all(
     // A new suite without its hosts or programs must not leave an empty result directory. A resumed one needs only those of the
     // runs that it lacks.
     let known = match job.resume {
-        None => Some(get_ready(&job, &runs, &stop).await?),
+        None => Some(get_ready(&job, &runs, stress.as_ref(), &stop).await?),
         Some(_) => None,
     };
     let Prepared {
         results,
         finished,
         data_dir,
-    } = prepare(&job, &suite, &runs)?;
+    } = prepare(&job, &suite, &ids(&runs, stress.as_ref()))?;
     let (directory, resumed) = (results.path().to_owned(), finished.len());
     let Some(data_dir) = data_dir else {
         return Ok(Outcome {
@@ -279,16 +282,17 @@ async fn run_all(
         });
     };
     runs.retain(|run| !finished.contains(&run.id));
+    stress.take_if(|work| finished.contains(&work.run_id));
     let (machines, Found { installed, missing }) = match known {
         Some(known) => known,
-        None => get_ready(&job, &runs, &stop).await?,
+        None => get_ready(&job, &runs, stress.as_ref(), &stop).await?,
     };
     if let Some(why) = machines.conflict_with(&results)?.filter(|_| resumed > 0) {
         return Err(not_resumed(&directory)(ResumeError::OtherTestbed(why)));
     }
     runs.retain(|run| !missing.contains(&run.system));
     let environment = machines.environment(&data_dir, &job.build).await?;
-    let ids = runs.iter().map(|run| run.id.clone()).collect();
+    let ids = ids(&runs, stress.as_ref());
     if job.resume.is_some() {
         resume::record_environment(&results, &environment, &ids, &finished)?;
     } else {
@@ -307,6 +311,7 @@ async fn run_all(
         resumed,
         installed,
         record: job.record,
+        stress: stress.map(Box::new),
     };
     let place = Workplace {
         machines,
@@ -343,6 +348,13 @@ async fn run_all(
     })
 }
 
+fn ids(runs: &[Planned], stress: Option<&StressWork>) -> BTreeSet<String> {
+    let ids = runs.iter().map(|run| &run.id);
+    ids.chain(stress.map(|work| &work.run_id))
+        .cloned()
+        .collect()
+}
+
 /// Refuses runs on hosts without TLS, unless the user accepts that.
 fn check_tls(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
     let is_needed = job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure);
@@ -364,6 +376,7 @@ fn check_tls(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
 async fn get_ready(
     job: &Job,
     runs: &[Planned],
+    stress: Option<&StressWork>,
     stop: &Stop,
 ) -> Result<(Arc<Machines>, Found), JobError> {
     // The program of a system file is checked once for each number of replicas, from the lowest.
@@ -379,8 +392,13 @@ async fn get_ready(
         )
         .await?;
     }
-    let replicas = runs.iter().map(|run| run.replicas).fold(1, usize::max);
-    let tls = runs.iter().any(|run| run.tls == Tls::On);
+    let stressed = stress.map_or(1, |work| work.extent().0);
+    let replicas = runs
+        .iter()
+        .map(|run| run.replicas)
+        .fold(stressed, usize::max);
+    let is_secure = job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure);
+    let tls = is_secure || runs.iter().any(|run| run.tls == Tls::On);
     let machines = Machines::prepare(
         &job.binary,
         job.hosts.as_ref(),

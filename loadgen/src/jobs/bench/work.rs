@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use crate::check::audit;
 use crate::driver::Installed;
 use crate::engine::DRAIN;
 use crate::jobs::run::Done;
-use crate::jobs::{JobError, Lengths, Progress, Workplace, generator};
+use crate::jobs::{JobError, Lengths, Progress, Workplace, generator, stress};
 use crate::results::ResultsError;
 use crate::suite::Suite;
 
@@ -30,6 +31,8 @@ pub(in crate::jobs) struct Work {
     pub(super) installed: Vec<Installed>,
     /// The file that the operations are recorded in.
     pub(super) record: Option<PathBuf>,
+    /// The stress run that follows them.
+    pub(super) stress: Option<Box<stress::Work>>,
 }
 
 impl Work {
@@ -76,7 +79,11 @@ impl Work {
         runs: &[Planned],
         place: &Workplace,
     ) -> Result<Outcome, JobError> {
-        let lengths: Vec<Lengths> = runs.iter().map(|run| run.lengths).collect();
+        let stressed = self.stress.as_ref().map(|work| Lengths {
+            warmup: Duration::ZERO,
+            duration: work.extent().1,
+        });
+        let lengths: Vec<Lengths> = runs.iter().map(|run| run.lengths).chain(stressed).collect();
         let mut progress = Progress::new(place.quiet, self.resumed, Some(&lengths));
         let (mut outcome, mut slos) = (Outcome::default(), Slos::default());
         let bench = Bench {
@@ -114,7 +121,15 @@ impl Work {
                 break;
             }
         }
+        let last = self.stress.zip(stressed).filter(|_| !outcome.interrupted);
+        if let Some((work, lengths)) = &last {
+            progress.begin(&work.run_id, *lengths);
+        }
+        // A stress run shows its own progress.
         progress.finish();
+        if let Some((work, _)) = last {
+            super::stress::carry_out(*work, place, &mut outcome).await?;
+        }
         for notes in slos.missed() {
             outcome.slo_missed += 1;
             outcome.notes.extend(notes);

@@ -172,11 +172,11 @@ pub fn judge(
         Some((Flaw::NothingDue, nothing_due(scenario, run)))
     } else {
         // A saturated generator causes the other flaws too, so it comes first.
-        saturated(measured)
+        saturated(workload, measured)
             .map(|reason| (Flaw::GeneratorSaturated, reason + &stolen(measured)))
             .or_else(|| too_many_errors(workload, &all).map(|reason| (Flaw::Errors, reason)))
             .or_else(|| {
-                let reason = late(measured, &all)?;
+                let reason = late(measured, &all).filter(|_| !workload.overload)?;
                 Some((Flaw::ScheduleMissed, reason + &stolen(measured)))
             })
             .or_else(|| unsteady.map(|flaw| (flaw, steady.clone())))
@@ -319,8 +319,8 @@ fn too_many_errors(workload: &Workload, all: &Counts) -> Option<String> {
     if all.ok == 0 {
         return Some("nothing succeeded".to_owned());
     }
-    // With faults, operations are expected to fail.
-    let default = if workload.faults.is_empty() {
+    // With faults or overload, operations are expected to fail.
+    let default = if workload.faults.is_empty() && !workload.overload {
         MAX_ERRORS
     } else {
         1.0
@@ -341,7 +341,7 @@ fn too_many_errors(workload: &Workload, all: &Counts) -> Option<String> {
 /// Says why the generator was the bottleneck, if it was. The null system is judged like the others.
 /// Otherwise only the others would lose their slow trials on a busy machine, and would look better
 /// in comparison.
-fn saturated(measured: &Measured) -> Option<String> {
+fn saturated(workload: &Workload, measured: &Measured) -> Option<String> {
     let timing = &measured.timing;
     if timing.busy > MAX_BUSY {
         return Some(format!(
@@ -350,7 +350,8 @@ fn saturated(measured: &Measured) -> Option<String> {
         ));
     }
     let delay = timing.delay.value_at_quantile(0.99);
-    (delay > MAX_DELAY_US).then(|| {
+    // An overloaded replica answers thousands of clients at once, and the generator takes a while for them.
+    (delay > MAX_DELAY_US && !workload.overload).then(|| {
         format!(
             "the generator came {:.1} ms late to what it had to do (99th percentile)",
             delay as f64 / 1e3

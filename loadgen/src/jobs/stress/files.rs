@@ -44,7 +44,7 @@ pub(super) fn prepare(
     })
 }
 
-fn run_id(plan: &Plan) -> String {
+pub(super) fn run_id(plan: &Plan) -> String {
     format!(
         "{}-{}-stress-s{}",
         plan.system, plan.job.replicas, plan.seed

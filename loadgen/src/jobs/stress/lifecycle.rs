@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -23,12 +24,36 @@ use crate::workload::counted;
 /// A run whose result directory is prepared. The generator's host makes the same plan of it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::jobs) struct Work {
+    pub(in crate::jobs) run_id: String,
     job: Job,
     retain_messages: Option<u64>,
     on_hosts: Option<OnHosts>,
 }
 
 impl Work {
+    /// Checks a job that is a part of a suite.
+    pub(in crate::jobs) fn of(job: Job) -> Result<Work, StressError> {
+        super::plan::check(&job)?;
+        Plan::of_job(job, MoreOptions::default()).map(Work::planned)
+    }
+
+    fn planned(plan: Plan) -> Work {
+        Work {
+            run_id: files::run_id(&plan),
+            job: Job {
+                seed: Some(plan.seed),
+                ..plan.job
+            },
+            retain_messages: plan.retain_messages,
+            on_hosts: plan.on_hosts,
+        }
+    }
+
+    /// Returns the number of replicas, and for how long they have load.
+    pub(in crate::jobs) fn extent(&self) -> (usize, Duration) {
+        (self.job.replicas, self.job.duration)
+    }
+
     pub(in crate::jobs) async fn carry_out(
         self,
         place: &Workplace,
@@ -54,15 +79,7 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<Outcome, Str
     }
     let outcome = if place.has_generator() {
         let history = files::history(&plan, &place.results);
-        let job = Job {
-            seed: Some(plan.seed),
-            ..plan.job
-        };
-        let work = Work {
-            job,
-            retain_messages: plan.retain_messages,
-            on_hosts: plan.on_hosts,
-        };
+        let work = Work::planned(plan);
         match place
             .delegate(generator::Work::Stress(Box::new(work)), None)
             .await
@@ -167,6 +184,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError
     let mut events = [loaded.events.as_slice(), &loaded.leaders].concat();
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     files.results.append_events(&events)?;
+    files.results.append_cluster(&loaded.seconds)?;
     let known = Known {
         plan: &plan,
         run_id: &files.run_id,

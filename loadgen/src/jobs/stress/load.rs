@@ -31,7 +31,7 @@ use crate::engine::recorder::{Recorder, Window};
 use crate::engine::{SECONDS_CAPACITY, Stop};
 use crate::faults::Injector;
 use crate::launch::Launcher;
-use crate::results::{EventKind, EventRow, ResultsError, Word as _};
+use crate::results::{ClusterRow, EventKind, EventRow, ResultsError, Word as _};
 use crate::suite::Targets;
 
 /// How long clients may take to end after the load: a little longer than the longest operation.
@@ -57,6 +57,8 @@ pub(super) struct StressOutput {
     pub(super) live: Arc<LiveState>,
     /// The changes of the leader.
     pub(super) leaders: Vec<EventRow>,
+    /// The state of each replica in each second.
+    pub(super) seconds: Vec<ClusterRow>,
     /// How long the replicas took to recover after the faults.
     pub(super) heal: Option<Duration>,
     /// What failed, apart from promises that the cluster broke.
@@ -228,9 +230,9 @@ impl Running<'_> {
         let showing = progress.show(Arc::clone(&live), window.from, window.to, over.clone());
         let passing = pass_seconds(&recorder, seconds, over.clone());
         let collecting = collector.run(passed, |_| {});
-        let ((mut failures, recovery, cluster_cpu_s), leaders, (), (), collected) =
+        let ((mut failures, recovery, cluster_cpu_s), mut watched, (), (), collected) =
             tokio::join!(faults, watching.join_all(), showing, passing, collecting);
-        let leaders = leaders.concat();
+        let (leaders, seconds) = watched.pop().expect("it has one task");
         let collected = collected?;
         let generator_cpu_s = own_cpu_s() - cpu_before;
         let mut heal = None;
@@ -275,6 +277,7 @@ impl Running<'_> {
             generator_cpu_s,
             live: Arc::clone(&live),
             leaders,
+            seconds,
             heal,
             failures,
         }))

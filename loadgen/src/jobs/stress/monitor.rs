@@ -14,15 +14,18 @@ use crate::driver::telegraft::inspector::{Inspector, Statuses, leader};
 use crate::driver::{Promise, Promises};
 use crate::engine::Stop;
 use crate::faults::event_row;
-use crate::results::{EventKind, EventRow};
+use crate::results::{ClusterRow, EventKind, EventRow, ReplicaRole, SCHEMA_VERSION};
 
 /// How often the replicas are polled.
 const POLL: Duration = Duration::from_millis(250);
 /// The number of polls from one comparison of digests to the next.
 const POLLS_PER_DIGEST: u64 = 8;
 
+/// The most seconds for which the state of the replicas is kept.
+const MAX_SECONDS: u32 = 3600;
+
 /// Polls the replicas until `stop`. Puts the leader into the live state, and writes digests into the history.
-/// Returns the changes of the leader as rows.
+/// Returns the changes of the leader, and the state of each replica in each second.
 pub(super) async fn watch(
     inspector: Inspector,
     promises: Promises,
@@ -31,16 +34,27 @@ pub(super) async fn watch(
     run_id: String,
     from: Instant,
     stop: Stop,
-) -> Vec<EventRow> {
+) -> (Vec<EventRow>, Vec<ClusterRow>) {
     let mut ticks = interval(POLL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut rows, mut last, mut polls) = (Vec::new(), None, 0_u64);
+    let mut seconds: Vec<ClusterRow> = Vec::new();
     while !stop.is_stopped() {
         tokio::select! {
             _ = ticks.tick() => {}
             () = stop.stopped() => break,
         }
         let view = inspector.statuses().await;
+        // A row has the state at the end of its second.
+        let ended = u32::try_from(from.elapsed().as_secs())
+            .ok()
+            .and_then(|now| now.checked_sub(1));
+        if let Some(second) = ended
+            && second < MAX_SECONDS
+            && seconds.last().is_none_or(|row| row.second < second)
+        {
+            seconds.extend((1..=inspector.replicas()).map(|id| row(&run_id, second, id, &view)));
+        }
         let now = leader(&view);
         live.leader
             .store(now.map_or(0, |(id, _)| id), Ordering::Relaxed);
@@ -61,7 +75,30 @@ pub(super) async fn watch(
             record_digests(&inspector, &journal, &view).await;
         }
     }
-    rows
+    (rows, seconds)
+}
+
+fn row(run_id: &str, second: u32, replica: u64, view: &Statuses) -> ClusterRow {
+    let longest = view
+        .values()
+        .map(|status| status.last_index)
+        .max()
+        .unwrap_or(0);
+    let status = view.get(&replica);
+    // The program of a system file may name any role.
+    let role = status.map(|status| status.role.parse().unwrap_or(ReplicaRole::Follower));
+    ClusterRow {
+        schema_version: SCHEMA_VERSION,
+        run_id: run_id.to_owned(),
+        second,
+        replica,
+        role: role.unwrap_or(ReplicaRole::Unreachable).into(),
+        term: status.map(|status| status.term),
+        applied_index: status.map(|status| status.applied_index),
+        last_index: status.map(|status| status.last_index),
+        lag_entries: status.map(|status| longest - status.last_index),
+        ..ClusterRow::default()
+    }
 }
 
 /// Writes the digests at the highest index that all answering replicas have applied. The check of the

@@ -30,6 +30,13 @@ pub(super) fn text(
     kept: Option<&Kept>,
 ) -> String {
     let mut lines = vec![headline(verdict, plan)];
+    let behind_ms = verdict.check.staleness.milliseconds.max;
+    if verdict.judgement == Judgement::Consistent && behind_ms > 0 {
+        lines.push(format!(
+            "No acknowledged message was lost and no linearizable read was stale.\n\
+             But replicas do differ: a local read was up to {behind_ms} ms behind."
+        ));
+    }
     reasons(verdict, &mut lines);
     lines.push(String::new());
     if let (Some(shown), Some(first)) = (

@@ -56,6 +56,18 @@ pub struct ClusterRow {
     pub apply_p50_us: Option<u64>,
     /// 99th percentile of the same time.
     pub apply_p99_us: Option<u64>,
+    /// 99th percentile of the messages in the mailbox when the consensus actor woke up.
+    #[serde(default)]
+    pub mailbox_depth_p99: Option<u64>,
+    /// Mean number of messages that it took at one wake-up.
+    #[serde(default)]
+    pub batch_mean: Option<f64>,
+    /// Requests that were refused because a queue was full, per second.
+    #[serde(default)]
+    pub refusals_per_s: Option<f64>,
+    /// 99th percentile of the time from a heartbeat until its first answer was handled. Only a leader has it.
+    #[serde(default)]
+    pub heartbeat_p99_us: Option<u64>,
 }
 
 impl Row for ClusterRow {
@@ -66,6 +78,8 @@ impl Row for ClusterRow {
         plain_name("role", self.role.as_str())?;
         finite("cpu_cores", self.cpu_cores)?;
         finite("log_bytes_per_s", self.log_bytes_per_s)?;
+        finite("batch_mean", self.batch_mean)?;
+        finite("refusals_per_s", self.refusals_per_s)?;
         finite("fdatasyncs_per_s", self.fdatasyncs_per_s)
     }
 }

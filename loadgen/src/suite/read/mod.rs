@@ -17,13 +17,14 @@ use crate::workload::trace::DEFAULT_SEND_BYTES;
 use crate::workload::{Arrival, Operations, Population, Sizes, Workload};
 
 /// The top-level keys of a workload's file.
-pub(super) const KEYS: [&str; 13] = [
+pub(super) const KEYS: [&str; 14] = [
     "description",
     "consistency",
     "targets",
     "transport",
     "message_bytes",
     "max_errors",
+    "overload",
     "arrival",
     "population",
     "operations",
@@ -71,6 +72,7 @@ pub(super) fn workload(
     })?;
     let consistency = table.read("consistency", |item| item.name("consistency"))?;
     let targets = table.read("targets", |item| item.name("targets"))?;
+    let overload = table.read("overload", Item::flag)?.unwrap_or(false);
     let mut workload = Workload {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
@@ -82,7 +84,8 @@ pub(super) fn workload(
         message_bytes: message_bytes(table, &arrival)?,
         max_errors: table
             .read("max_errors", Item::share)?
-            .or(faults.is_empty().then_some(MAX_ERRORS)),
+            .or((faults.is_empty() && !overload).then_some(MAX_ERRORS)),
+        overload,
         population,
         polling: table.read("polling", |item| {
             operations::polling(item, &arrival, &population)

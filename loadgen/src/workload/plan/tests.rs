@@ -36,6 +36,7 @@ fn workload() -> Workload {
         targets: suite::Targets::Leader,
         message_bytes: suite::Sizes::Uniform(40, 80),
         max_errors: None,
+        overload: false,
         population: population(12, 6, 2, Popularity::Uniform),
         arrival: Arrival::Open {
             connections: 4,

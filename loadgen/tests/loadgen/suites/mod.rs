@@ -80,9 +80,10 @@ fn shipped_files() -> Vec<String> {
         .collect()
 }
 
-const SUITES: [&str; 9] = [
+const SUITES: [&str; 10] = [
     "default",
     "replicas",
+    "exam",
     "full",
     "conditions",
     "peers",

@@ -197,6 +197,7 @@ pub fn workload(clients: usize) -> Workload {
         targets: Targets::Leader,
         message_bytes: Sizes::Fixed(64),
         max_errors: None,
+        overload: false,
         population: Population {
             users: 6,
             rooms: 3,

@@ -1,14 +1,15 @@
 //! Whether the cluster was consistent under stress, in sentences.
 
-use telegraft_history::{Consistency, Kind, Percentiles};
+use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressAnswer};
 use crate::number::{count, plain, sig3};
-use crate::report::conditions::{self};
+use crate::report::cells::count_f64;
+use crate::report::conditions;
 use crate::report::context::Context;
 use crate::report::lists::listed;
-use crate::report::table::MARK;
+use crate::report::table::{Cell, MARK};
 use crate::report::text::Text;
 
 /// The maximum number of runs that are described individually.
@@ -40,6 +41,7 @@ pub(crate) fn short(context: &Context<'_>) -> Vec<Text> {
     }
     let mut found = vec![answer(stress)];
     found.extend(exceptions(stress));
+    found.push(Text::plain(extent(stress)));
     found.extend(fresh(stress));
     found.extend(local(stress));
     found
@@ -77,7 +79,7 @@ fn runs(n: usize) -> String {
     }
 }
 
-/// Describes how much was checked, within one sentence.
+/// Describes how much was checked.
 fn extent(stress: &[Stress]) -> String {
     let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
     let distinct = |of: &mut dyn Iterator<Item = u64>| {
@@ -104,7 +106,9 @@ fn extent(stress: &[Stress]) -> String {
         replicas => format!("{replicas} replicas"),
     };
     format!(
-        "{of_one}, {} s, {} operations, {} messages acknowledged; {} faults of {} {} had an effect",
+        "The check covers {} on {of_one}: {} s with {} operations and {} acknowledged messages, and {} faults of {} {} \
+         that had an effect.",
+        runs(stress.len()),
         plain(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),
         count(acknowledged),
@@ -120,14 +124,14 @@ fn of(stress: &[Stress], answer: StressAnswer) -> impl Iterator<Item = &Stress> 
         .filter(move |stress| stress.answer() == answer)
 }
 
-/// Returns the answer in one sentence.
+/// Returns the answer.
 fn answer(stress: &[Stress]) -> Text {
     let many = |answer| of(stress, answer).count();
     let (violated, open) = (
         many(StressAnswer::Violated),
         many(StressAnswer::Inconclusive),
     );
-    let (all, extent) = (stress.len(), extent(stress));
+    let all = stress.len();
     let others = |rest: &[(usize, StressAnswer)]| {
         let rest = rest.iter().filter(|(n, _)| *n > 0);
         let rest: Vec<String> = rest
@@ -141,20 +145,25 @@ fn answer(stress: &[Stress]) -> Text {
     let consistent = many(StressAnswer::Consistent);
     Text::plain(match (violated, open) {
         (0, 0) => format!(
-            "Consistent: in {} no answer contradicts what the cluster promises ({extent}). More faults, \
-             and longer runs, could still show what these did not.",
-            runs(all)
+            "Consistent: under faults, no acknowledged message was lost and no linearizable read was stale.{}",
+            match staleness(stress, |it| it.milliseconds).map(|ms| ms.max) {
+                None => String::new(),
+                Some(0) => " No local read was behind either.".to_owned(),
+                Some(ms) => format!(
+                    " But replicas do differ: a local read was up to {} behind.",
+                    time(ms)
+                ),
+            }
         ),
         (0, open) => format!(
-            "{MARK} Inconclusive: {open} of {} {} less than {} to show. No answer that was recorded \
-             contradicts what the cluster promises ({extent}).{}",
+            "{MARK} Inconclusive: {open} of {} {} less than {} to show. No recorded answer breaks a promise.{}",
             runs(all),
             if open == 1 { "shows" } else { "show" },
             if open == 1 { "it was" } else { "they were" },
             others(&[(consistent, StressAnswer::Consistent)])
         ),
         (violated, _) => format!(
-            "{MARK} Violated: in {violated} of {} the cluster broke a promise ({extent}).{}",
+            "{MARK} Violated: in {violated} of {} the cluster broke a promise.{}",
             runs(all),
             others(&[
                 (consistent, StressAnswer::Consistent),
@@ -241,36 +250,42 @@ fn fresh(stress: &[Stress]) -> Option<Text> {
     }
     if linearizable.saturating_add(lease) == 0 {
         return Some(Text::plain(format!(
-            "{MARK} At any time: no linearizable and no lease read was answered, so nothing is said of \
-             them."
+            "{MARK} No linearizable read and no lease read was answered, so the run says nothing about them."
         )));
     }
     let reads = format!(
-        "{} linearizable and {} lease reads (of rooms and inboxes) were answered",
+        "The replicas answered {} linearizable and {} lease reads",
         count(linearizable),
         count(lease)
     );
     let stale = violated(stress, STALE);
     Some(Text::plain(match (stale, any_violated(stress)) {
-        (0, false) => format!(
-            "At any time: {reads}, by whichever replica was asked, faults or not; none of them missed a \
-             message that had been acknowledged before it began."
-        ),
-        (0, true) => format!(
-            "{MARK} At any time: {reads}. None broke the rule {STALE}, but other promises were broken, \
-             which is told beside them."
-        ),
+        (0, false) => {
+            format!("{reads}. Each had every message that was acknowledged before it began.")
+        }
+        (0, true) => {
+            format!("{MARK} {reads}. None was stale, but the cluster broke other promises.")
+        }
         (stale, _) => format!(
-            "{MARK} At any time: {reads}, and {} of them missed what had been acknowledged before they \
-             began ({STALE}).",
+            "{MARK} {reads}. {} of them lacked a message that was acknowledged before they began ({STALE}).",
             count(stale)
         ),
     }))
 }
 
-/// Returns the highest value of each percentile over all runs.
-fn worst(stress: &[Stress], of: impl Fn(&Stress) -> Option<Percentiles>) -> Option<Percentiles> {
-    let all = stress.iter().filter_map(of);
+/// For example `350 ms` or `8.4 s`.
+fn time(ms: u64) -> String {
+    match ms {
+        ..1000 => format!("{ms} ms"),
+        _ => format!("{:.1} s", count_f64(ms) / 1e3),
+    }
+}
+
+/// Returns how far local reads were behind: the highest value of each percentile over all runs.
+fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Option<Percentiles> {
+    let verdicts = stress.iter().filter_map(|stress| stress.verdict.as_ref());
+    let all = verdicts.map(|verdict| &verdict.check.staleness);
+    let all = all.filter(|staleness| staleness.reads > 0).map(measure);
     // Percentiles of different runs cannot be combined into one of all reads.
     all.reduce(|one, other| Percentiles {
         p50: one.p50.max(other.p50),
@@ -291,31 +306,59 @@ fn local(stress: &[Stress]) -> Option<Text> {
             ))
         });
     }
-    let of = |measure: fn(&telegraft_history::Staleness) -> Percentiles| {
-        worst(stress, |stress| {
-            let staleness = &stress.verdict.as_ref()?.check.staleness;
-            (staleness.reads > 0).then(|| measure(staleness))
-        })
-    };
-    let (ms, messages) = (of(|s| s.milliseconds)?, of(|s| s.messages)?);
+    let ms = staleness(stress, |it| it.milliseconds)?;
     let several = match stress.len() {
         1 => "",
-        _ => " in the worst of the runs",
+        _ => " Each figure is that of the worst run.",
     };
-    let half = match ms.p50 {
-        0 => "half missed nothing".to_owned(),
-        ms => format!("half were behind by at most {} ms", count(ms)),
+    let behind = |ms| match ms {
+        0 => "missed nothing".to_owned(),
+        ms => format!("were at most {} behind", time(ms)),
     };
     Some(Text::plain(format!(
-        "Local reads may be old, and were: of {} reads of rooms, {half}, 99 of 100 were behind by at most \
-         {} ms, and the oldest by {} ms{several} (in messages of the room: {}, {} and {}).",
+        "A local read returns what one replica has, which may be old. Of {} such reads, half {} and 99 % {}. A read \
+         missed up to {} messages of its room.{several}",
         count(reads),
-        count(ms.p99),
-        count(ms.max),
-        count(messages.p50),
-        count(messages.p99),
-        count(messages.max),
+        behind(ms.p50),
+        behind(ms.p99),
+        count(staleness(stress, |it| it.messages)?.max),
     )))
+}
+
+/// Returns the main figures of all stress runs, with their names in `values.tex`.
+pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
+    let stress = &context.data.stress;
+    let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
+    let Some(outage_ns) = verdicts().map(|it| it.check.longest_outage_ns).max() else {
+        return Vec::new();
+    };
+    let faults = verdicts().flat_map(|verdict| verdict.faults.values());
+    let behind = staleness(stress, |it| it.milliseconds);
+    let counts = [
+        (
+            "Operations",
+            Some(sum(stress.iter().map(Stress::operations))),
+        ),
+        (
+            "Acknowledged",
+            Some(sum(verdicts().map(|it| it.check.acknowledged))),
+        ),
+        ("Faults", Some(sum(faults.map(|tally| tally.happened)))),
+        (
+            "Violations",
+            Some(sum(stress.iter().map(Stress::violations))),
+        ),
+        ("Outage", Some(outage_ns / 1_000_000)),
+        (
+            "LocalReads",
+            Some(sum(verdicts().map(|it| it.check.staleness.reads))),
+        ),
+        ("BehindPNinetyNine", behind.map(|ms| ms.p99)),
+        ("BehindMax", behind.map(|ms| ms.max)),
+    ];
+    counts
+        .map(|(name, count)| (name, count.map_or(Cell::Unknown, Cell::count)))
+        .into()
 }
 
 /// Describes the sends whose outcome is unknown.
@@ -328,20 +371,13 @@ fn unknown(stress: &[Stress]) -> Option<Text> {
     if sends == 0 {
         return Some(Text::plain("Every send had a known outcome."));
     }
-    let implied_text = match implied {
-        0 => String::new(),
-        n => format!(
-            ", {} more must be there, as higher ones of their rooms are",
-            count(n)
-        ),
-    };
-    let rest = sends.saturating_sub(appeared).saturating_sub(implied);
+    let stored = appeared.saturating_add(implied).min(sends);
     Some(Text::plain(format!(
-        "The outcome of {} sends stayed unknown to their clients: {} of them were read later{implied_text}, and {} \
-         were in no read. Either is allowed, twice is not.",
+        "{} sends got no answer, so their clients could not know the outcome. The cluster stored {} of them, and no \
+         read saw the other {}. Both outcomes are correct.",
         count(sends),
-        count(appeared),
-        count(rest),
+        count(stored),
+        count(sends - stored),
     )))
 }
 
@@ -351,14 +387,13 @@ fn digests(stress: &[Stress]) -> Option<Text> {
     verdicts().next()?;
     let compared = sum(verdicts().map(|verdict| verdict.check.digests_compared));
     Some(Text::plain(match (compared, violated(stress, DIGEST)) {
-        (0, _) => format!("{MARK} No digest of a replica was held against another's."),
+        (0, _) => format!("{MARK} The states of the replicas were never compared."),
         (compared, 0) => format!(
-            "{} digests of replicas, which chain every log entry with what came of it, were held against \
-             another replica's at the same log index, during the faults and after: all were equal.",
+            "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests.",
             count(compared)
         ),
         (compared, differ) => format!(
-            "{MARK} Of {} digests that were held against another replica's at the same log index, {} differ.",
+            "{MARK} In {} comparisons of digests, replicas with the same log entries differed {} times.",
             count(compared),
             count(differ)
         ),
@@ -376,15 +411,14 @@ fn outage(stress: &[Stress]) -> Option<Text> {
         .reduce(f64::max);
     let healed = healed.map_or(String::new(), |ms| {
         format!(
-            " After the load and the last fault it took {} s at most until all replicas had applied the whole log.",
+            " After the last fault and the end of the load, all replicas caught up within {} s.",
             sig3(ms / 1e3)
         )
     });
     #[allow(clippy::cast_precision_loss, reason = "no outage has 2^52 nanoseconds")]
     let seconds = longest as f64 / 1e9;
     Some(Text::plain(format!(
-        "The longest time without a successful write was {} s; faults that stop a majority are among its \
-         causes.{healed}",
+        "Writes stopped for {} s at most. Some faults stop a majority, and then no write can succeed.{healed}",
         sig3(seconds)
     )))
 }

@@ -1,10 +1,15 @@
 //! Plots of stress runs over time, with their faults.
 
+use std::collections::BTreeMap;
+
 use telegraft_loadgen::jobs::stress::FaultKind;
 use telegraft_loadgen::results::{EventKind, EventRow, Word as _};
 
+use crate::input::cluster::ReplicaSecond;
+use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
+use crate::plots::replica_lanes::{Replica, Second};
 use crate::plots::{Heading, faults};
 use crate::report::cells::count_f64;
 use crate::report::colours;
@@ -16,7 +21,16 @@ use super::tables::marked;
 /// The maximum number of plots. Runs with violations come first.
 const MAX_DRAWN: usize = 6;
 
-/// Plots the throughput of some runs over time, with faults as bands below it.
+/// The kinds of faults that hit one replica, with their letters in its lane.
+const LETTERS: [(FaultKind, char); 5] = [
+    (FaultKind::Kill, 'K'),
+    (FaultKind::Pause, 'P'),
+    (FaultKind::Restart, 'R'),
+    (FaultKind::DiskFull, 'D'),
+    (FaultKind::Members, 'M'),
+];
+
+/// Plots some runs over time.
 pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let runs = context.data.stress.iter();
     let runs = runs.filter_map(|stress| Some((stress, context.data.run_of(stress)?)));
@@ -26,17 +40,28 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
     runs.sort_by_key(|(stress, _)| stress.answer());
     runs.truncate(MAX_DRAWN);
     let drawn = runs.into_iter().map(|(stress, run)| {
-        let what = "Successful operations, while clients used all replicas; beneath, the \
-                    faults by kind.";
-        Figure::from_plot(faults::draw(&input(stress, run)), what)
+        let input = input(stress, run);
+        let faults = || input.replicas.iter().flat_map(|replica| &replica.faults);
+        let used = LETTERS.iter().filter(|(_, letter)| faults().any(|fault| fault.2 == *letter));
+        let letters: String = used.map(|(kind, letter)| format!(" {letter}: {kind}.")).collect();
+        let what = match input.replicas.as_slice() {
+            [] => "The faults by kind, above the successful sends.".to_owned(),
+            _ => format!(
+                "Each replica's role, sampled once a second; the numbers are terms, and in a gap it did not answer. \
+                 Below the role are its faults and its lag: the entries that another replica had applied and it had \
+                 not.{letters}"
+            ),
+        };
+        Figure::from_plot(faults::draw(&input), &what)
     });
     drawn.collect()
 }
 
 fn input(stress: &Stress, run: &Run) -> faults::Faults {
     let end_s = run.any().duration_s;
+    let replicas = replicas(run);
     let series = run.timeline.iter().flat_map(|timeline| {
-        let operations = timeline.operations.iter();
+        let operations = timeline.operations.iter().filter(|(op, _)| *op == SEND);
         operations.map(move |(op, seconds)| faults::Series {
             label: op.to_string(),
             colour: colours::of_operation(op),
@@ -44,22 +69,27 @@ fn input(stress: &Stress, run: &Run) -> faults::Faults {
                 .iter()
                 .map(|second| (f64::from(second.second), count_f64(second.ok)))
                 .collect(),
-            tenths: timeline.tenths(op, end_s).unwrap_or_default(),
+            // The lanes of replicas have whole seconds too, and the bursts before faults would dwarf the rest.
+            tenths: timeline
+                .tenths(op, end_s)
+                .filter(|_| timeline.replicas.is_empty())
+                .unwrap_or_default(),
         })
     });
     let kinds = FaultKind::ALL
         .iter()
+        .filter(|kind| replicas.is_empty() || LETTERS.iter().all(|(own, _)| own != *kind))
         .map(|kind| (EventKind::from(*kind), kind.end()));
     let lanes = kinds
         .chain([(EventKind::Died, EventKind::Start)])
         .map(|(begin, end)| faults::Lane {
             label: begin.name().to_owned(),
-            bands_s: bands(&run.events, begin, end, end_s),
+            bands_s: bands(run.events.iter(), begin, end, end_s),
         });
     let leaders = run
         .events
         .iter()
-        .filter(|event| event.event == EventKind::Leader);
+        .filter(|event| replicas.is_empty() && event.event == EventKind::Leader);
     faults::Faults {
         heading: Heading {
             name: format!("stress-{}", run.name),
@@ -69,13 +99,54 @@ fn input(stress: &Stress, run: &Run) -> faults::Faults {
         lanes: lanes.filter(|lane| !lane.bands_s.is_empty()).collect(),
         leaders_s: leaders.map(|event| event.at_s).collect(),
         end_s,
+        replicas,
     }
+}
+
+/// Returns the lanes of the replicas. Older results have no seconds of replicas, and so no lanes.
+fn replicas(run: &Run) -> Vec<Replica> {
+    let Some(timeline) = &run.timeline else {
+        return Vec::new();
+    };
+    let mut highest: BTreeMap<u32, u64> = BTreeMap::new();
+    for seen in timeline.replicas.values().flatten() {
+        let index = highest.entry(seen.second).or_default();
+        *index = seen.applied_index.unwrap_or(0).max(*index);
+    }
+    let second = |seen: &ReplicaSecond| {
+        Some(Second {
+            begins_s: f64::from(seen.second),
+            leads: seen.leads(),
+            term: seen.term?,
+            lag: count_f64(highest[&seen.second] - seen.applied_index?),
+        })
+    };
+    let lane = |(id, seconds): (&u64, &Vec<ReplicaSecond>)| {
+        let mut faults = Vec::new();
+        for (kind, letter) in LETTERS {
+            let own = run.events.iter().filter(|event| event.replica == *id);
+            let bands = bands(own, kind.into(), kind.end(), run.any().duration_s);
+            faults.extend(bands.into_iter().map(|(from, to)| (from, to, letter)));
+        }
+        faults.sort_by(|one, other| one.0.total_cmp(&other.0));
+        Replica {
+            label: format!("replica {id}"),
+            seconds: seconds.iter().filter_map(second).collect(),
+            faults,
+        }
+    };
+    timeline.replicas.iter().map(lane).collect()
 }
 
 /// Returns when faults of one kind began and ended, in seconds. The event that ends a replica's
 /// fault has the replica's id; the one that ends a fault of links has a detail with which the
 /// detail of its beginning starts. Faults without an end lasted until the load was over.
-fn bands(events: &[EventRow], begin: EventKind, end: EventKind, end_s: f64) -> Vec<(f64, f64)> {
+fn bands<'a>(
+    events: impl Iterator<Item = &'a EventRow>,
+    begin: EventKind,
+    end: EventKind,
+    end_s: f64,
+) -> Vec<(f64, f64)> {
     let mut open: Vec<&EventRow> = Vec::new();
     let mut bands = Vec::new();
     for event in events {
@@ -129,7 +200,7 @@ mod tests {
             event(4.0, "start", 1, ""),
             event(5.0, "pause", 3, "pause of the leader: replica 3 (3 leads)"),
         ];
-        let of = |begin, end| bands(&events, begin, end, 10.0);
+        let of = |begin, end| bands(events.iter(), begin, end, 10.0);
         assert_eq!(
             of(EventKind::Kill, EventKind::Start),
             [(1.0, 4.0), (2.0, 3.0)]

@@ -6,14 +6,14 @@
 //! | `answer.rs` | the answer in sentences, with the facts behind it |
 //! | `tables.rs` | runs, faults, operations, staleness |
 //! | `violations.rs` | broken rules, with lines of the history |
-//! | `figure.rs` | throughput over time, with faults below it |
+//! | `figure.rs` | the replicas, the faults and the sends over time |
 
 mod answer;
 mod figure;
 mod tables;
 mod violations;
 
-pub(crate) use answer::{short, verdict};
+pub(crate) use answer::{short, values, verdict};
 
 use crate::report::context::Context;
 use crate::report::document::Section;
@@ -39,12 +39,12 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
         return section;
     }
     section.list(answer::findings(context));
-    section.paragraph(Text::parse(CHECKED));
+    section.figures(figure::figures(context));
+    section.table(tables::staleness(context));
     section.table(tables::runs(context));
     section.table(tables::faults(context));
-    section.figures(figure::figures(context));
     section.table(tables::operations(context));
-    section.table(tables::staleness(context));
+    section.paragraph(Text::parse(CHECKED));
     section.section(violations::section(context));
     section
 }

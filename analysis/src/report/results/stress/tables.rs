@@ -170,14 +170,14 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
     }
     if totals.frames > 0 {
         table.notes.push(Text::plain(format!(
-            "Replicas sent {} frames to each other in all, through the links that did this to them.",
+            "The replicas sent {} frames to each other in all.",
             count(totals.frames)
         )));
     }
     if verdicts(context).any(|verdict| in_namespaces(verdict) && !verdict.cuts_counted) {
         table.notes.push(Text::plain(format!(
-            "{MARK} In some runs in network namespaces nobody counted what met a cut: that a link was cut \
-             is what was set, not what was seen."
+            "{MARK} Some runs in network namespaces could not count the packets that a cut stopped. Their cuts were \
+             set up, but not observed."
         )));
     }
     table
@@ -281,13 +281,20 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
     }
     for ((kind, consistency), [ok, failed, unknown]) in found {
         let (name, promise) = match consistency {
-            None if kind == Kind::Send => {
-                ("–", "acknowledged is there for ever, once, in its place")
-            }
+            None if kind == Kind::Send => (
+                "–",
+                "an acknowledged message is stored once, and keeps its place",
+            ),
             None => ("–", ""),
-            Some(Consistency::Linearizable) => ("linearizable", "all that was acknowledged before"),
-            Some(Consistency::Lease) => ("lease", "the same, if clocks run alike"),
-            Some(Consistency::Local) => ("local", "an older state perhaps, but a state that was"),
+            Some(Consistency::Linearizable) => (
+                "linearizable",
+                "has every message that was acknowledged before",
+            ),
+            Some(Consistency::Lease) => ("lease", "the same, if the clocks run at the same speed"),
+            Some(Consistency::Local) => (
+                "local",
+                "has a state that the chat really had, which may be old",
+            ),
         };
         table.row(vec![
             Cell::text(kind.name()),

@@ -27,7 +27,7 @@ const ACCENTS: [(&str, &str, &str); 8] = [
 ];
 
 /// Converts text, with code in `\texttt` and emphasis in `\emph`.
-pub(super) fn text(spans: &[Span]) -> String {
+pub(in crate::report) fn text(spans: &[Span]) -> String {
     let span = |span: &Span| match span {
         Span::Plain(text) => escape(text),
         Span::Code(text) => format!("\\texttt{{{}}}", code(text)),
@@ -37,7 +37,7 @@ pub(super) fn text(spans: &[Span]) -> String {
 }
 
 /// Escapes text. Long words may be broken.
-pub(super) fn escape(text: &str) -> String {
+pub(in crate::report) fn escape(text: &str) -> String {
     set(text, false)
 }
 
@@ -135,6 +135,9 @@ fn put(set: &mut String, c: char) {
         '⁻' => "$^{-}$",
         '¹' => "$^{1}$",
         '⚠' => "$\\dagger$",
+        '◆' => "$\\diamondsuit$",
+        '▼' => "$\\bigtriangledown$",
+        '△' => "$\\triangle$",
         '…' => "\\dots{}",
         '§' => "\\S{}",
         '‘' => "\\textquoteleft{}",

@@ -6,8 +6,9 @@
 //! fits the page.
 
 mod columns;
-mod escape;
+pub(in crate::report) mod escape;
 mod layout;
+mod reshape;
 #[cfg(test)]
 mod tests;
 mod width;
@@ -33,8 +34,24 @@ const MARGIN_NOTE: &str = "±: 95 % interval.";
 const MARK_NOTE: &str = "⚠ marks what does not count as it stands; the report says why.";
 
 impl Table {
-    /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`.
+    /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A summary loses columns
+    /// until it fits a column of the page.
     pub(crate) fn latex(&self) -> String {
+        let mut shorter = self.shortened().into_iter().map(|table| table.set());
+        let fitting = shorter.find(|(place, _)| *place == Space::Column);
+        fitting.map_or_else(|| self.latex_in_full(), |(_, text)| text)
+    }
+
+    /// Like [`Table::latex`], with all columns.
+    pub(crate) fn latex_in_full(&self) -> String {
+        match (self.set(), self.transposed()) {
+            ((Space::WidePage | Space::Turned, _), Some(transposed)) => transposed.set().1,
+            ((_, text), _) => text,
+        }
+    }
+
+    /// Returns the place that the table needs, and its file.
+    fn set(&self) -> (Space, String) {
         let mut notes = self.all_notes();
         let explanation = self.explanation();
         let texts = notes.iter().chain([&explanation]);
@@ -45,8 +62,9 @@ impl Table {
             let short = self.sets_with_margins();
             let shorter = Layout::of(&short, length);
             if shorter.place == Space::Column {
+                let has_margins = short.len() < columns.len();
                 (columns, layout) = (short, shorter);
-                if !notes.iter().any(|note| note.terminal().contains('±')) {
+                if has_margins && !notes.iter().any(|note| note.terminal().contains('±')) {
                     notes.push(Text::plain(MARGIN_NOTE));
                 }
             }
@@ -58,7 +76,7 @@ impl Table {
             columns: &columns,
             layout: &layout,
         };
-        written.file()
+        (layout.place, written.file())
     }
 
     fn sets(&self) -> Vec<Set> {
@@ -194,12 +212,13 @@ impl Written<'_> {
         )
     }
 
-    /// Returns the caption with its label.
+    /// Returns the caption with its label. A second table of this name in a document gets `tab:NAME-2`.
     fn caption(&self) -> String {
         let name = self.table.macro_name();
         format!(
             "\\providecommand{{\\{name}Caption}}{{{}}}\n\\caption{{\\{name}Caption}}\n\
-             \\label{{tab:{}}}\n",
+             \\ifcsname c@{name}Uses\\endcsname\\else\\newcounter{{{name}Uses}}\\fi\\stepcounter{{{name}Uses}}%\n\
+             \\label{{tab:{}\\ifnum\\value{{{name}Uses}}>1 -\\arabic{{{name}Uses}}\\fi}}\n",
             escape::escape(self.table.title()),
             self.table.name
         )
@@ -234,7 +253,15 @@ impl Written<'_> {
             text += "\\resizebox{\\linewidth}{!}{%\n";
         }
         let _ = writeln!(text, "\\begin{{tabular}}{{{}}}\n\\toprule", self.preamble());
-        let _ = write!(text, "{}\\midrule\n{}", self.heads(), self.rows(rows));
+        if self
+            .table
+            .columns
+            .iter()
+            .any(|column| !column.head.is_empty())
+        {
+            let _ = writeln!(text, "{}\\midrule", self.heads());
+        }
+        text += &self.rows(rows);
         text += "\\bottomrule\n\\end{tabular}";
         text += if self.layout.scaled { "}\n" } else { "\n" };
         text

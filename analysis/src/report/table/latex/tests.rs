@@ -67,3 +67,10 @@ fn authors_can_replace_caption_and_explanation() {
     let explanation = "\\ThroughputNote\\par\n$\\dagger$\\,Not counted: ";
     assert!(marked.contains(explanation), "{marked}");
 }
+
+#[test]
+fn a_wide_table_of_one_row_is_transposed_and_not_turned() {
+    let text = table(&["write-heavy"; 11], 1).latex();
+    assert!(text.contains("\\begin{table}[htbp]"), "{text}");
+    assert_eq!(count(&text, "c & write-heavy"), 11, "{text}");
+}

@@ -21,6 +21,7 @@ mod link;
 mod proxy;
 mod queue;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::atomic::Ordering;
@@ -28,8 +29,9 @@ use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use tokio::runtime::Builder;
+use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
+use tokio::task::AbortHandle;
 
 use super::LocalError;
 use crate::raft::NodeId;
@@ -169,6 +171,9 @@ pub(super) struct FaultLinks {
     links: Arc<LinkMap>,
     counters: Arc<Counters>,
     proxy: Proxy,
+    /// The runtime of the proxies' thread, and the task of each replica's proxy.
+    runtime: Handle,
+    tasks: BTreeMap<NodeId, AbortHandle>,
     proxies: Option<Proxies>,
 }
 
@@ -188,6 +193,16 @@ pub(super) struct Route {
     pub(super) replica: SocketAddr,
 }
 
+impl Route {
+    fn bind(&self) -> Result<TcpListener, LocalError> {
+        let action = format!(
+            "listen on {} for the proxy of replica {}",
+            self.proxy, self.id
+        );
+        TcpListener::bind(self.proxy).map_err(LocalError::io(action))
+    }
+}
+
 impl FaultLinks {
     /// Starts the proxies. The replicas from 1 to `last_id` have links.
     pub(super) fn start(
@@ -196,14 +211,8 @@ impl FaultLinks {
         routes: &[Route],
         proxy: Proxy,
     ) -> Result<Self, LocalError> {
-        let mut listening = Vec::with_capacity(routes.len());
-        for route in routes {
-            let listener = TcpListener::bind(route.proxy).map_err(LocalError::io(format!(
-                "listen on {} for the proxy of replica {}",
-                route.proxy, route.id
-            )))?;
-            listening.push((listener, *route));
-        }
+        let listening = routes.iter().map(|route| Ok((route.bind()?, *route)));
+        let listening = listening.collect::<Result<_, LocalError>>()?;
         FaultLinks::serve(seed, last_id, listening, proxy)
             .map_err(LocalError::io("start the proxies"))
     }
@@ -228,19 +237,57 @@ impl FaultLinks {
 
         let (stop, stopped) = oneshot::channel();
         let (started, starting) = mpsc::channel();
-        let (proxies_links, kind) = (Arc::clone(&links), proxy.clone());
         let thread = std::thread::Builder::new()
             .name("link-proxies".to_owned())
-            .spawn(move || run(listening, &proxies_links, &kind, &started, stopped))?;
-        starting
+            .spawn(move || run(&started, stopped))?;
+        let runtime = starting
             .recv()
             .map_err(|_| io::Error::other("their thread has ended"))??;
-        Ok(FaultLinks {
+        let mut links = FaultLinks {
             links,
             counters,
             proxy,
+            runtime,
+            tasks: BTreeMap::new(),
             proxies: Some(Proxies { stop, thread }),
-        })
+        };
+        for (listener, route) in listening {
+            links.accept(listener, route)?;
+        }
+        Ok(links)
+    }
+
+    fn accept(&mut self, listener: TcpListener, route: Route) -> io::Result<()> {
+        let _inside = self.runtime.enter();
+        listener.set_nonblocking(true)?;
+        let listener = tokio::net::TcpListener::from_std(listener)?;
+        let proxy = self
+            .proxy
+            .clone()
+            .run(listener, route, Arc::clone(&self.links));
+        self.tasks
+            .insert(route.id, self.runtime.spawn(proxy).abort_handle());
+        Ok(())
+    }
+
+    /// Starts the proxy of a replica that joins.
+    pub(super) fn add(&mut self, route: Route) -> Result<(), LocalError> {
+        if !self.links.keys().any(|(from, _)| *from == route.id) {
+            let text = format!(
+                "the proxies have no links for replica {}: start the cluster again",
+                route.id
+            );
+            return Err(LocalError::invalid(text));
+        }
+        let accepting = self.accept(route.bind()?, route);
+        accepting.map_err(LocalError::io("start a proxy"))
+    }
+
+    /// Ends the proxy of a replica that has left.
+    pub(super) fn remove(&mut self, id: NodeId) {
+        if let Some(task) = self.tasks.remove(&id) {
+            task.abort();
+        }
     }
 
     /// Sets the fault of a link, which also affects open connections.
@@ -286,28 +333,11 @@ impl FaultLinks {
 
 /// Runs the proxies on this thread until `stopped` completes. `started` receives the result of the
 /// start.
-fn run(
-    listening: Vec<(TcpListener, Route)>,
-    links: &Arc<LinkMap>,
-    proxy: &Proxy,
-    started: &mpsc::Sender<io::Result<()>>,
-    stopped: oneshot::Receiver<()>,
-) {
-    let start = || {
-        let runtime = Builder::new_current_thread().enable_all().build()?;
-        let inside = runtime.enter();
-        for (listener, route) in listening {
-            listener.set_nonblocking(true)?;
-            let listener = tokio::net::TcpListener::from_std(listener)?;
-            runtime.spawn(proxy.clone().run(listener, route, Arc::clone(links)));
-        }
-        drop(inside);
-        Ok(runtime)
-    };
+fn run(started: &mpsc::Sender<io::Result<Handle>>, stopped: oneshot::Receiver<()>) {
     // The thread that started the proxies waits for this result.
-    match start() {
+    match Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => {
-            let _ = started.send(Ok(()));
+            let _ = started.send(Ok(runtime.handle().clone()));
             // Dropping the runtime drops its tasks, which closes their connections.
             let _ = runtime.block_on(stopped);
         }

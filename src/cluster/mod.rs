@@ -1,6 +1,8 @@
 //! `telegraft cluster`: a local cluster to try out.
 
-use std::collections::BTreeSet;
+mod keeper;
+mod page;
+
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,7 +11,8 @@ use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replic
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
-use telegraft_cluster::tls::ReplicaCerts;
+use telegraft_cluster::tls::{ClientCerts, ReplicaCerts, Right};
+use tokio::sync::{mpsc, watch};
 
 use crate::args::{self, Format};
 use crate::conditions::ConditionArgs;
@@ -18,11 +21,16 @@ use crate::help::heading;
 use crate::retention::RetentionArgs;
 use crate::runtime::{self, Interrupts};
 use crate::tracing_setup;
+use keeper::Keeper;
+use page::Page;
 
 const EXAMPLES: &str = "\
 Examples:
   Start three replicas. They run until Ctrl-C:
     telegraft cluster
+
+  Watch them in a browser, chat, and kill the leader:
+    telegraft cluster --page
 
   Talk to them from another terminal:
     curl -s http://127.0.0.1:8351/v1/status
@@ -41,8 +49,8 @@ Examples:
 
 /// The time limit for a leader to serve. The time in which replicas read their logs does not count.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
-/// The interval between checks for replicas that have ended, and for changes of members.
-const WATCH_INTERVAL: Duration = Duration::from_millis(250);
+/// The most presses of the page's buttons that wait for their turn.
+const MAX_ORDERS: usize = 16;
 
 /// Run a local cluster to try out, until Ctrl-C.
 ///
@@ -86,6 +94,11 @@ pub(crate) struct Args {
     /// Use TLS and ask clients for a token, with the files of `telegraft certs`.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER)]
     certs: Option<PathBuf>,
+    /// Serve a page that shows the replicas, with a chat and buttons for faults.
+    ///
+    /// Its address is printed. It works on this machine only, and has a secret token: whoever knows it can kill replicas.
+    #[arg(long, help_heading = heading::OUTPUT, conflicts_with = "certs")]
+    page: bool,
     /// How the replicas are printed.
     #[arg(long, help_heading = heading::OUTPUT, value_enum, default_value_t)]
     format: Format,
@@ -112,6 +125,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 
 async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, Failure> {
     let mut interrupts = Interrupts::new()?;
+    let page = args.page.then(|| Page::bind(args.base_port)).transpose();
+    let page = page.map_err(Failure::io("listen for the page"))?;
     let options = LocalOptions {
         binary: args::binary()?,
         system: System::Telegraft,
@@ -121,7 +136,11 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         durability: args.durability,
         mailbox: args.mailbox,
         ready_timeout: READY_TIMEOUT,
-        links: Links::Direct,
+        links: if args.page {
+            Links::Faulty { seed: 1 }
+        } else {
+            Links::Direct
+        },
         disk: None,
         segment_bytes: None,
         http_threads: args.http_threads.map(usize::from),
@@ -133,6 +152,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
     let extras = Extras {
         certs: args.certs.clone(),
+        origins: page.iter().flat_map(Page::origins).collect(),
         ..Extras::default()
     };
     let mut cluster = tokio::select! {
@@ -142,13 +162,30 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     };
     let printed = print_head(args.format).and_then(|()| print(&cluster.replicas(), args.format));
     printed.map_err(Failure::io("print the replicas"))?;
+    if let Some(page) = &page {
+        say!("Page: {}", page.address());
+    }
     if !args.quiet {
         say!("Ctrl-C stops the cluster.");
     }
 
+    let (orders, taken) = mpsc::channel(MAX_ORDERS);
+    let (published, view) = watch::channel(keeper::View::default());
+    let certs = args
+        .certs
+        .as_deref()
+        .map(|it| ClientCerts::load(it, Right::Chat));
+    let keeper = Keeper::new(&mut cluster, args, certs.transpose()?);
+    let serving = async {
+        match page {
+            Some(page) => page.serve(orders, view).await,
+            None => std::future::pending().await,
+        }
+    };
     let watched = tokio::select! {
         () = interrupts.next() => Ok(()),
-        failure = watch(&mut cluster, args) => Err(failure),
+        failure = keeper.run(taken, published) => Err(failure),
+        never = serving => match never {},
     };
     if !args.quiet {
         say!("Stopping.");
@@ -159,44 +196,6 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         () = interrupts.next() => {}
     }
     watched.map(|()| Exit::Done)
-}
-
-/// Reports each replica that ends, and returns when none is left. Starts replicas that the cluster adds, and stops those that
-/// it removes.
-async fn watch(cluster: &mut LocalCluster, args: &Args) -> Failure {
-    let (mut reported, mut last_error) = (BTreeSet::new(), String::new());
-    loop {
-        let ended = cluster.ended();
-        let is_any_left = ended.len() < cluster.replicas().len();
-        for (id, end) in ended {
-            if reported.insert(id) {
-                say!("telegraft: {end}");
-            }
-        }
-        if !is_any_left {
-            return Failure::failed("no replica is left");
-        }
-        match cluster.follow_members().await {
-            Ok(followed) => {
-                // Whoever read the first lines may have closed the output since. That must not end the cluster.
-                let _ = print(&followed.started, args.format);
-                for id in followed.stopped {
-                    reported.remove(&id);
-                    if !args.quiet {
-                        say!("Replica {id} was removed, and is stopped.");
-                    }
-                }
-            }
-            Err(error) => {
-                let error = error.to_string();
-                if error != last_error {
-                    say!("telegraft: cannot follow the change of members: {error}");
-                    last_error = error;
-                }
-            }
-        }
-        tokio::time::sleep(WATCH_INTERVAL).await;
-    }
 }
 
 fn print_head(format: Format) -> io::Result<()> {

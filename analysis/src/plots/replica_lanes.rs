@@ -1,0 +1,128 @@
+//! The lanes of replicas in the plot of a stress run: role, term, faults and lag over time.
+
+use super::Colour;
+use super::canvas::line;
+use super::legend::Symbol;
+use super::panel::Panel;
+use super::style::{Paint, Role};
+use super::text::{SIZE, sane, three_digits, width};
+
+/// The height of a lane, in pixels.
+pub(super) const HEIGHT: f64 = 52.0;
+
+/// The height of the strip for role and term, and that of the highest lag below it.
+const STRIP: f64 = 19.0;
+const BARS: f64 = 24.0;
+
+/// A replica.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Replica {
+    pub(crate) label: String,
+    /// The seconds in which it answered, in order.
+    pub(crate) seconds: Vec<Second>,
+    /// The beginning and the end of each fault of this replica in seconds, and the letter of its kind.
+    pub(crate) faults: Vec<(f64, f64, char)>,
+}
+
+/// The state of a replica at the end of a second.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Second {
+    pub(crate) begins_s: f64,
+    pub(crate) leads: bool,
+    pub(crate) term: u64,
+    /// The entries that another replica had applied, and this one had not.
+    pub(crate) lag: f64,
+}
+
+fn role_paint(leads: bool) -> Paint {
+    Paint::from(Role::Data(Colour::Hue(usize::from(leads)))).faint(if leads { 0.5 } else { 0.18 })
+}
+
+fn lag_paint() -> Paint {
+    Role::Data(Colour::Shade(1)).into()
+}
+
+pub(super) fn most_lag(replicas: &[Replica]) -> f64 {
+    let seconds = replicas.iter().flat_map(|replica| &replica.seconds);
+    seconds
+        .filter_map(|second| sane(second.lag))
+        .fold(0.0, f64::max)
+}
+
+/// Returns the entries of the legend.
+pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
+    let area = |fill, label: String| {
+        (
+            Symbol::Area {
+                fill,
+                outline: fill,
+            },
+            label,
+        )
+    };
+    match replicas {
+        [] => Vec::new(),
+        _ => vec![
+            area(role_paint(true), "leads".to_owned()),
+            area(role_paint(false), "does not lead".to_owned()),
+            area(
+                lag_paint(),
+                format!("lag, up to {} entries", three_digits(most_lag(replicas))),
+            ),
+        ],
+    }
+}
+
+/// Draws the lane of a replica from `top` on. A lag of `most` gets the highest bar.
+pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
+    let x = |at_s: f64| panel.at(sane(at_s).unwrap_or(0.0), 0.0).0;
+    let (canvas, floor) = (panel.canvas, top + STRIP + 2.0 + BARS);
+    canvas.path(
+        &[(panel.frame.left, floor), (panel.frame.right, floor)],
+        line(Role::Grid.into(), 1.0),
+    );
+    for second in &replica.seconds {
+        let high = sane(second.lag / most).unwrap_or(0.0) * BARS;
+        if high >= 0.5 {
+            let (left, right) = (x(second.begins_s), x(second.begins_s + 1.0));
+            canvas.rect(
+                (left, floor - high),
+                (right.max(left + 1.0), floor),
+                lag_paint(),
+            );
+        }
+    }
+    let goes_on = |one: &Second, next: &Second| {
+        (one.leads, one.term) == (next.leads, next.term) && next.begins_s - one.begins_s < 1.5
+    };
+    for span in replica.seconds.chunk_by(goes_on) {
+        let (first, last) = (span[0], span[span.len() - 1]);
+        let (left, right) = (x(first.begins_s), x(last.begins_s + 1.0));
+        let corners = ((left, top), ((right - 1.0).max(left + 1.0), top + STRIP));
+        canvas.rect(corners.0, corners.1, role_paint(first.leads));
+        let term = first.term.to_string();
+        if width(&term, SIZE) + 3.0 <= right - left {
+            canvas.text_on_area((f64::midpoint(left, right), top + STRIP / 2.0), &term);
+        }
+    }
+    let mut free = panel.frame.left;
+    for (from, to, letter) in &replica.faults {
+        let (left, right) = (x(*from), x(*to).max(x(*from) + 2.0));
+        let band = Paint::from(Role::Ink);
+        let corners = ((left, top + STRIP + 2.0), (right, floor));
+        canvas.rect(corners.0, corners.1, band.faint(0.3));
+        canvas.rim(corners.0, corners.1, line(band, 1.0));
+        // The letter is in the band if it fits, and else before it.
+        let letter = letter.to_string();
+        let wide = width(&letter, SIZE) + 2.0;
+        let begins = if wide <= right - left {
+            (left + right - wide) / 2.0
+        } else {
+            left - wide
+        };
+        if begins >= free {
+            canvas.text_on_area((begins + wide / 2.0, floor - BARS / 2.0), &letter);
+            free = begins + wide;
+        }
+    }
+}

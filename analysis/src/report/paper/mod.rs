@@ -1,0 +1,227 @@
+//! Writes a LaTeX project: `main.tex`, which belongs to the author, and the results below `generated/`.
+
+mod questions;
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
+
+use super::compose::compose;
+use super::context::Context;
+use super::document::{Block, Document, Figure};
+use super::files::failed;
+use super::lists::distinct;
+use super::summary::{Question, Summary};
+use super::table::latex::escape;
+use super::text::Text;
+use super::{own_files, table, threats, values};
+use crate::AnalysisError;
+use crate::input::data::Data;
+use questions::Part;
+
+const MAIN: &str = include_str!("main.tex");
+
+/// The directory of the files that each run of the command replaces.
+const GENERATED: &str = "generated";
+
+/// The first line of each of these files.
+const MARK: &str = "% Written by `telegraft report --paper`, which replaces this file.\n";
+
+/// What was written.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Paper {
+    /// Whether `main.tex` is new. One that was there is not changed.
+    pub is_new: bool,
+    /// The questions that the results do not answer.
+    pub unanswered: Vec<&'static str>,
+}
+
+/// Writes the paper on the result directories `paths` into `out`, which is created if necessary.
+///
+/// # Errors
+/// If the results cannot be read, a file cannot be written, or a file below `generated/` is not from this function.
+pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError> {
+    let data = Data::read(paths)?;
+    data.readable()?;
+    let context = Context::new(&data);
+    let summary = Summary::new(&context);
+    let document = compose(&context, &summary);
+    let parts = questions::parts(&context, &summary, &document);
+    let mut texts = vec![
+        (
+            "values".to_owned(),
+            values::values(&context, &summary, &document),
+        ),
+        ("abstract".to_owned(), in_short(&summary)),
+        ("method".to_owned(), method(&context, &document)),
+        ("threats".to_owned(), list(&limits(&context))),
+    ];
+    let mut files = Vec::new();
+    for part in &parts {
+        let table = part.table.as_ref().map(|table| table.latex_in_full());
+        let figure = part.figure.as_ref().map(|figure| float(part.name, figure));
+        texts.extend([
+            (format!("{}-answer", part.name), answer(part)),
+            (format!("{}-figure", part.name), figure.unwrap_or_default()),
+            (format!("{}-table", part.name), table.unwrap_or_default()),
+        ]);
+        files.extend(
+            part.figure
+                .as_ref()
+                .map(|it| (format!("{}.pdf", part.name), it.pdf.clone())),
+        );
+    }
+    let texts = texts.into_iter();
+    files.extend(
+        texts.map(|(name, text)| (format!("{name}.tex"), format!("{MARK}{text}").into_bytes())),
+    );
+    replace(&out.join(GENERATED), &files)?;
+    let unanswered = parts.iter().filter(|part| part.answer.is_empty());
+    Ok(Paper {
+        is_new: create_main(&out.join("main.tex"))?,
+        unanswered: unanswered.map(|part| part.name).collect(),
+    })
+}
+
+/// Replaces files in a directory, if all that are there were generated.
+fn replace(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), AnalysisError> {
+    for path in files.iter().map(|(name, _)| directory.join(name)) {
+        let is_text = own_files::head(&path).is_some_and(|head| head.starts_with(MARK.trim_end()));
+        if !is_text && !own_files::is_plot(&path) && fs::symlink_metadata(&path).is_ok() {
+            return Err(AnalysisError::Foreign { path });
+        }
+    }
+    fs::create_dir_all(directory).map_err(failed("make", directory))?;
+    for (name, content) in files {
+        let (path, new) = (directory.join(name), directory.join(format!(".{name}.new")));
+        let written = fs::write(&new, content).and_then(|()| fs::rename(&new, &path));
+        written.map_err(failed("write", &path))?;
+    }
+    Ok(())
+}
+
+/// Writes `main.tex` unless it exists. Returns whether it did.
+fn create_main(path: &Path) -> Result<bool, AnalysisError> {
+    match File::create_new(path) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
+        created => {
+            let written = created.and_then(|mut file| {
+                // Half a file would stay for ever.
+                file.write_all(MAIN.as_bytes())
+                    .inspect_err(|_| drop(fs::remove_file(path)))
+            });
+            Ok(written.map(|()| true).map_err(failed("write", path))?)
+        }
+    }
+}
+
+fn paragraph(text: &Text) -> String {
+    escape::text(text.spans()) + "\n\n"
+}
+
+fn list(items: &[Text]) -> String {
+    let item = |text: &Text| format!("\\item {}\n", escape::text(text.spans()));
+    match items {
+        [] => String::new(),
+        items => format!(
+            "\\begin{{itemize}}\n{}\\end{{itemize}}\n\n",
+            items.iter().map(item).collect::<String>()
+        ),
+    }
+}
+
+/// Returns the threats to validity, without the marks and references that only a report explains.
+fn limits(context: &Context<'_>) -> Vec<Text> {
+    let plain = |warning: Text| {
+        let text = warning.terminal().replace(threats::SEE_RUNS, "");
+        Text::plain(text.trim_start_matches(table::MARK).trim_start())
+    };
+    let warnings = threats::warnings(context).into_iter().map(plain);
+    warnings.chain(threats::limits(context)).collect()
+}
+
+fn in_short(summary: &Summary) -> String {
+    let questions = [Question::Speed, Question::Replicas, Question::Failover];
+    let answers = questions
+        .into_iter()
+        .flat_map(|question| summary.answers_to(question));
+    let text: Vec<&str> = answers.chain([summary.verdict.as_str()]).collect();
+    format!(
+        "\\begin{{abstract}}\n\\noindent This report measures a chat that is replicated with Raft. {}\n\\end{{abstract}}\n",
+        escape::escape(&text.join(" "))
+    )
+}
+
+/// Describes the runs, the workloads and the machines.
+fn method(context: &Context<'_>, document: &Document) -> String {
+    let design = document.sections.iter().filter(|it| it.anchor == "design");
+    let paragraphs = design
+        .flat_map(|it| &it.blocks)
+        .filter_map(|block| match block {
+            Block::Paragraph(text) => Some(paragraph(text)),
+            _ => None,
+        });
+    let mut paragraphs: Vec<String> = paragraphs.collect();
+    if let Some(extent) = paragraphs.first_mut() {
+        let workloads = context
+            .groups
+            .iter()
+            .filter_map(|group| context.workload(group));
+        let described = workloads.filter(|it| !it.description.is_empty()).map(|it| {
+            Text::code(&it.name).then(Text::plain(format!(
+                ": {}.",
+                it.description.trim_end_matches('.')
+            )))
+        });
+        *extent = format!(
+            "The experiments consist of {extent}{}",
+            list(&distinct(described))
+        );
+    }
+    let tables = document.tables().into_iter();
+    for table in tables.filter(|table| ["hosts", "environment"].contains(&table.name)) {
+        let what = if table.name == "hosts" {
+            "the hosts"
+        } else {
+            "the machine and the build"
+        };
+        let name = table.name;
+        paragraphs.push(format!(
+            "Table~\\ref{{tab:{name}}} describes {what}.\n\n{}",
+            table.latex_in_full()
+        ));
+    }
+    paragraphs.concat()
+}
+
+fn answer(part: &Part) -> String {
+    if part.answer.is_empty() {
+        return "\\emph{These results do not answer this question. \\texttt{telegraft bench exam} measures it.}\n".to_owned();
+    }
+    let figure = part
+        .figure
+        .as_ref()
+        .map(|_| format!("Figure~\\ref{{fig:{}}}", part.name));
+    let table = part
+        .table
+        .as_ref()
+        .map(|table| format!("Table~\\ref{{tab:{}}}", table.name));
+    let shown = match (figure, table) {
+        (Some(figure), Some(table)) => format!(" {figure} and {table} show the measurements."),
+        (Some(one), None) | (None, Some(one)) => format!(" {one} shows the measurements."),
+        (None, None) => String::new(),
+    };
+    let text: String = part.answer.iter().map(paragraph).collect();
+    format!("{}{shown}\n", text.trim_end())
+}
+
+fn float(name: &str, figure: &Figure) -> String {
+    format!(
+        "\\begin{{figure}}[htbp]\n\\centering\n\
+         \\includegraphics[width=0.72\\linewidth,height=0.42\\textheight,keepaspectratio]{{{GENERATED}/{name}.pdf}}\n\
+         \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
+        escape::escape(&figure.title),
+        escape::text(figure.caption.spans())
+    )
+}

@@ -1,0 +1,61 @@
+//! Measures how full the mailbox is, and how long heartbeats take.
+
+use std::collections::VecDeque;
+
+use super::Consensus;
+use crate::raft::{Body, Message, Term};
+use crate::time::Time;
+
+/// The most heartbeats that wait for an answer. A leader that hears nothing for so long steps down.
+const MAX_OPEN: usize = 64;
+
+/// The heartbeats that no follower has answered yet.
+#[derive(Debug, Default)]
+pub(super) struct Heartbeats {
+    /// The term and the round of the last one that was sent.
+    newest: (Term, u64),
+    open: VecDeque<((Term, u64), Time)>,
+}
+
+impl Consensus {
+    /// Records a wake-up at which the actor has taken so many messages.
+    #[allow(clippy::cast_precision_loss, reason = "the mailbox holds thousands")]
+    pub(super) fn measure_wake_up(&self, taken: usize) {
+        if taken > 0 {
+            let metrics = &self.context.metrics;
+            metrics.batch.observe(taken as f64);
+            metrics
+                .mailbox_depth
+                .observe((taken + self.mailbox.len()) as f64);
+        }
+    }
+
+    /// Records a message that this replica sends.
+    pub(super) fn measure_sent(&mut self, message: &Message, now: Time) {
+        let Heartbeats { newest, open } = &mut self.heartbeats;
+        if let Body::AppendEntries { round, .. } = message.body
+            && (message.term, round) > *newest
+        {
+            *newest = (message.term, round);
+            open.retain(|((term, _), _)| *term == message.term);
+            if open.len() < MAX_OPEN {
+                open.push_back((*newest, now));
+            }
+        }
+    }
+
+    /// Records a message that this replica has received.
+    pub(super) fn measure_received(&mut self, message: &Message, now: Time) {
+        let Body::AppendReply { round, .. } = message.body else {
+            return;
+        };
+        let is_answered =
+            |((term, sent), _): &mut ((Term, u64), Time)| *term == message.term && *sent <= round;
+        while let Some((_, at)) = self.heartbeats.open.pop_front_if(is_answered) {
+            self.context
+                .metrics
+                .heartbeat
+                .observe(now.since(at).as_secs_f64());
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The stress run of a suite.
+
+use tokio::runtime::Builder;
+
+use super::{Job, Outcome};
+use crate::hosts::blocking;
+use crate::jobs::stress::{self, Judgement, StressError};
+use crate::jobs::{JobError, Workplace};
+use crate::suite::{Suite, SuiteError};
+
+/// The clients and the rooms, which are the defaults of `telegraft stress`.
+const CLIENTS: usize = 30;
+const ROOMS: usize = 8;
+
+/// Plans the suite's stress run, if it has one.
+pub(super) fn plan(job: &Job, suite: &Suite) -> Result<Option<stress::Work>, SuiteError> {
+    let Some(wanted) = &suite.stress else {
+        return Ok(None);
+    };
+    let work = stress::Work::of(stress::Job {
+        replicas: wanted.replicas,
+        duration: wanted.duration,
+        seed: Some(suite.seed),
+        faults: wanted.faults.clone(),
+        clients: CLIENTS,
+        rooms: ROOMS,
+        mailbox: suite.mailbox,
+        namespaces: false,
+        out: None,
+        binary: job.binary.clone(),
+        hosts: job.hosts.clone(),
+        build: job.build.clone(),
+        quiet: job.quiet,
+    });
+    let wrong = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
+    work.map(Some).map_err(wrong)
+}
+
+/// Makes the run, and adds it to the outcome.
+pub(super) async fn carry_out(
+    work: stress::Work,
+    place: &Workplace,
+    outcome: &mut Outcome,
+) -> Result<(), JobError> {
+    let id = work.run_id.clone();
+    let own = Workplace {
+        data_dir: place.data_dir.join(&id),
+        ..place.clone()
+    };
+    // The proxies of the links must go on while the faults block a thread.
+    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let done = blocking(move || {
+        let mut runtime = Builder::new_multi_thread();
+        let runtime = runtime.worker_threads(threads.max(2)).enable_all().build();
+        runtime.map(|runtime| runtime.block_on(work.carry_out(&own)))
+    });
+    let done = done
+        .await
+        .map_err(|error| JobError::in_run(&id)(error.to_string()))?;
+    place.hand_over()?;
+    outcome.interrupted |= place.stop.is_stopped();
+    match done {
+        Ok(done) => {
+            outcome.runs += 1;
+            match done.verdict.judgement {
+                Judgement::Consistent | Judgement::Interrupted => return Ok(()),
+                Judgement::Violated => outcome.violated += 1,
+                Judgement::Failed | Judgement::Inconclusive => outcome.failed += 1,
+            }
+            outcome.notes.push(format!("{id}:\n{}", done.summary));
+        }
+        Err(StressError::Interrupted | StressError::Unchecked(_)) => {}
+        Err(error) => {
+            outcome.failed += 1;
+            outcome.notes.push(format!("{id}: {error}"));
+        }
+    }
+    Ok(())
+}

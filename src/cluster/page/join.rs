@@ -1,0 +1,75 @@
+//! Lets a user join a room, and creates both if necessary. The socket has no such requests, and a browser does not let the
+//! page use the other routes of a replica.
+
+use std::time::Duration;
+
+use hyper::Method;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use telegraft_cluster::client::{AskError, ReplicaClient};
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The names of a user and a room.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Wanted {
+    pub(super) user: String,
+    room: String,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Joined {
+    pub(super) user_id: u64,
+    room_id: u64,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Error {
+    #[error("joining a room needs a leader, and there is none")]
+    NoLeader,
+    #[error("{}", .0.problem().map_or_else(|| .0.to_string(), |problem| problem.detail))]
+    Asked(#[from] AskError),
+    #[error("the leader's answer has no id")]
+    NoId,
+}
+
+pub(super) async fn join(leader_url: Option<String>, wanted: &Wanted) -> Result<Joined, Error> {
+    let url = leader_url.ok_or(Error::NoLeader)?;
+    let client = ReplicaClient::new(ANSWER_TIMEOUT);
+    let (user, room) = (&wanted.user, &wanted.room);
+    let user_id = id_of(&client, &url, "user", user, json!({ "name": user })).await?;
+    let room_id = id_of(
+        &client,
+        &url,
+        "room",
+        room,
+        json!({ "name": room, "creator": user_id }),
+    )
+    .await?;
+    let member = format!("/v1/rooms/{room_id}/members/{user_id}");
+    client.send(Method::PUT, &url, &member, None).await?;
+    Ok(Joined { user_id, room_id })
+}
+
+/// Creates a `new` user or room, or finds the one that has its name.
+async fn id_of(
+    client: &ReplicaClient,
+    url: &str,
+    what: &str,
+    name: &str,
+    new: Value,
+) -> Result<u64, Error> {
+    let (path, body) = (format!("/v1/{what}s"), new.to_string().into_bytes());
+    let by_name = format!(
+        "{path}?name={}",
+        utf8_percent_encode(name, NON_ALPHANUMERIC)
+    );
+    let answer = match client.send(Method::POST, url, &path, Some(body)).await {
+        Err(taken) if taken.status() == Some(409) => client.get(url, &by_name).await?,
+        created => created?,
+    };
+    let answer: Value = serde_json::from_slice(&answer).unwrap_or_default();
+    answer[format!("{what}_id")].as_u64().ok_or(Error::NoId)
+}

@@ -1,0 +1,99 @@
+// A light load from this page, and its chart.
+
+import { complain, find, join, send, shape, state, write } from "./cluster.js";
+
+/** Sends are due in bursts: 100 a second in all. */
+const BURST = 5;
+const BURST_MS = 50;
+/** The most sends that wait for a leader or an answer. Further ones are left out. */
+const MAX_OPEN = 500;
+/** The time of one point of the chart, and of the whole chart. */
+const POINT_MS = 500;
+const CHART_MS = 60_000;
+
+/** The acknowledged sends and their longest response time, by the end of their half second.
+ * @type {{at: number, rate: number, ms: number | null}[]} */
+let points = [];
+/** The response times since the last point.
+ * @type {number[]} */
+let times = [];
+let open = 0;
+/** @type {number[]} */
+let timers = [];
+
+/** @type {() => Promise<void>} */
+async function start() {
+  const joined = await join("load", "load");
+  if (timers.length > 0) return;
+  const burst = () => {
+    for (let nth = 0; nth < BURST && open < MAX_OPEN; nth++) {
+      const due = performance.now();
+      open++;
+      // A send that fails shows as a lower rate.
+      send(joined, "a message of the load")
+        .then(() => times.push(performance.now() - due), () => {})
+        .finally(() => open--);
+    }
+  };
+  let last = performance.now();
+  const point = () => {
+    const at = performance.now();
+    points.push({ at, rate: (times.length * 1000) / (at - last), ms: times.length > 0 ? Math.max(...times) : null });
+    points = points.filter((point) => at - point.at <= CHART_MS);
+    [last, times] = [at, []];
+  };
+  times = [];
+  timers = [setInterval(burst, BURST_MS), setInterval(point, POINT_MS)];
+}
+
+/** @type {() => void} */
+export function stop() {
+  timers.splice(0).forEach((timer) => clearInterval(timer));
+}
+
+/** Returns 1, 2 or 5 times a power of ten, at least `value`.
+ * @type {(value: number) => number} */
+function roundUp(value) {
+  const power = 10 ** Math.floor(Math.log10(value));
+  return power * ([1, 2, 5].find((step) => step * power >= value) ?? 10);
+}
+
+/** @type {() => void} */
+export function drawChart() {
+  const chart = find("#chart");
+  const [now, { width, height }] = [performance.now(), chart.getBoundingClientRect()];
+  /** @type {(age: number) => number} */
+  const x = (age) => width * (1 - age / CHART_MS);
+  const shown = points.filter((point) => now - point.at <= CHART_MS);
+  const panels = [
+    { name: "rate", label: "acknowledged sends a second", least: 100, values: shown.map((point) => point.rate) },
+    { name: "latency", label: "longest response time in ms", least: 10, values: shown.map((point) => point.ms) },
+  ];
+  const high = (height - 16) / 2;
+  const shapes = panels.flatMap(({ name, label, least, values }, nth) => {
+    const most = roundUp(Math.max(least, ...values.map((value) => value ?? 0)));
+    const [top, bottom] = [nth * high + 20, (nth + 1) * high - 2];
+    // The line has a gap where nothing was measured.
+    const steps = values.map((value, at) => {
+      const goesOn = at > 0 && values[at - 1] !== null && shown[at].at - shown[at - 1].at < 4 * POINT_MS;
+      return value === null ? "" : `${goesOn ? "L" : "M"}${x(now - shown[at].at)} ${bottom - (value / most) * (bottom - top)}`;
+    });
+    return [
+      shape("text", { x: 0, y: top - 6 }, `${label}, 0 to ${most.toLocaleString("en")}`),
+      ...[top, bottom].map((y) => shape("line", { x1: 0, x2: width, y1: y, y2: y })),
+      shape("path", { class: name, d: steps.join("") }),
+    ];
+  });
+  const faults = state.cluster.events.filter((event) => event.kind === "fault" && event.age_ms <= CHART_MS);
+  chart.replaceChildren(
+    ...shapes,
+    ...faults.map(({ age_ms }) => shape("line", { class: "fault", x1: x(age_ms), x2: x(age_ms), y1: 20, y2: 2 * high })),
+    shape("text", { x: 0, y: height - 2 }, `a minute ago${faults.length > 0 ? "; dashed lines are faults" : ""}`),
+    shape("text", { class: "end", x: width, y: height - 2 }, "now"),
+  );
+  const isOn = timers.length > 0;
+  write(find("#load"), isOn ? "Stop load" : "Start load");
+  write(find("#rates"), isOn ? "of 100 sends a second" : "is off");
+}
+
+find("#load").addEventListener("click", () => (timers.length > 0 ? stop() : start().then(() => complain(), complain)));

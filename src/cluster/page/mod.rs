@@ -1,0 +1,268 @@
+//! The server of `telegraft cluster --page`.
+//!
+//! | request | answer |
+//! |---|---|
+//! | `GET /`, and the other files of this directory | the page, which has no secrets |
+//! | `GET /state` | the replicas and the latest events |
+//! | `POST /do` | carries out an [`Action`](super::keeper::Action) |
+//! | `POST /join` | the ids of a user and a room, see `join.rs` |
+//!
+//! The last three need the token. The page reads it from the fragment of its address, which browsers do not send.
+
+mod join;
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::io;
+use std::net::Ipv4Addr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::body::Incoming;
+use hyper::header::{self, HeaderMap, HeaderValue};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use rand::TryRng as _;
+use rand::rngs::SysRng;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use subtle::ConstantTimeEq as _;
+use telegraft_analysis::report::COLOURS;
+use tokio::net::TcpListener;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::keeper::{Order, Refused, View};
+
+const SCRIPT: &str = "text/javascript; charset=utf-8";
+const STYLE: &str = "text/css; charset=utf-8";
+
+/// The paths of the files, with their types and contents.
+const FILES: [(&str, &str, &str); 7] = [
+    ("/", "text/html; charset=utf-8", include_str!("index.html")),
+    ("/colours.css", STYLE, COLOURS),
+    ("/page.css", STYLE, include_str!("page.css")),
+    ("/page.js", SCRIPT, include_str!("page.js")),
+    ("/cluster.js", SCRIPT, include_str!("cluster.js")),
+    ("/chat.js", SCRIPT, include_str!("chat.js")),
+    ("/load.js", SCRIPT, include_str!("load.js")),
+];
+
+/// The page may load its own files and open sockets on this machine. No other page may show it in a frame.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; \
+                      connect-src 'self' ws://127.0.0.1:*; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+/// A connection carries one request, and has this time for it. A replica may take 12 s to stop.
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(20);
+const MAX_CONNECTIONS: usize = 128;
+const MAX_BODY_BYTES: usize = 4096;
+/// The most users whose names the page knows. The chat has no route from an id to a name.
+const MAX_NAMES: usize = 200;
+
+/// Why a request has failed.
+#[derive(Debug, thiserror::Error)]
+enum Error {
+    #[error("this page answers only at the address that telegraft has printed")]
+    Foreign,
+    #[error("the token is missing or wrong: open the whole address that telegraft has printed")]
+    Token,
+    #[error("there is nothing at this address")]
+    NotFound,
+    #[error("the request cannot be read: {0}")]
+    Unreadable(String),
+    #[error("too many buttons were pressed at once")]
+    Busy,
+    #[error(transparent)]
+    Refused(#[from] Refused),
+    #[error(transparent)]
+    Join(#[from] join::Error),
+}
+
+impl Error {
+    fn status(&self) -> StatusCode {
+        match self {
+            Error::Foreign => StatusCode::FORBIDDEN,
+            Error::Token => StatusCode::UNAUTHORIZED,
+            Error::NotFound => StatusCode::NOT_FOUND,
+            Error::Unreadable(_) => StatusCode::BAD_REQUEST,
+            Error::Busy => StatusCode::SERVICE_UNAVAILABLE,
+            Error::Refused(_) | Error::Join(_) => StatusCode::CONFLICT,
+        }
+    }
+}
+
+/// A page that has its address, and is not served yet.
+pub(super) struct Page {
+    listener: TcpListener,
+    /// The values of `Host` by which browsers may reach it.
+    hosts: [String; 2],
+    token: String,
+}
+
+impl Page {
+    /// Listens on loopback: at `port`, or at any port if that is taken.
+    pub(super) fn bind(port: u16) -> io::Result<Page> {
+        let bind = |port| std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+        let listener = bind(port).or_else(|_| bind(0))?;
+        listener.set_nonblocking(true)?;
+        let port = listener.local_addr()?.port();
+        let mut token = [0; 16];
+        SysRng
+            .try_fill_bytes(&mut token)
+            .map_err(io::Error::other)?;
+        Ok(Page {
+            listener: TcpListener::from_std(listener)?,
+            hosts: ["127.0.0.1", "localhost"].map(|name| format!("{name}:{port}")),
+            token: format!("{:032x}", u128::from_le_bytes(token)),
+        })
+    }
+
+    pub(super) fn origins(&self) -> [String; 2] {
+        self.hosts.each_ref().map(|host| format!("http://{host}"))
+    }
+
+    /// The address for the user, with the token.
+    pub(super) fn address(&self) -> String {
+        format!("http://{}/#{}", self.hosts[0], self.token)
+    }
+
+    pub(super) async fn serve(
+        self,
+        orders: mpsc::Sender<Order>,
+        view: watch::Receiver<View>,
+    ) -> Infallible {
+        let server = Arc::new(Server {
+            page: self,
+            orders,
+            view,
+            names: Mutex::default(),
+        });
+        let mut connections = JoinSet::new();
+        loop {
+            let accepted = tokio::select! {
+                Some(_) = connections.join_next() => continue,
+                accepted = server.page.listener.accept(), if connections.len() < MAX_CONNECTIONS => accepted,
+            };
+            let Ok((stream, _)) = accepted else {
+                // The most likely cause is a lack of file descriptors.
+                sleep(Duration::from_millis(100)).await;
+                continue;
+            };
+            let server = Arc::clone(&server);
+            connections.spawn(async move {
+                let service = service_fn(|request| server.respond(request));
+                let serving = http1::Builder::new()
+                    .keep_alive(false)
+                    .serve_connection(TokioIo::new(stream), service);
+                // The browser reports a broken connection.
+                let _ = timeout(CONNECTION_TIMEOUT, serving).await;
+            });
+        }
+    }
+
+    /// Refuses the requests of other pages. Those of a name that was rebound to loopback have another `Host`.
+    fn check_source(&self, headers: &HeaderMap) -> Result<(), Error> {
+        let is_among = |value: &HeaderValue, own: &[String]| own.iter().any(|it| it == value);
+        let has_host = headers
+            .get(header::HOST)
+            .is_some_and(|it| is_among(it, &self.hosts));
+        let mut origins = headers.get_all(header::ORIGIN).iter();
+        let is_own = has_host && origins.all(|it| is_among(it, &self.origins()));
+        is_own.then_some(()).ok_or(Error::Foreign)
+    }
+
+    fn check_token(&self, headers: &HeaderMap) -> Result<(), Error> {
+        let given = headers
+            .get(header::AUTHORIZATION)
+            .map(HeaderValue::as_bytes);
+        let given = given
+            .and_then(|it| it.strip_prefix(b"Bearer "))
+            .unwrap_or_default();
+        bool::from(given.ct_eq(self.token.as_bytes()))
+            .then_some(())
+            .ok_or(Error::Token)
+    }
+}
+
+struct Server {
+    page: Page,
+    orders: mpsc::Sender<Order>,
+    view: watch::Receiver<View>,
+    /// The names of the users who have joined through the page, by their ids.
+    names: Mutex<BTreeMap<u64, String>>,
+}
+
+impl Server {
+    async fn respond(
+        &self,
+        request: Request<Incoming>,
+    ) -> hyper::http::Result<Response<Full<Bytes>>> {
+        let json =
+            |status, value: Value| (status, "application/json", Bytes::from(value.to_string()));
+        let is_file = |file: &&(&str, _, _)| {
+            file.0 == request.uri().path() && request.method() == Method::GET
+        };
+        let answer = match (
+            self.page.check_source(request.headers()),
+            FILES.iter().find(is_file),
+        ) {
+            (Err(error), _) => Err(error),
+            (Ok(()), Some((_, kind, text))) => Ok((StatusCode::OK, *kind, Bytes::from(*text))),
+            (Ok(()), None) => self
+                .answer(request)
+                .await
+                .map(|value| json(StatusCode::OK, value)),
+        };
+        let (status, kind, body) = answer
+            .unwrap_or_else(|error| json(error.status(), json!({ "detail": error.to_string() })));
+        Response::builder()
+            .status(status)
+            .header(header::CONTENT_TYPE, kind)
+            .header(header::CONTENT_SECURITY_POLICY, POLICY)
+            .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")
+            .header(header::CACHE_CONTROL, "no-store")
+            .body(Full::new(body))
+    }
+
+    async fn answer(&self, request: Request<Incoming>) -> Result<Value, Error> {
+        self.page.check_token(request.headers())?;
+        let names = || self.names.lock().unwrap_or_else(PoisonError::into_inner);
+        let (head, body) = request.into_parts();
+        match (head.method, head.uri.path()) {
+            (Method::GET, "/state") => {
+                Ok(json!({ "cluster": *self.view.borrow(), "names": *names() }))
+            }
+            (Method::POST, "/do") => {
+                let (done, outcome) = oneshot::channel();
+                self.orders
+                    .try_send((read(body).await?, done))
+                    .map_err(|_| Error::Busy)?;
+                outcome.await.map_err(|_| Error::Busy)??;
+                Ok(json!({}))
+            }
+            (Method::POST, "/join") => {
+                let wanted: join::Wanted = read(body).await?;
+                let leader = self.view.borrow().leader_url();
+                let joined = join::join(leader, &wanted).await?;
+                let mut names = names();
+                names.insert(joined.user_id, wanted.user);
+                if names.len() > MAX_NAMES {
+                    names.pop_first();
+                }
+                Ok(json!(joined))
+            }
+            _ => Err(Error::NotFound),
+        }
+    }
+}
+
+async fn read<T: DeserializeOwned>(body: Incoming) -> Result<T, Error> {
+    let body = Limited::new(body, MAX_BODY_BYTES).collect().await;
+    let body = body.map_err(|error| Error::Unreadable(error.to_string()))?;
+    serde_json::from_slice(&body.to_bytes()).map_err(|error| Error::Unreadable(error.to_string()))
+}

@@ -1,0 +1,141 @@
+//! Tests the server of `telegraft cluster --page`. `scripts/check-page.py` uses the page in a browser.
+
+use std::fs::{self, File};
+
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use crate::harness::{is_running, until};
+use crate::launched::Launched;
+
+/// The page of a running cluster.
+struct Page {
+    origin: String,
+    token: String,
+    cluster: Launched,
+}
+
+impl Page {
+    async fn start(data_dir: &str) -> Page {
+        let log = tempfile::NamedTempFile::new().expect("a file");
+        let stderr = File::create(log.path()).expect("it opens").into();
+        let cluster = Launched::start_with(&["--page", "--data-dir", data_dir], stderr).await;
+        let (origin, token) = until("the address is printed", async || {
+            let text = fs::read_to_string(log.path()).ok()?;
+            let (line, _) = text.split_once("Page: ")?.1.split_once('\n')?;
+            let (origin, token) = line.split_once("/#")?;
+            Some((origin.to_owned(), token.to_owned()))
+        })
+        .await;
+        Page {
+            origin,
+            token,
+            cluster,
+        }
+    }
+
+    async fn post(&self, path: &str, body: &Value, headers: &[(&str, &str)]) -> StatusCode {
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .build()
+            .expect("a client");
+        let mut request = client
+            .post(format!("{}{path}", self.origin))
+            .body(body.to_string());
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        request.send().await.expect("an answer").status()
+    }
+
+    async fn order(&self, body: Value) -> StatusCode {
+        let token = format!("Bearer {}", self.token);
+        self.post("/do", &body, &[("authorization", &token)]).await
+    }
+
+    /// Waits until a leader has so many voters, and all replicas have applied its log.
+    async fn wait_for_voters(&self, voters: usize) {
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .build()
+            .expect("a client");
+        until("all vote and have caught up", async || {
+            let answer = client
+                .get(format!("{}/state", self.origin))
+                .bearer_auth(&self.token);
+            let state: Value =
+                serde_json::from_slice(&answer.send().await.ok()?.bytes().await.ok()?).ok()?;
+            let replicas = state["cluster"]["replicas"].as_array()?;
+            let leader = &replicas
+                .iter()
+                .find(|it| it["id"] == state["cluster"]["leader"])?["status"];
+            let votes = leader["members"]
+                .as_array()?
+                .iter()
+                .filter(|it| it["voter"] == true);
+            let has_all =
+                |replica: &Value| replica["status"]["applied_index"] == leader["last_index"];
+            (votes.count() == voters && replicas.iter().all(has_all)).then_some(())
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn only_the_page_itself_with_its_token_can_kill_a_replica() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let page = Page::start(&dir.path().to_string_lossy()).await;
+    let (kill, token) = (
+        json!({"action": "kill", "replica": 1}),
+        format!("Bearer {}", page.token),
+    );
+    let right = ("authorization", token.as_str());
+    for (headers, status) in [
+        (&[][..], 401),
+        (&[("authorization", "Bearer ")], 401),
+        (&[("authorization", &token[..token.len() - 1])], 401),
+        (&[right, ("origin", "http://localhost:1")], 403),
+        (&[right, ("origin", "null")], 403),
+        (&[right, ("host", "rebound.example")], 403),
+    ] {
+        assert_eq!(
+            page.post("/do", &kill, headers).await,
+            status,
+            "{headers:?}"
+        );
+    }
+    assert_eq!(
+        page.order(json!({"action": "cut-off", "replica": 9})).await,
+        409
+    );
+    assert_eq!(page.order(json!({"action": "explode"})).await, 400);
+    let first = page.cluster.replicas[0].pid;
+    assert!(is_running(first));
+    assert_eq!(
+        page.post("/do", &kill, &[right, ("origin", &page.origin)])
+            .await,
+        200
+    );
+    assert!(!is_running(first));
+}
+
+#[tokio::test]
+async fn an_added_replica_votes_also_after_all_were_killed() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let page = Page::start(&dir.path().to_string_lossy()).await;
+    until("a replica is added", async || {
+        (page.order(json!({"action": "add"})).await == 200).then_some(())
+    })
+    .await;
+    page.wait_for_voters(4).await;
+    for action in ["kill", "restart"] {
+        for replica in 1..=4 {
+            assert_eq!(
+                page.order(json!({"action": action, "replica": replica}))
+                    .await,
+                200
+            );
+        }
+    }
+    page.wait_for_voters(4).await;
+}
