@@ -158,7 +158,9 @@ def be_refused(page: Page, address: str) -> None:
         threading.Thread(target=other.serve_forever, daemon=True).start()
         page.browser.open(f"http://127.0.0.1:{other.server_port}/")
         for options in (f"headers: {{authorization: 'Bearer {token}'}}", "mode: 'no-cors'"):
-            assert not page.browser.value(f"fetch('{origin}/do', {{{kill}, {options}}}).then((it) => it.ok, () => false)")
+            assert not page.browser.value(
+                f"fetch('{origin}/do', {{{kill}, {options}}}).then((it) => it.ok, () => false)"
+            )
         other.shutdown()
     page.browser.open(address)
     page.wait_for_text("#summary", "Running: 4 of 4")

@@ -53,7 +53,7 @@ pub(super) enum Refused {
     Cluster(#[from] LocalError),
     #[error("a new replica needs a leader, and there is none")]
     NoLeader,
-    #[error("replica {0} is still joining")]
+    #[error("replica {0} is still joining: it must run, and reach the leader")]
     Joining(u64),
     #[error("a cluster has {MAX_MEMBERS} replicas at most")]
     TooMany,
@@ -227,6 +227,16 @@ impl<'a> Keeper<'a> {
         self.view.replicas = replicas.collect();
         let leaders = statuses.iter().filter(|status| status.role == "leader");
         let leader = leaders.max_by_key(|status| status.term);
+        if let Some(first) = leader.filter(|_| self.args.page && self.term == 0) {
+            // The last run may have ended while a replica was joining.
+            let votes = |id: &u64| first.members.iter().any(|it| it.id == *id && it.voter);
+            self.joining = self
+                .view
+                .replicas
+                .iter()
+                .map(|it| it.id)
+                .find(|id| !votes(id));
+        }
         match leader {
             Some(&NodeStatus { id, term, .. }) if term > self.term => {
                 self.term = term;
@@ -253,6 +263,10 @@ impl<'a> Keeper<'a> {
         let followed = self.cluster.follow_members().await?;
         // Whoever read the first lines may have closed the output since. That must not end the cluster.
         let _ = print(&followed.started, self.args.format);
+        for new in &followed.started {
+            self.view
+                .note(EventKind::Change, format!("Replica {} was added.", new.id));
+        }
         for id in followed.stopped {
             self.halted.remove(&id);
             self.cut_off.remove(&id);
@@ -295,6 +309,16 @@ impl<'a> Keeper<'a> {
     }
 
     async fn carry_out(&mut self, action: Action) -> Result<(), Refused> {
+        let halted = |id| self.halted.get(&id).copied();
+        let is_done = match action {
+            Action::Kill(id) => halted(id) == Some(Process::Down),
+            Action::Pause(id) => halted(id) == Some(Process::Paused),
+            Action::CutOff(id) => self.cut_off.contains(&id),
+            Action::Resume(_) | Action::Restart(_) | Action::Reconnect(_) | Action::Add => false,
+        };
+        if is_done {
+            return Ok(());
+        }
         let (id, kind, what) = match action {
             Action::Kill(id) => {
                 self.cluster.kill(id).await?;

@@ -92,6 +92,7 @@ fn pages() -> Vec<(PathBuf, String)> {
     let project = Path::new(env!("CARGO_MANIFEST_DIR"));
     let docs = fs::read_dir(project.join("docs")).expect("there are pages");
     let docs = docs.map(|page| page.expect("the pages can be listed").path());
+    let docs = docs.filter(|page| page.extension().is_some_and(|it| it == "md"));
     let others = [
         "README.md",
         "ARCHITECTURE.md",

@@ -153,7 +153,13 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     }
 
     let caption = caption(input, length);
-    let alt = alt(shown, &lanes, leaders.len());
+    let mut alt = alt(shown, &lanes, leaders.len());
+    if !replicas.is_empty() {
+        let most = three_digits(most_lag);
+        alt += &format!(
+            " Above it are role, term, faults and lag of each replica; the highest lag is {most} entries."
+        );
+    }
     input.heading.plot(stack.canvas, alt, &caption)
 }
 

@@ -318,7 +318,12 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
         };
         let paint = Paint::from(Role::Data(Colour::Baseline)).dashed(REFERENCE_DASH);
         panel.level(value, label, paint, end);
-        above = y;
+        // At the upper edge, the label is below its line and needs that room.
+        above = if y - panel.frame.top < LINE_HEIGHT {
+            y + LINE_HEIGHT
+        } else {
+            y
+        };
     }
 }
 

@@ -49,7 +49,10 @@ fn answer(report: &Report) -> &str {
 fn a_consistent_run_is_reported_as_consistent() {
     let (_dir, path) = one();
     let report = report::write(&path).unwrap();
-    assert!(answer(&report).starts_with("- Consistent: in 1 stress run no answer"));
+    assert!(
+        answer(&report).starts_with("- Consistent: under faults, no acknowledged message was lost")
+    );
+    assert!(answer(&report).contains("a local read was up to 3.9 s behind"));
     assert!(
         !report.terminal.contains("was not audited"),
         "{}",
@@ -58,7 +61,7 @@ fn a_consistent_run_is_reported_as_consistent() {
     for text in [
         "telegraft stress --replicas 5 --duration 60s --seed 7",
         "telegraft check history/telegraft-5-stress-s7.jsonl",
-        "had no effect in any run, so nothing is known about them: restart, throttle, duplicate, reorder, members.",
+        "were in no run, or had no effect: restart, throttle, duplicate, reorder, members.",
         "![Throughput over the seconds of a stress run.",
         "15,192 linearizable and 7,596 lease reads",
     ] {
@@ -73,7 +76,7 @@ fn a_consistent_run_is_reported_as_consistent() {
     assert!(
         fs::read_to_string(path.join(svg))
             .unwrap()
-            .contains("a fault goes on")
+            .contains(">fault<")
     );
 }
 
@@ -135,9 +138,9 @@ fn cuts_in_namespaces_are_counted_in_packets() {
     let packets = "in network namespaces 1,234 packets vanished, 1 packet answered by a reset";
     let (counted, uncounted) = (report(true), report(false));
     assert!(counted.contains(packets), "{counted}");
-    assert!(!counted.contains("nobody counted"), "{counted}");
+    assert!(!counted.contains("could not count"), "{counted}");
     assert!(!uncounted.contains(packets), "{uncounted}");
-    assert!(uncounted.contains("nobody counted"), "{uncounted}");
+    assert!(uncounted.contains("could not count"), "{uncounted}");
 }
 
 /// Each of these changes makes a run violated.

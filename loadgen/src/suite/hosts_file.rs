@@ -249,11 +249,11 @@ mod tests {
             "[[host]]\nname = 'g'\ngenerator = true\n",
         );
         for (text, error) in [
-            (String::new(), "1: missing `host`"),
+            (String::new(), "1: --hosts has found a file of this name"),
             (format!("{one}adress = 'x'"), "3: unknown key \"adress\""),
             (
                 format!("{one}data_dir = '/x'"),
-                "3: unknown key \"data_dir\"",
+                "3: move `data_dir` above the first [[host]]",
             ),
             (format!("{one}{one}"), "3: a is named twice"),
             (generator.to_owned(), "1: the only host is the generator"),

@@ -12,9 +12,12 @@ use crate::report::document::{Document, Figure};
 use crate::report::lists::listed;
 use crate::report::results::{actors, consistency, stress};
 use crate::report::summary::{Question, Summary, percent};
-use crate::report::table::Table;
+use crate::report::table::{MARK, Table};
 use crate::report::text::Text;
 use crate::report::{phrases, sweep_figures};
+
+/// Follows an answer with ratios that readers may try to compute from the rates.
+const IN_PAIRS: &str = "These ratios compare trials that ran side by side, so they can differ from the quotient of two rates.";
 
 /// What the paper says on a question.
 pub(super) struct Part {
@@ -39,20 +42,26 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     };
     let table = |names: &[&str]| {
         let named = |name: &&str| document.tables().into_iter().find(|it| it.name == *name);
-        names.iter().find_map(named).cloned()
+        let mut table = names.iter().find_map(named).cloned()?;
+        // That note is on all runs, and the threats to validity have it.
+        let left_out = context.left_out();
+        table
+            .notes
+            .retain(|note| !left_out.contains(note) || note.terminal().contains(MARK));
+        Some(table)
     };
     let answers = |questions: &[Question]| {
         let texts = questions.iter().flat_map(|it| summary.answers_to(*it));
         joined(texts.map(Text::plain))
     };
     let mut stressed = stress::short(context).into_iter();
-    let mut fast = answers(&[
-        Question::Speed,
+    let mut fast = answers(&[Question::Speed]);
+    fast.extend(ceilings(summary));
+    fast.extend(answers(&[
         Question::Workload,
         Question::Disk,
         Question::Limit,
-    ]);
-    fast.extend(ceilings(summary));
+    ]));
     let parts = [
         Part {
             name: "actors",
@@ -87,7 +96,11 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         },
         Part {
             name: "replicas",
-            answer: answers(&[Question::Replicas]),
+            answer: joined(
+                answers(&[Question::Replicas])
+                    .into_iter()
+                    .flat_map(|text| [text, Text::plain(IN_PAIRS)]),
+            ),
             figure: figure(&["throughput-replicas", "latency-replicas"]),
             table: table(&["replicas"]).map(|it| only(it, "op", "all")),
         },
@@ -114,7 +127,7 @@ fn ceilings(summary: &Summary) -> Option<Text> {
     let shares: Vec<String> = shares.collect();
     (!shares.is_empty()).then(|| {
         Text::plain(format!(
-            "With consensus, they reach {} of what the same server handles without it.",
+            "They reach {} of what the same server handles without consensus.",
             listed(&shares, "and")
         ))
     })

@@ -152,7 +152,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         rate => format!("{} requests a second", sig3(rate)),
     };
     text += &format!(
-        ". With {} clients, up to {} messages wait in the mailbox, and the leader refuses {refused}.",
+        ". With {} clients, the mailbox reaches a depth of {} messages, and the leader refuses {refused}.",
         clients(heaviest),
         number(heaviest, DEPTH)?
     );

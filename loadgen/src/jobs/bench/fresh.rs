@@ -5,6 +5,7 @@ use std::fs;
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use telegraft_cluster::local::{LinkFault, Links, LocalError};
@@ -26,6 +27,9 @@ use crate::workload::plan::Share;
 /// runs has enough trials to do without some.
 const SHORTEST_REPEATED: Duration = Duration::from_secs(2);
 
+/// After so many repeats that the host has disturbed too, no further run is repeated. They would only make the suite longer.
+const MAX_REPEATS_IN_VAIN: usize = 5;
+
 /// Makes runs on fresh clusters. It has what all runs of a job share.
 #[derive(Debug)]
 pub(crate) struct Bench {
@@ -39,6 +43,8 @@ pub(crate) struct Bench {
     pub(crate) installed: Vec<Installed>,
     /// Whether each run finds out if its system syncs a write before it acknowledges it.
     pub(crate) checks_syncs: bool,
+    /// The runs so far that were made once more, and were disturbed again.
+    pub(crate) repeats_in_vain: AtomicUsize,
 }
 
 /// A run that is still to be made.
@@ -149,7 +155,12 @@ impl Bench {
             Made::Done(done) => Ok(Some(*done)),
             Made::Interrupted => Ok(None),
             Made::Disturbed => match self.attempt(planned, progress, Attempt::Last).await? {
-                Made::Done(done) => Ok(Some(*done)),
+                Made::Done(done) => {
+                    let is_in_vain = done.measured.disturbance().is_some();
+                    self.repeats_in_vain
+                        .fetch_add(usize::from(is_in_vain), Ordering::Relaxed);
+                    Ok(Some(*done))
+                }
                 Made::Interrupted | Made::Disturbed => Ok(None),
             },
         }
@@ -209,6 +220,7 @@ impl Bench {
         };
         if attempt == Attempt::First
             && run.duration >= SHORTEST_REPEATED
+            && self.repeats_in_vain.load(Ordering::Relaxed) < MAX_REPEATS_IN_VAIN
             && let Some(stolen) = self.disturbance(&audited)
         {
             progress.done(&format!(

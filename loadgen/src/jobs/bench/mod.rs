@@ -189,6 +189,7 @@ pub fn explain(name: &str, overrides: &Overrides) -> Result<String, JobError> {
     let (mut runs, recordings) = plan::plan_and_describe(&suite)?;
     fit_recording(&mut suite, &mut runs, overrides)
         .inspect_err(|_| crate::jobs::show_span(&recordings))?;
+    stress::plan(&suite, None, true)?;
     Ok(suite::outline(&suite)? + &recordings)
 }
 
@@ -246,7 +247,7 @@ async fn run_all(
         suite.use_tls_by_default();
     }
     let mut runs = plan(&suite)?;
-    let mut stress = stress::plan(&job, &suite)?;
+    let mut stress = stress::plan(&suite, job.hosts.as_ref(), job.quiet)?;
     check_tls(&job, &runs)?;
     fit_recording(&mut suite, &mut runs, &job.overrides)?;
     for run in &runs {

@@ -194,6 +194,7 @@ replicas = [5]
             record: None,
             installed: Vec::new(),
             checks_syncs: false,
+            repeats_in_vain: 0.into(),
         };
         let hashed = runs.into_iter().map(|planned| {
             let trace = planned.trace.clone();

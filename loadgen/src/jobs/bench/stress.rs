@@ -1,19 +1,26 @@
 //! The stress run of a suite.
 
+use std::path::PathBuf;
+
 use tokio::runtime::Builder;
 
-use super::{Job, Outcome};
+use super::Outcome;
 use crate::hosts::blocking;
 use crate::jobs::stress::{self, Judgement, StressError};
 use crate::jobs::{JobError, Workplace};
-use crate::suite::{Suite, SuiteError};
+use crate::results::BuildInfo;
+use crate::suite::{HostList, Suite, SuiteError};
 
 /// The clients and the rooms, which are the defaults of `telegraft stress`.
 const CLIENTS: usize = 30;
 const ROOMS: usize = 8;
 
 /// Plans the suite's stress run, if it has one.
-pub(super) fn plan(job: &Job, suite: &Suite) -> Result<Option<stress::Work>, SuiteError> {
+pub(super) fn plan(
+    suite: &Suite,
+    hosts: Option<&HostList>,
+    quiet: bool,
+) -> Result<Option<stress::Work>, SuiteError> {
     let Some(wanted) = &suite.stress else {
         return Ok(None);
     };
@@ -27,10 +34,11 @@ pub(super) fn plan(job: &Job, suite: &Suite) -> Result<Option<stress::Work>, Sui
         mailbox: suite.mailbox,
         namespaces: false,
         out: None,
-        binary: job.binary.clone(),
-        hosts: job.hosts.clone(),
-        build: job.build.clone(),
-        quiet: job.quiet,
+        // The suite has prepared the machines, and has recorded the build.
+        binary: PathBuf::new(),
+        build: BuildInfo::of_version(""),
+        hosts: hosts.cloned(),
+        quiet,
     });
     let wrong = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
     work.map(Some).map_err(wrong)

@@ -95,6 +95,7 @@ impl Work {
                 || suite.systems.iter().any(|it| it.file().is_some()),
             record: self.record,
             installed: self.installed,
+            repeats_in_vain: 0.into(),
         };
         for run in runs {
             progress.begin(&run.id, run.lengths);

@@ -270,6 +270,7 @@ impl Work {
             record: None,
             installed: Vec::new(),
             checks_syncs: false,
+            repeats_in_vain: 0.into(),
         };
         self.search(suite, On::Fresh(Box::new(bench)), place).await
     }

@@ -72,6 +72,7 @@ pub struct ClusterRow {
 
 impl Row for ClusterRow {
     const FILE: &'static str = "cluster.csv";
+    const ADDED_FROM: Option<&'static str> = Some("mailbox_depth_p99");
 
     fn check(&self) -> Result<(), BadValue> {
         plain_name("run_id", &self.run_id)?;
