@@ -35,7 +35,9 @@ impl Scrape {
         // A replica whose mailbox is full refuses this request too. The caller limits the time.
         let status = loop {
             match client.status(url).await {
-                Err(error) if error.status() == Some(503) => sleep(AFTER_REFUSAL).await,
+                Err(error) if error.problem().is_some_and(|it| it.name() == "overloaded") => {
+                    sleep(AFTER_REFUSAL).await
+                }
                 answer => break answer.map_err(failed)?,
             }
         };

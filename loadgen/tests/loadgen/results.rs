@@ -400,7 +400,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         (
             "verdict",
             "valid,1,2",
-            "it has 69 fields, and the head of the file has 67",
+            "it has 73 fields, and the head of the file has 71",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
@@ -605,7 +605,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     );
 
     // An early version did not write the last columns.
-    fs::write(&path, without_last_columns(&text, 23)).unwrap();
+    fs::write(&path, without_last_columns(&text, 27)).unwrap();
     let without = RunRow {
         failover_ms: None,
         shard: Shard::default(),
