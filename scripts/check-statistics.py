@@ -2,12 +2,13 @@
 """Compares the statistics of the analysis (`analysis/src/stats/`) with NumPy and SciPy.
 
 The argument is the path of the compiled example `analysis/examples/statistics.rs`, which calculates
-the results to compare together with `paired` in the same directory:
+the results to compare together with `paired` and `pooled` in the same directory:
 - Student's distribution: two-sided p-values and quantiles, from 0.3 to 10,000 degrees of freedom,
   down to probabilities of 1e-290.
 - Welch's test on the logarithms of 2,000 pairs of samples: t, the degrees of freedom and p.
 - The typical trial and the ratio of each pair, with their intervals.
 - The paired t-test on the logarithms of 2,000 samples of pairs: the ratio, its interval and p.
+- The pooled rates of 2,000 pairs of samples with stalls, and their ratios with and without pairs.
 - Holm's correction: examples from the literature or calculated by hand, and 500 random tables.
 - Percentiles of merged histograms: they must match the order statistic ceil(q x n) of all latencies
   within the histograms' precision of 0.1 %.
@@ -201,6 +202,39 @@ def ask_paired(check, random):
         check.ask(list(zip(of.tolist(), to.tolist())), compare)
 
 
+def ask_pooled(check, random):
+    """The delta method makes a rate the mean of one number for each trial, so SciPy's t-tests apply."""
+    for _ in range(PAIRS):
+        per_s = draw_pair(random)
+        if random.random() < 0.5:
+            per_s = [side[: min(map(len, per_s))] for side in per_s]
+        trials, logs, rates = [], [], []
+        for side in per_s:
+            seconds = random.uniform(0.3, 3, size=len(side))
+            operations = side * seconds
+            operations[1:] *= random.random(len(side) - 1) > 0.05
+            rate = float(np.average(operations / seconds, weights=seconds))
+            trials.append(list(zip(operations.tolist(), seconds.tolist())))
+            logs.append(math.log(rate) + operations / operations.mean() - seconds / seconds.mean())
+            rates.append(rate)
+
+        def compare(found, logs=logs, rates=rates):
+            def agrees(what, answer, value, test, count):
+                ends = map(math.exp, test.confidence_interval()) if count >= 3 else (None, None)
+                interval = answer["interval"] or {"low": None, "high": None}
+                return estimate(what, answer | interval, value, *ends)
+
+            yield from agrees("rate", found["rate"], rates[0], stats.ttest_1samp(logs[0], 0), len(logs[0]))
+            tests = {"independent": stats.ttest_ind(*logs, equal_var=False)}
+            if len(logs[0]) == len(logs[1]):
+                tests["paired"] = stats.ttest_rel(*logs)
+            for name, test in tests.items():
+                yield from agrees(f"{name} rates", found[name]["ratio"], rates[0] / rates[1], test, min(map(len, logs)))
+                yield p_value(f"{name} rates: p", found[name]["p"], float(test.pvalue))
+
+        check.ask(trials, compare)
+
+
 def ask_typical(check, trials):
     value = float(stats.gmean(trials))
     low = high = None
@@ -289,8 +323,10 @@ def main():
     ask_percentiles(check, random)
     paired = Check(os.path.join(os.path.dirname(check.program), "paired"))
     ask_paired(paired, random)
+    pooled = Check(os.path.join(os.path.dirname(check.program), "pooled"))
+    ask_pooled(pooled, random)
     differ = []
-    for each in (check, paired):
+    for each in (check, paired, pooled):
         try:
             differ += each.run()
         except (OSError, ValueError, subprocess.CalledProcessError) as error:

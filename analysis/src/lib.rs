@@ -25,7 +25,8 @@
 //! | [`compare::trend`], [`compare::by`], [`compare::halves`] | a comparison over time, by a setting, or of odd and even trials | `comparisons` |
 //! | [`export::json`], [`export::hdr_percentiles`] | results for other tools | `export` |
 //! | [`write_up::write_up`] | a Markdown file with current numbers | `write_up` |
-//! | [`stats::typical`], [`stats::ratio`], [`stats::welch`], [`stats::holm`] | statistics over trials | `statistics` |
+//! | [`stats::rate`], [`stats::rate_ratio`], [`stats::paired_rate_ratio`] | the rates and ratios of reports | `pooled` |
+//! | [`stats::typical`], [`stats::ratio`], [`stats::welch`], [`stats::holm`] | statistics on the logarithms of trials | `statistics` |
 //! | [`stats::paired`] | the ratio of trials that were measured in pairs | `paired` |
 //! | [`stats::judge`] | the verdict on a difference | `verdict` |
 

@@ -104,13 +104,13 @@ fn is_of(kind: &str, value: &str) -> bool {
 
 #[test]
 fn the_page_has_the_columns_of_the_csv_files() {
-    let full = "results/20261224T101950Z-full";
+    let peers = "results/20261226T072253Z-peers";
     let search = "analysis/tests/data/search";
-    check_columns::<RunRow>(&[full, search]);
-    check_columns::<IntervalRow>(&[full]);
-    check_columns::<ClusterRow>(&[full]);
-    check_columns::<StageRow>(&[full]);
-    check_columns::<EventRow>(&[full]);
+    check_columns::<RunRow>(&[peers, search]);
+    check_columns::<IntervalRow>(&[peers]);
+    check_columns::<ClusterRow>(&[peers]);
+    check_columns::<StageRow>(&[peers]);
+    check_columns::<EventRow>(&[peers]);
     check_columns::<ProbeRow>(&[search]);
 
     let page = read("docs/files.md").replace('\n', " ");
@@ -181,7 +181,7 @@ fn check_fields(heading: &str, written: &BTreeMap<String, BTreeSet<&'static str>
 
 #[test]
 fn the_page_has_the_fields_of_the_environment() {
-    let text = read("results/20261224T101950Z-full/environment.json");
+    let text = read("results/20261224T082505Z-conditions/environment.json");
     let earlier: Environment = serde_json::from_str(&text).unwrap();
     let environment = Environment {
         boot_id: Some("3f0e".to_owned()),

@@ -1,13 +1,14 @@
 //! Compares whole reports of committed result directories with golden files.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test -p telegraft-analysis` rewrites the reports in `tests/data/`. Review
-//! the difference before committing it. To make a directory's results anew, delete it first.
+//! `UPDATE_GOLDENFILES=1 cargo test -p telegraft-analysis` rewrites the reports in `tests/data/` and `results/`.
+//! Review the difference before committing it. To make a directory's results anew, delete it first.
 
 #![allow(
     clippy::unwrap_used,
     reason = "tests may stop at the first surprise, their helpers too"
 )]
 
+mod agreement;
 mod fixtures;
 mod shards;
 mod stress;
@@ -65,9 +66,9 @@ fn copy_into(from: &Path, to: &Path) {
         let file = entry.file_name().into_string().unwrap();
         let to = to.join(&file);
         match entry.file_type().unwrap().is_file() {
-            true if file.starts_with("report") => {}
+            true if file.starts_with("report") || file.starts_with("tables.") => {}
             true => drop(fs::copy(entry.path(), to).unwrap()),
-            false if file == "tables" => {}
+            false if file == "tables" || file == "plots" => {}
             false => {
                 fs::create_dir(&to).unwrap();
                 copy_into(&entry.path(), &to);
@@ -84,21 +85,19 @@ fn check(name: &str) {
     assert_eq!(written, report.markdown);
     golden(&data(name).join("report.md"), &report.markdown);
     golden(&data(name).join("report.txt"), &report.terminal);
-    let mut names: Vec<_> = fs::read_dir(copy.path().join("tables"))
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name())
-        .collect();
-    names.sort();
-    let tables = data(name).join("tables");
-    if updating() {
-        let _ = fs::remove_dir_all(&tables);
-        fs::create_dir(&tables).unwrap();
+    agreement::check(&report::draft(&[copy.path().to_owned()]).unwrap());
+    let tables = files(&copy.path().join("tables"));
+    for format in ["md", "tex", "csv"] {
+        let mut text = String::new();
+        for (path, table) in tables
+            .iter()
+            .filter(|(path, _)| path.extension().unwrap() == format)
+        {
+            let name = path.file_name().unwrap().display();
+            text += &format!("==> {name} <==\n{}\n", str::from_utf8(table).unwrap());
+        }
+        golden(&data(name).join(format!("tables.{format}")), &text);
     }
-    for name in &names {
-        let text = fs::read_to_string(copy.path().join("tables").join(name)).unwrap();
-        golden(&tables.join(name), &text);
-    }
-    assert_eq!(fs::read_dir(&tables).unwrap().count(), names.len());
     for line in report.terminal.lines() {
         let table = !line.starts_with('-');
         assert!(!table || line.chars().count() <= 110, "too wide: {line}");
@@ -116,6 +115,44 @@ fn golden(path: &Path, text: &str) {
         "{} differs from what is reported now:\n{text}",
         path.display()
     );
+}
+
+/// Compares a run in `results/` with its committed report and the pictures that this shows.
+fn check_committed(name: &str) {
+    let committed = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../results")
+        .join(name);
+    let dir = tempfile::tempdir().unwrap();
+    let copy = dir.path().join(name);
+    fs::create_dir(&copy).unwrap();
+    copy_into(&committed, &copy);
+    let draft = report::draft(std::slice::from_ref(&copy)).unwrap();
+    draft.write(&copy).unwrap();
+    agreement::check(&draft);
+    let markdown = &draft.report().markdown;
+    golden(&committed.join("report.md"), markdown);
+    for link in markdown.split("](plots/").skip(1) {
+        let plot = Path::new("plots").join(link.split_once(')').unwrap().0);
+        golden(
+            &committed.join(&plot),
+            &fs::read_to_string(copy.join(&plot)).unwrap(),
+        );
+    }
+}
+
+#[test]
+fn the_committed_runs_have_current_reports() {
+    let index = include_str!("../../results/README.md");
+    let links = index
+        .split("](")
+        .filter_map(|link| link.split_once("/report.md)"));
+    let names: Vec<&str> = links.map(|(name, _)| name).collect();
+    assert!(!names.is_empty());
+    std::thread::scope(|threads| {
+        for name in names {
+            threads.spawn(move || check_committed(name));
+        }
+    });
 }
 
 #[test]
@@ -426,54 +463,67 @@ fn set(dir: &Path, run: &str, column: &str, value: &str) {
     fs::write(&path, writer.into_inner().unwrap()).unwrap();
 }
 
-/// If a trial of Telegraft does not count, the trial of null with the same number must not count
-/// either.
+/// The leader died before the first second ended, so the samples show only its successor.
 #[test]
-fn the_share_of_null_uses_trials_that_count_on_both_sides() {
+fn a_change_of_leader_counts_also_if_only_the_events_have_it() {
     let copy = copy("well");
-    set(
-        copy.path(),
-        "telegraft-3-write-heavy-t2",
-        "verdict",
-        "invalid:generator-saturated",
-    );
-    let share = |report: &report::Report| {
-        let row = line_with(
-            &report.markdown,
-            "| write-heavy | all | ⚠ telegraft ×3 |",
-            0,
-        );
-        row.split(" | ").nth(7).unwrap().to_owned()
+    let changes = || {
+        let json = report::draft(&[copy.path().to_owned()])
+            .unwrap()
+            .json()
+            .unwrap();
+        let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+        let rows = json["tables"]["consistency"]["rows"]
+            .as_array()
+            .unwrap()
+            .iter();
+        rows.filter_map(|row| row["leader_changes"].as_u64())
+            .sum::<u64>()
     };
-    let first = report::write(copy.path()).unwrap();
-    set(copy.path(), "null-write-heavy-t2", "ok_per_s", "1");
-    let second = report::write(copy.path()).unwrap();
-    assert!(share(&first).starts_with("⚠ 0.4"), "{}", share(&first));
-    assert_eq!(share(&first), share(&second));
-    let expected = "of the ceiling (⚠ from the 2 of 3 trials that count for both)";
-    assert!(second.terminal.contains(expected), "{}", second.terminal);
+    let (before, events) = (changes(), copy.path().join("events.csv"));
+    let text = fs::read_to_string(&events).unwrap();
+    fs::write(
+        &events,
+        text + "1,telegraft-3-write-heavy-t1,1.004,leader,2,term 2\n",
+    )
+    .unwrap();
+    assert_eq!(changes(), before + 1);
+}
 
-    for run in ["null-write-heavy-t1", "null-write-heavy-t3"] {
-        set(copy.path(), run, "verdict", "invalid:generator-saturated");
-    }
-    let none = report::write(copy.path()).unwrap();
-    assert_eq!(share(&none), "⚠ –");
-    let expected = "; ⚠ no trial counts for both it and the baseline.";
-    assert!(none.terminal.contains(expected), "{}", none.terminal);
+/// Returns the summary of a run in `results/`.
+fn committed_summary(name: &str) -> report::Summary {
+    let run = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../results")
+        .join(name);
+    report::draft(&[run]).unwrap().summary().clone()
 }
 
 #[test]
-fn processor_time_that_the_host_gave_to_others_is_reported() {
-    let copy = copy("well");
-    let run = "telegraft-3-write-heavy-t1";
-    set(copy.path(), run, "machine_stolen", "0.09");
-    let report = report::write(copy.path()).unwrap().markdown;
-    assert!(!report.contains("the host of this virtual machine"));
-    assert!(report.contains("taken by the host (%)"), "{report}");
-    set(copy.path(), run, "machine_stolen", "0.25");
-    let report = report::write(copy.path()).unwrap().markdown;
-    let expected = format!("to others, and up to 25.0 % ({run}).");
-    assert!(report.contains(&expected), "{report}");
+fn a_suite_of_deliveries_is_summed_up_by_them() {
+    let text = committed_summary("20261226T073825Z-delivery").terminal("");
+    assert!(
+        text.contains("replicas  seen p50 ms  operations/s"),
+        "{text}"
+    );
+    assert!(line_with(&text, "poll-2s", 0).contains(" 1,000 "), "{text}");
+}
+
+#[test]
+fn the_loss_from_sharing_a_machine_needs_one_busy_machine() {
+    let sharing = |column: &str, value: &str| {
+        let copy = copy("well");
+        for (replicas, trial) in [1, 3].into_iter().flat_map(|n| [(n, 1), (n, 2), (n, 3)]) {
+            let run = format!("telegraft-{replicas}-write-heavy-t{trial}");
+            set(copy.path(), &run, "machine_busy", "0.9");
+            set(copy.path(), &run, column, value);
+        }
+        let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+        let mut answers = draft.summary().answers.iter().map(|it| it.text.clone());
+        answers.find(|text| text.contains("sharing one machine"))
+    };
+    assert_eq!(sharing("machine_stolen", "0").unwrap(), "");
+    assert_eq!(sharing("machine_busy", "0.3"), None);
+    assert_eq!(sharing("hosts", "a b c"), None);
 }
 
 /// `--target` may name only some replicas, and the audit reads no others.

@@ -142,11 +142,14 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
         add_keys(&document, "", &mut found);
     }
     // The samples are older than some members.
-    let committed =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("results/20261224T082505Z-conditions");
-    let text = export::json(&[committed]).expect("a committed run");
-    let document: Value = serde_json::from_str(&text).expect("it is JSON");
-    add_keys(&document, "", &mut found);
+    for name in ["20261224T082505Z-conditions", "20261226T073825Z-delivery"] {
+        let committed = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("results")
+            .join(name);
+        let text = export::json(&[committed]).expect("a committed run");
+        let document: Value = serde_json::from_str(&text).expect("it is JSON");
+        add_keys(&document, "", &mut found);
+    }
     let answer: Value = serde_json::from_str(&search()).expect("it is JSON");
     add_keys(&answer, "", &mut found);
 

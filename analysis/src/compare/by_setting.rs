@@ -1,5 +1,7 @@
 //! Pairs the configurations that differ in one setting.
 
+use std::collections::BTreeSet;
+
 use telegraft_loadgen::results::RunRow;
 
 use super::disturbed::Disturbed;
@@ -8,7 +10,7 @@ use super::pairs::{
 };
 use super::setting::Setting;
 use super::trial;
-use crate::groups::pairing::Pairs;
+use crate::groups::pairing::{are_pairs, same_trials};
 use crate::groups::settings::NOTHING;
 use crate::input::data::Data;
 use crate::input::run::Run;
@@ -97,15 +99,18 @@ fn pair(
     };
     let runs = [base, one]
         .map(|side| -> Vec<&Run> { side.runs.iter().map(|at| &data.runs[*at]).collect() });
-    let trials = Pairs::new(&runs[0], &runs[1]);
-    // If a side has nothing to compare, the other one still shows its own trials.
-    if !trials.of.is_empty() && !trials.to.is_empty() {
-        let compared = [trials.of, trials.to];
-        pair.disturbed = Disturbed::among(&runs.concat(), &compared.concat());
-        pair.sides = compared.map(|runs| runs.into_iter().map(trial::of_run).collect());
-        pair.is_paired = trials.is_paired;
-        pair.directories_differ = !trials.is_paired;
-    }
+    let compared = same_trials(&[&runs[0], &runs[1]]);
+    pair.disturbed = Disturbed::among(&runs.concat(), &compared.concat());
+    pair.sides = [0, 1].map(|side| {
+        compared[side]
+            .iter()
+            .map(|run| trial::of_run(run))
+            .collect()
+    });
+    pair.is_paired = are_pairs(&compared[0], &compared[1]);
+    let [of_base, of_one] =
+        runs.map(|runs| -> BTreeSet<usize> { runs.iter().map(|run| run.source).collect() });
+    pair.directories_differ = of_base != of_one;
     Some(pair)
 }
 

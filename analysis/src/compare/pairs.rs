@@ -3,7 +3,7 @@
 use super::disturbed::Disturbed;
 use super::setting::{Setting, configuration_name};
 use super::trial::{self, Trial};
-use crate::groups::group::counted;
+use crate::groups::pairing::same_trials;
 use crate::groups::settings::{Settings, WARM_UP, settings};
 use crate::input::data::Data;
 use crate::input::run::Run;
@@ -261,7 +261,7 @@ fn grouped(
     }
     for one in &mut found {
         let all: Vec<&Run> = one.runs.iter().map(|at| &data.runs[*at]).collect();
-        let counted = counted(&all);
+        let counted = same_trials(&[&all]).concat();
         one.disturbed = Disturbed::among(&all, &counted);
         let trial = |run: &Run| (run.any().trial, trial::of_run(run));
         one.trials = counted.into_iter().map(trial).collect();

@@ -2,9 +2,10 @@
 
 use super::pairs::{self, Names, Pair};
 use super::trial::{Metric, Trial, TrialValue};
+use crate::groups::metric::Figure;
 use crate::groups::pairing::{Difference, resolution};
 use crate::input::op::ALL;
-use crate::stats::{Estimate, Verdict, holm, judge, ratio, typical};
+use crate::stats::{Estimate, Verdict, holm, judge};
 
 /// One metric of one operation on both sides.
 #[derive(Debug)]
@@ -42,9 +43,11 @@ pub(super) struct MetricRow {
 pub(super) struct Sample {
     /// The value in each trial; `None` if the trial has no such operation.
     values: Vec<Option<TrialValue>>,
-    /// The number of trials whose percentile is unknown because too many operations have no answer.
+    metric: Metric,
+    figure: Figure,
+    /// If the figure is beyond the timeout, the number of trials whose own percentile is, too.
     pub(super) beyond_timeout: usize,
-    /// The typical trial; `None` if a trial is not above 0 or lies beyond the timeout.
+    /// The figure of all trials; `None` if it is 0 or lies beyond the timeout.
     pub(super) typical: Option<Estimate>,
     /// The coarsest resolution of the trials' values ([`Reading::step`](super::trial::Reading)).
     step: f64,
@@ -156,7 +159,8 @@ fn difference(
 ) -> Option<Difference> {
     let least = a.typical?.value.min(b.typical?.value);
     let noise = noise.max(resolution(a.step.max(b.step), least));
-    Difference::between(&b.values, &a.values, is_paired, metric, noise)
+    let (of, to) = (b.figure.known()?, a.figure.known()?);
+    Some(Difference::between(of, to, is_paired, metric, noise))
 }
 
 /// A change that was tested alone.
@@ -243,17 +247,23 @@ impl Sample {
         for trial in trials {
             let reading = trial.iter().find(|r| r.op == op && r.metric == metric);
             step = step.max(reading.map_or(0.0, |reading| reading.step));
-            values.push(reading.map(|reading| reading.value));
+            values.push(reading.map(|reading| reading.value.clone()));
         }
-        Sample::new(values, step)
+        Sample::new(values, metric, step)
     }
 
-    fn new(values: Vec<Option<TrialValue>>, step: f64) -> Sample {
-        let known = known(&values);
-        let beyond_timeout = values.iter().flatten().count() - known.len();
+    fn new(values: Vec<Option<TrialValue>>, metric: Metric, step: f64) -> Sample {
+        let present: Vec<&TrialValue> = values.iter().flatten().collect();
+        let figure = metric.pool(&present);
+        let beyond_timeout = match figure {
+            Figure::BeyondTimeout => present.iter().filter(|it| it.known().is_none()).count(),
+            _ => 0,
+        };
         Sample {
-            typical: typical(&known).filter(|_| beyond_timeout == 0),
+            typical: figure.known().map(crate::stats::Sample::estimate),
             values,
+            metric,
+            figure,
             beyond_timeout,
             step,
         }
@@ -268,21 +278,21 @@ impl Sample {
     pub(super) fn together(samples: &[&Sample]) -> Sample {
         let values = samples.iter().flat_map(|sample| &sample.values);
         let steps = samples.iter().map(|sample| sample.step);
-        Sample::new(values.copied().collect(), steps.fold(0.0, f64::max))
+        let metric = samples
+            .first()
+            .map_or(Metric::OkPerS, |sample| sample.metric);
+        Sample::new(values.cloned().collect(), metric, steps.fold(0.0, f64::max))
     }
 
     /// Returns the ratio to another sample; `None` if one of them has no typical trial.
     pub(super) fn divided_by(&self, other: &Sample) -> Option<Estimate> {
-        self.typical.and(other.typical)?;
-        ratio(&known(&self.values), &known(&other.values))
+        Some(
+            self.figure
+                .known()?
+                .divided_by(other.figure.known()?, false)
+                .ratio,
+        )
     }
-}
-
-fn known(values: &[Option<TrialValue>]) -> Vec<f64> {
-    values
-        .iter()
-        .filter_map(|value| (*value)?.known())
-        .collect()
 }
 
 #[cfg(test)]

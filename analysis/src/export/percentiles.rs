@@ -109,10 +109,9 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     }
     for group in groups(&data) {
         for tag in tags(&group) {
-            let valid: Vec<&Run> = group.valid().collect();
             let mut runs = Vec::new();
             let mut sum: Option<Distribution> = None;
-            for run in valid {
+            for run in group.counted.iter().copied() {
                 let Some(latencies) = run.latencies.get(tag) else {
                     continue;
                 };
@@ -172,10 +171,9 @@ fn distribution(latencies: &Latencies) -> Distribution {
     Distribution::of_buckets(latencies.buckets())
 }
 
-/// Returns all tags of the valid trials.
+/// Returns all tags of the trials.
 fn tags<'a>(group: &Group<'a>) -> BTreeSet<&'a str> {
-    let runs: Vec<&'a Run> = group.valid().collect();
-    let tags = runs.into_iter().flat_map(|run| run.latencies.keys());
+    let tags = group.counted.iter().flat_map(|run| run.latencies.keys());
     tags.map(String::as_str).collect()
 }
 

@@ -1,10 +1,9 @@
 //! Groups the trials of each configuration.
 //!
-//! Only valid runs count here. The report lists the invalid ones separately. Runs that the host
-//! disturbed are left out too, if [`enough_remain`].
+//! The figures of a group come from the trials that count ([`same_trials`]). The report lists the others separately.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::rc::Rc;
 
 use telegraft_loadgen::results::{
@@ -12,12 +11,14 @@ use telegraft_loadgen::results::{
 };
 use telegraft_loadgen::suite::System;
 
+use super::metric::{Figure, Metric};
+use super::pairing::same_trials;
 use super::settings::{ARRIVAL, CLIENTS, CLOSED, Settings, setting_text, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{ConfigurationKey, Run, missed};
 use crate::input::system::{USUAL_TRANSPORT, delay_label, is_baseline, tls, transport};
-use crate::stats::MIN_TRIALS;
+use crate::stats::{self, Estimate};
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
 pub(crate) const PER_MILLE: [u64; 6] = [500, 900, 950, 990, 999, 1000];
@@ -27,6 +28,8 @@ pub(crate) const PER_MILLE: [u64; 6] = [500, 900, 950, 990, 999, 1000];
 pub(crate) struct Group<'a> {
     /// All trials, valid or not.
     pub(crate) runs: Vec<&'a Run>,
+    /// The trials behind the group's figures.
+    pub(crate) counted: Vec<&'a Run>,
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
     pub(crate) label: String,
     /// The configuration's settings.
@@ -42,17 +45,17 @@ type Shared = Option<Rc<Pooled>>;
 struct Cache {
     /// Pooled latencies by operation and suffix.
     pooled: RefCell<HashMap<(Op, String), Shared>>,
-    /// Percentiles of each trial by operation, suffix and thousandths.
-    by_trial: RefCell<HashMap<(Op, String, u64), Vec<LatencyUs>>>,
+    figures: RefCell<HashMap<(Op, Metric), Rc<Figure>>>,
 }
 
 impl<'a> Group<'a> {
-    /// Returns a group with one run.
-    pub(crate) fn of(run: &'a Run) -> Self {
+    /// Returns the group of these runs, at least one. All valid ones count.
+    pub(crate) fn of(runs: Vec<&'a Run>) -> Self {
         Group {
-            runs: vec![run],
+            counted: same_trials(&[&runs]).concat(),
             label: String::new(),
-            settings: settings(run.any()),
+            settings: settings(runs[0].any()),
+            runs,
             known: Cache::default(),
         }
     }
@@ -75,19 +78,9 @@ impl<'a> Group<'a> {
         self.runs[0].is_stress()
     }
 
-    /// The trials behind the group's figures: see [`counted`].
-    pub(crate) fn valid(&self) -> impl Iterator<Item = &'a Run> {
-        counted(&self.runs).into_iter()
-    }
-
-    /// The number of valid trials that the figures leave out because the host disturbed them.
-    pub(crate) fn disturbed_left_out(&self) -> usize {
-        self.runs.iter().filter(|run| run.valid()).count() - self.valid().count()
-    }
-
-    /// The number of disturbed trials that the figures include because too few others remain.
-    pub(crate) fn disturbed_kept(&self) -> usize {
-        self.valid().filter(|run| run.is_disturbed()).count()
+    /// The number of valid trials that are left out because their partners do not count.
+    pub(crate) fn without_partners(&self) -> usize {
+        self.runs.iter().filter(|run| run.valid()).count() - self.counted.len()
     }
 
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
@@ -117,90 +110,49 @@ impl<'a> Group<'a> {
         operations
     }
 
-    /// Returns a value of each valid trial that has it, in the trials' order.
-    pub(crate) fn per_trial(&self, value: impl Fn(&Run) -> Option<f64>) -> Vec<f64> {
-        self.valid().filter_map(value).collect()
+    /// Returns a value of each trial that counts and has it, in the trials' order.
+    pub(crate) fn per_trial<T>(&self, value: impl Fn(&Run) -> Option<T>) -> Vec<T> {
+        self.counted.iter().filter_map(|run| value(run)).collect()
     }
 
-    /// Returns the successful operations per second of each valid trial.
+    /// Returns the successful operations per second of each trial.
     pub(crate) fn ok_per_s_by_trial(&self, op: &Op) -> Vec<f64> {
         self.per_trial(|run| run.ok_per_s_of(op))
     }
 
-    /// Returns the successful operations of all valid trials, divided by the sum of their seconds.
-    #[allow(clippy::cast_precision_loss, reason = "no rate is measured to 53 bits")]
-    pub(crate) fn pooled_ok_per_s(&self, op: &Op) -> Option<f64> {
-        let (mut ok, mut seconds) = (0_u64, 0.0);
-        for run in self.valid() {
-            let of_run = match run.row(op) {
-                Some(row) => row.ok,
-                None if op == ALL => run.total(|row| row.ok),
-                None => continue,
-            };
-            ok = ok.saturating_add(of_run);
-            seconds += run.any().duration_s;
-        }
-        (seconds > 0.0).then(|| ok as f64 / seconds)
+    /// Returns the successful operations of all trials, divided by the sum of their seconds.
+    pub(crate) fn throughput(&self, op: &Op) -> Option<Estimate> {
+        stats::rate(&self.per_trial(|run| {
+            let seconds = run.any().duration_s;
+            Some((run.ok_per_s_of(op)? * seconds, seconds))
+        }))
     }
 
-    /// Returns a percentile of each valid trial. It comes from the trial's histogram, or else from
-    /// its row. `None` means that neither has it.
-    pub(crate) fn percentile_by_trial(
-        &self,
-        op: &Op,
-        suffix: &str,
-        per_mille: u64,
-    ) -> Vec<LatencyUs> {
-        let key = (op.clone(), suffix.to_owned(), per_mille);
-        if let Some(known) = self.known.by_trial.borrow().get(&key) {
-            return known.clone();
-        }
-        let of_run = |run: &'a Run| match run.latencies_of(op, suffix) {
-            Some(latencies) => latencies.at(per_mille, missed_of(run, op)),
-            None => run
-                .row(op)
-                .map_or(LatencyUs::None, |row| recorded_at(row, suffix, per_mille)),
-        };
-        let found: Vec<LatencyUs> = self.valid().map(of_run).collect();
-        self.known.by_trial.borrow_mut().insert(key, found.clone());
-        found
+    /// The value of [`Group::throughput`].
+    pub(crate) fn ok_per_s(&self, op: &Op) -> Option<f64> {
+        self.throughput(op).map(|found| found.value)
     }
 
-    /// Returns the pooled latencies of the valid trials. A mean of the trials' percentiles would be
+    /// Returns a metric over all trials.
+    pub(crate) fn figure(&self, op: &Op, metric: Metric) -> Rc<Figure> {
+        let mut known = self.known.figures.borrow_mut();
+        let figure = known.entry((op.clone(), metric)).or_insert_with(|| {
+            let trials = self.per_trial(|run| metric.of(run, op));
+            Rc::new(metric.pool(&trials.iter().collect::<Vec<_>>()))
+        });
+        Rc::clone(figure)
+    }
+
+    /// Returns the pooled latencies of the trials. A mean of the trials' percentiles would be
     /// meaningless.
     pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<Pooled>> {
         let key = (op.clone(), suffix.to_owned());
         if let Some(known) = self.known.pooled.borrow().get(&key) {
             return known.clone();
         }
-        let valid: Vec<&Run> = self.valid().collect();
-        let found = pooled(&valid, op, suffix).map(Rc::new);
+        let found = pooled(&self.counted, op, suffix).map(Rc::new);
         self.known.pooled.borrow_mut().insert(key, found.clone());
         found
-    }
-}
-
-/// Whether the `undisturbed` ones of `all` trials, or pairs of trials, can stand alone. They must
-/// be enough for an interval, and at least half: otherwise they describe a few lucky moments.
-pub(crate) fn enough_remain(undisturbed: usize, all: usize) -> bool {
-    undisturbed >= MIN_TRIALS && undisturbed * 2 >= all
-}
-
-/// Returns the valid runs of a configuration, without the disturbed ones if [`enough_remain`].
-pub(crate) fn counted<'a>(runs: &[&'a Run]) -> Vec<&'a Run> {
-    let mut valid: Vec<&Run> = runs.iter().copied().filter(|run| run.valid()).collect();
-    let undisturbed = valid.iter().filter(|run| !run.is_disturbed()).count();
-    if enough_remain(undisturbed, valid.len()) {
-        valid.retain(|run| !run.is_disturbed());
-    }
-    valid
-}
-
-/// Returns the number of a run's operations that were due and did not succeed.
-fn missed_of(run: &Run, op: &Op) -> u64 {
-    match run.row(op) {
-        Some(row) => missed(row),
-        None => run.total(missed),
     }
 }
 
@@ -209,12 +161,12 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
     let mut pooled: Option<Latencies> = None;
     let (mut due_missed, mut left_out) = (0_u64, 0);
     for run in runs {
-        let Some(one) = run.latencies_of(op, suffix) else {
+        let Some(one) = run.responses(op, suffix) else {
             left_out += 1;
             continue;
         };
-        due_missed = due_missed.saturating_add(missed_of(run, op));
-        pooled.get_or_insert_default().merge(&one);
+        due_missed = due_missed.saturating_add(one.missed);
+        pooled.get_or_insert_default().merge(&one.latencies);
     }
     let Some(latencies) = pooled else {
         return recorded(runs, op).filter(|_| suffix.is_empty());
@@ -302,15 +254,18 @@ impl Pooled {
 /// Groups all runs by configuration. The workloads keep their order. Within a workload, the systems
 /// are sorted by name and replicas, with the baseline last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
-    let mut groups: Vec<Group<'_>> = Vec::new();
+    let mut configurations: Vec<Vec<&Run>> = Vec::new();
     let mut places: HashMap<ConfigurationKey<'_>, usize> = HashMap::new();
     for run in &data.runs {
-        let place = *places.entry(run.configuration()).or_insert(groups.len());
-        match groups.get_mut(place) {
-            Some(group) => group.runs.push(run),
-            None => groups.push(Group::of(run)),
+        let next = configurations.len();
+        let place = *places.entry(run.configuration()).or_insert(next);
+        match configurations.get_mut(place) {
+            Some(runs) => runs.push(run),
+            None => configurations.push(vec![run]),
         }
     }
+    let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::of).collect();
+    share_trials(&mut groups);
     label_groups(&mut groups, data);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
     for group in &groups {
@@ -323,6 +278,25 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
         (workload, group.is_baseline(), &row.system, row.replicas)
     });
     groups
+}
+
+/// Lets the groups of a workload count the same trials, if they took turns.
+fn share_trials(groups: &mut [Group<'_>]) {
+    let mut compared: BTreeMap<_, Vec<&mut Group<'_>>> = BTreeMap::new();
+    for group in groups.iter_mut().filter(|group| !group.is_stress()) {
+        let directories: BTreeSet<usize> = group.runs.iter().map(|run| run.source).collect();
+        // Short and long trials have different warm-ups, and take turns among themselves.
+        let row = group.any();
+        let key = (&row.workload, row.warmup_s.to_bits(), directories);
+        compared.entry(key).or_default().push(group);
+    }
+    for groups in compared.into_values() {
+        let runs: Vec<&[&Run]> = groups.iter().map(|group| &group.runs[..]).collect();
+        let counted = same_trials(&runs);
+        for (group, counted) in groups.into_iter().zip(counted) {
+            group.counted = counted;
+        }
+    }
 }
 
 /// Sets the labels of groups with the same workload, system and replicas. A label has the settings

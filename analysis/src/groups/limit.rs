@@ -59,8 +59,10 @@ pub(crate) enum Limit {
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.any();
     let generator = row.generator_busy?;
-    let processor = row.machine_busy? + row.machine_stolen.unwrap_or(0.0);
-    let all_done = run.total(|row| row.unfinished) == 0 && row.verdict == RunVerdict::Valid;
+    let processor = processor(run)?;
+    let all_done = run.total(|row| row.unfinished) == 0
+        && row.verdict == RunVerdict::Valid
+        && !run.is_unsteady();
     if row.arrival != CLOSED && all_done {
         return Some(Limit::Nothing);
     }
@@ -78,6 +80,18 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         Some((resource, share)) => Some(Limit::By(resource, share.min(1.0))),
         None => knows_disk.then_some(Limit::Nothing),
     }
+}
+
+/// Whether the processors were scarce in at least half of these runs.
+pub(crate) fn has_busy_processors(runs: &[&Run]) -> bool {
+    let is_busy = |run: &&&Run| processor(run).is_some_and(|it| it >= Resource::Processor.much());
+    runs.iter().filter(is_busy).count() * 2 >= runs.len()
+}
+
+/// Returns the share of the processors' time that the machine used or the host took.
+fn processor(run: &Run) -> Option<f64> {
+    let row = run.any();
+    Some(row.machine_busy? + row.machine_stolen.unwrap_or(0.0))
 }
 
 /// Returns the host whose `resource` limited a run; `None` if the run had no hosts, or the network limited it.

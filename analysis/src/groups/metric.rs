@@ -1,14 +1,16 @@
 //! The metrics in which configurations are compared.
 
+use std::sync::Arc;
+
 use telegraft_loadgen::results::{LatencyUs, RunRow};
 
 use crate::groups::settings::CLOSED;
 use crate::input::op::Op;
-use crate::input::run::{Run, missed};
-use crate::stats::Better;
+use crate::input::run::Run;
+use crate::stats::{self, Better, Responses, Sample};
 
 /// A metric of an operation that is compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Metric {
     /// Successful operations per second.
     OkPerS,
@@ -21,19 +23,56 @@ pub(crate) enum Metric {
 /// Latencies below twice this value, in microseconds, have a bucket for each microsecond.
 const FINE_US: f64 = 1_024.0;
 
-/// The value of a metric in one trial.
-#[derive(Clone, Copy, Debug, PartialEq)]
+/// What one trial adds to a metric.
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) enum TrialValue {
+    /// The operations per second, and the seconds for which they were measured.
+    Rate(f64, f64),
+    /// The histogram, and the trial's own percentile. That is `None` if no operation was due.
+    Histogram(Arc<Responses>, Option<Box<TrialValue>>),
+    /// A figure that cannot be added to others.
     Known(f64),
     /// Too many operations have no answer, so the percentile is unknown.
     BeyondTimeout,
 }
 
 impl TrialValue {
-    pub(crate) fn known(self) -> Option<f64> {
+    /// The figure of this trial alone.
+    pub(crate) fn known(&self) -> Option<f64> {
         match self {
-            TrialValue::Known(value) => Some(value),
+            TrialValue::Known(value) | TrialValue::Rate(value, _) => Some(*value),
+            TrialValue::Histogram(_, own) => own.as_ref()?.known(),
             TrialValue::BeyondTimeout => None,
+        }
+    }
+
+    fn of(latency: LatencyUs) -> Option<TrialValue> {
+        match latency {
+            #[allow(clippy::cast_precision_loss, reason = "latencies stay below 2^52 µs")]
+            LatencyUs::Known(us) => Some(TrialValue::Known(us as f64)),
+            LatencyUs::BeyondTimeout => Some(TrialValue::BeyondTimeout),
+            LatencyUs::None => None,
+        }
+    }
+}
+
+/// A metric over all trials.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Figure {
+    Known(Sample),
+    /// Too many operations have no answer.
+    BeyondTimeout,
+    /// The figure is 0, so it has no ratio.
+    Zero,
+    /// No trial has the operation.
+    Missing,
+}
+
+impl Figure {
+    pub(crate) fn known(&self) -> Option<&Sample> {
+        match self {
+            Figure::Known(sample) => Some(sample),
+            Figure::BeyondTimeout | Figure::Zero | Figure::Missing => None,
         }
     }
 }
@@ -47,12 +86,51 @@ impl Metric {
     pub(crate) fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
         match self {
             Metric::OkPerS if run.any().arrival == CLOSED => {
-                run.ok_per_s_of(op).map(TrialValue::Known)
+                Some(TrialValue::Rate(run.ok_per_s_of(op)?, run.any().duration_s))
             }
             Metric::OkPerS => None,
             Metric::P50 => percentile(run, op, 500, |row| row.response_p50_us),
             Metric::P99 => percentile(run, op, 990, |row| row.response_p99_us),
         }
+    }
+
+    /// Returns the figure of all trials together. Rates and histograms are added up. Trials that lack their
+    /// histogram add nothing, unless all do: then the figure is the geometric mean of their percentiles.
+    pub(crate) fn pool(self, trials: &[&TrialValue]) -> Figure {
+        let or_zero = |sample: Option<Sample>| sample.map_or(Figure::Zero, Figure::Known);
+        let rate = |trial: &&TrialValue| match trial {
+            TrialValue::Rate(per_s, seconds) => Some((per_s * seconds, *seconds)),
+            _ => None,
+        };
+        if trials.is_empty() {
+            return Figure::Missing;
+        }
+        if let Some(rates) = trials.iter().map(rate).collect::<Option<Vec<_>>>() {
+            return or_zero(Sample::rate(&rates));
+        }
+        let nothing = Responses::default();
+        let histograms = trials.iter().map(|trial| match trial {
+            TrialValue::Histogram(responses, _) => responses,
+            _ => &nothing,
+        });
+        let histograms: Vec<&Responses> = histograms.collect();
+        let per_mille = if self == Metric::P50 { 500 } else { 990 };
+        if let Some(sample) = stats::percentile(&histograms, per_mille) {
+            return Figure::Known(sample);
+        }
+        match Responses::together(&histograms).at(per_mille) {
+            LatencyUs::Known(_) => return Figure::Zero,
+            LatencyUs::BeyondTimeout => return Figure::BeyondTimeout,
+            LatencyUs::None => {}
+        }
+        if trials.contains(&&TrialValue::BeyondTimeout) {
+            return Figure::BeyondTimeout;
+        }
+        let known: Vec<f64> = trials.iter().filter_map(|trial| trial.known()).collect();
+        if known.is_empty() {
+            return Figure::Missing;
+        }
+        or_zero(Sample::geometric_mean(&known))
     }
 
     pub(crate) fn better(self) -> Better {
@@ -73,23 +151,18 @@ impl Metric {
     }
 }
 
-/// Returns a row's percentile, or that of all operations together if there is no such row.
+/// Returns the histogram of an operation, or else the percentile in its row.
 fn percentile(
     run: &Run,
     op: &Op,
     per_mille: u64,
     of_row: impl Fn(&RunRow) -> LatencyUs,
 ) -> Option<TrialValue> {
-    let found = match run.row(op) {
-        Some(row) => of_row(row),
-        None => run.latencies_of(op, "")?.at(per_mille, run.total(missed)),
+    let Some(responses) = run.responses(op, "") else {
+        return TrialValue::of(of_row(run.row(op)?));
     };
-    match found {
-        #[allow(clippy::cast_precision_loss, reason = "latencies stay below 2^52 µs")]
-        LatencyUs::Known(us) => Some(TrialValue::Known(us as f64)),
-        LatencyUs::BeyondTimeout => Some(TrialValue::BeyondTimeout),
-        LatencyUs::None => None,
-    }
+    let own = TrialValue::of(responses.at(per_mille)).map(Box::new);
+    Some(TrialValue::Histogram(Arc::new(responses), own))
 }
 
 #[cfg(test)]

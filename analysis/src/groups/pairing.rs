@@ -2,52 +2,46 @@
 //!
 //! A suite alternates between the configurations, so that trials with the same number see the
 //! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
-//! If one of them is invalid or disturbed, its partner is left out too. Otherwise only one
-//! configuration would be compared without its slow moments.
+//! If one of them does not count, its partners are left out too ([`same_trials`]). A ratio is always
+//! the quotient of the two figures that tables show.
 //!
 //! A difference is sure if its p-value stays below [`stats::ALPHA`] after a correction for the
 //! three metrics (Bonferroni). The correction ignores other configurations, so that the answer does
 //! not depend on the table in which it stands.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-use crate::groups::group::{Group, counted, enough_remain};
-use crate::groups::metric::{Metric, TrialValue};
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::stats::{self, Estimate, NOISE, Verdict};
+use crate::stats::{self, Estimate, MIN_TRIALS, NOISE, Sample, Verdict};
 
 /// The largest relative difference between numbers that differ only by rounding errors.
 const ROUNDING: f64 = 1e-9;
 
 /// Compares a metric of `op` in the group `of` with the same in the group `to`.
 ///
-/// Groups from the same directories are compared by paired trials, others by Welch's test. Say that
-/// they differ only if [`Difference::is_sure`]; an interval that excludes 1 is not enough. The
-/// trials that were used are those of [`pairs`].
+/// Say that they differ only if [`Difference::is_sure`]; an interval that excludes 1 is not enough.
 ///
-/// Returns `None` if there is no ratio: for the throughput of an open loop, without any pair, or if
-/// a trial's value is 0 or beyond the timeout.
+/// Returns `None` if there is no ratio: for the throughput of an open loop, or if a figure is 0,
+/// unknown or beyond the timeout.
 pub(crate) fn difference(
     of: &Group<'_>,
     to: &Group<'_>,
     op: &Op,
     metric: Metric,
 ) -> Option<Difference> {
-    difference_in(of, to, metric, |run| metric.of(run, op))
-}
-
-/// Like [`difference`], for another `value` of the runs that is judged like `metric`.
-pub(crate) fn difference_in(
-    of: &Group<'_>,
-    to: &Group<'_>,
-    metric: Metric,
-    value: impl Fn(&Run) -> Option<TrialValue>,
-) -> Option<Difference> {
-    let pairs = pairs(of, to);
-    let values = |runs: &[&Run]| -> Vec<_> { runs.iter().map(|run| value(run)).collect() };
-    let (of, to) = (values(&pairs.of), values(&pairs.to));
-    Difference::between(&of, &to, pairs.is_paired, metric, NOISE)
+    let [one, other] = [of.figure(op, metric), to.figure(op, metric)];
+    let is_paired = are_pairs(&of.counted, &to.counted);
+    Some(Difference::between(
+        one.known()?,
+        other.known()?,
+        is_paired,
+        metric,
+        NOISE,
+    ))
 }
 
 /// How two configurations differ in one metric.
@@ -64,38 +58,22 @@ pub(crate) struct Difference {
 }
 
 impl Difference {
-    /// Compares the values of trials; a trial without the operation has none. If `is_paired`, values
-    /// with the same index are a pair.
+    /// Compares two figures. If `is_paired`, their trials ran side by side. The pairs are used only if no trial lacks its value.
     pub(crate) fn between(
-        of: &[Option<TrialValue>],
-        to: &[Option<TrialValue>],
+        of: &Sample,
+        to: &Sample,
         is_paired: bool,
         metric: Metric,
         noise: f64,
-    ) -> Option<Difference> {
-        let known = |values: &[Option<TrialValue>]| -> Option<Vec<f64>> {
-            values.iter().flatten().map(|value| value.known()).collect()
-        };
-        let (all_of, all_to) = (known(of)?, known(to)?);
-        let typical = [stats::typical(&all_of)?, stats::typical(&all_to)?];
-        let [a, b] = typical.map(|typical| typical.value);
-        let (ratio, p) = if is_paired {
-            let both = |(of, to): (&Option<TrialValue>, &Option<TrialValue>)| {
-                Some(((*of)?.known()?, (*to)?.known()?))
-            };
-            let pairs: Vec<(f64, f64)> = of.iter().zip(to).filter_map(both).collect();
-            let found = stats::paired(&pairs)?;
-            (found.ratio, found.p)
-        } else {
-            let p = stats::welch(&all_of, &all_to).map(|found| found.p);
-            (stats::ratio(&all_of, &all_to)?, p)
-        };
-        Some(Difference {
-            ratio,
-            p: ratio.interval.and(p),
+    ) -> Difference {
+        let found = of.divided_by(to, is_paired && of.trials() == to.trials());
+        let (a, b) = (of.value(), to.value());
+        Difference {
+            ratio: found.ratio,
+            p: found.ratio.interval.and(found.p),
             noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
             metric,
-        })
+        }
     }
 
     /// The p-value after the correction for all metrics of an operation.
@@ -120,77 +98,56 @@ pub(crate) fn resolution(step: f64, value: f64) -> f64 {
     step / value * (1.0 + ROUNDING)
 }
 
-/// The trials in which two configurations are compared.
-#[derive(Debug)]
-pub(crate) struct Pairs<'a> {
-    pub(crate) of: Vec<&'a Run>,
-    pub(crate) to: Vec<&'a Run>,
-    /// Whether runs with the same index are partners. They are if both configurations were measured
-    /// in the same directories.
-    pub(crate) is_paired: bool,
-    /// The number of trials that are left out, on the side with more of them.
-    pub(crate) left_out: usize,
+/// Takes all runs of configurations that are compared with each other, and returns the trials that count for each, in the order
+/// of their turns.
+///
+/// A turn counts only if its trial is valid in all of them. But one configuration must not cost the others their trials. It keeps
+/// its own valid trials and has no partners if fewer than half or fewer than [`MIN_TRIALS`] would remain, or if it would take
+/// [`is_many`] from several others.
+pub(crate) fn same_trials<'a>(configurations: &[&[&'a Run]]) -> Vec<Vec<&'a Run>> {
+    let valid = |runs: &&[&'a Run]| {
+        let mut valid: Vec<&Run> = runs.iter().copied().filter(|run| run.valid()).collect();
+        valid.sort_by_key(|run| run.turn());
+        valid
+    };
+    let mut counted: Vec<Vec<&Run>> = configurations.iter().map(valid).collect();
+    let turns = |runs: &[&Run]| -> BTreeSet<_> { runs.iter().map(|run| run.turn()).collect() };
+    let mut most_first: Vec<&mut Vec<&Run>> = counted.iter_mut().collect();
+    most_first.sort_by_key(|runs| Reverse(turns(runs).len()));
+    let mut common = most_first
+        .first()
+        .map(|runs| turns(runs))
+        .unwrap_or_default();
+    let most = common.len();
+    most_first.retain(|runs| {
+        let own = turns(runs);
+        let remaining = &common & &own;
+        let costs_much = configurations.len() > 2 && is_many(most - own.len(), most);
+        let takes_part = !costs_much && remaining.len() >= most.div_ceil(2).max(MIN_TRIALS);
+        if takes_part {
+            common = remaining;
+        }
+        takes_part
+    });
+    for runs in most_first {
+        runs.retain(|run| common.contains(&run.turn()));
+    }
+    counted
 }
 
-/// Returns the trials in which two groups are compared.
-pub(crate) fn pairs<'a>(of: &Group<'a>, to: &Group<'a>) -> Pairs<'a> {
-    Pairs::new(&of.runs, &to.runs)
+/// Whether so many of `all` trials are `lost` that the others may not represent them: more than one in five.
+pub(crate) fn is_many(lost: usize, all: usize) -> bool {
+    lost * 5 > all
 }
 
-impl<'a> Pairs<'a> {
-    /// Selects from all runs of two configurations. Pairs with a disturbed trial are left out if
-    /// [`enough_remain`].
-    pub(crate) fn new(all_of: &[&'a Run], all_to: &[&'a Run]) -> Self {
-        let directories =
-            |runs: &[&Run]| -> BTreeSet<usize> { runs.iter().map(|run| run.source).collect() };
-        if directories(all_of) != directories(all_to) {
-            let (of, to) = (counted(all_of), counted(all_to));
-            return Pairs {
-                left_out: (all_of.len() - of.len()).max(all_to.len() - to.len()),
-                of,
-                to,
-                is_paired: false,
-            };
-        }
-        let (firsts, seconds) = (by_trial(all_of), by_trial(all_to));
-        let mut pairs: Vec<(&Run, &Run)> = firsts
-            .iter()
-            .filter_map(|(trial, run)| Some((*run, *seconds.get(trial)?)))
-            .filter(|(one, other)| one.valid() && other.valid())
-            .collect();
-        let undisturbed =
-            |(one, other): &(&Run, &Run)| !one.is_disturbed() && !other.is_disturbed();
-        let remaining = pairs.iter().copied().filter(undisturbed).count();
-        if enough_remain(remaining, pairs.len()) {
-            pairs.retain(undisturbed);
-        }
-        let left_out = firsts.len().max(seconds.len()) - pairs.len();
-        let (of, to) = pairs.into_iter().unzip();
-        Pairs {
-            of,
-            to,
-            is_paired: true,
-            left_out,
-        }
-    }
-
-    /// Whether disturbed trials are compared because too few others remain. This may be so even if
-    /// each group alone has enough.
-    pub(crate) fn keeps_disturbed(&self) -> bool {
-        self.of.iter().chain(&self.to).any(|run| run.is_disturbed())
-    }
-}
-
-/// Returns one run for each directory and trial number. A suite that lists a configuration twice has
-/// two, which would not make independent pairs: the first valid and undisturbed one is preferred.
-fn by_trial<'a>(runs: &[&'a Run]) -> BTreeMap<(usize, u32), &'a Run> {
-    let mut best_first = runs.to_vec();
-    best_first.sort_by_key(|run| (!run.valid(), run.is_disturbed()));
-    let mut found = BTreeMap::new();
-    for run in best_first {
-        found.entry((run.source, run.any().trial)).or_insert(run);
-    }
-    found
+/// Whether trials with the same index ran side by side. A suite that lists a configuration twice has two trials in a turn,
+/// which make no independent pairs.
+pub(crate) fn are_pairs(of: &[&Run], to: &[&Run]) -> bool {
+    let is_same = of
+        .iter()
+        .map(|it| it.turn())
+        .eq(to.iter().map(|it| it.turn()));
+    is_same && of.windows(2).all(|two| two[0].turn() != two[1].turn())
 }
 
 #[cfg(test)]
@@ -220,62 +177,37 @@ mod tests {
         (1..).zip(states.chars()).map(trial).collect()
     }
 
-    fn group(runs: &[Run]) -> Group<'_> {
-        let mut group = Group::of(&runs[0]);
-        group.runs.extend(&runs[1..]);
-        group
-    }
-
-    fn numbers(runs: &[&Run]) -> Vec<u32> {
-        runs.iter().map(|run| run.any().trial).collect()
-    }
-
-    /// Returns the numbers of the pairs in one directory, and how many trials are left out.
-    fn paired(of: &str, to: &str) -> (Vec<u32>, usize) {
-        let (of, to) = (trials(0, of, 1.0), trials(0, to, 1.0));
-        let pairs = pairs(&group(&of), &group(&to));
-        assert_eq!(numbers(&pairs.of), numbers(&pairs.to));
-        (numbers(&pairs.of), pairs.left_out)
+    /// Returns the numbers of the trials that count for each configuration.
+    fn counted<const N: usize>(states: [&str; N]) -> Vec<Vec<u32>> {
+        let runs = states.map(|states| trials(0, states, 1.0));
+        let runs = runs.each_ref().map(|runs| runs.iter().collect::<Vec<_>>());
+        let numbers = |runs: Vec<&Run>| runs.iter().map(|run| run.any().trial).collect();
+        let found = same_trials(&runs.each_ref().map(Vec::as_slice));
+        found.into_iter().map(numbers).collect()
     }
 
     fn throughput(of: &[Run], to: &[Run]) -> Difference {
-        difference(&group(of), &group(to), ALL, Metric::OkPerS).unwrap()
+        let [of, to] = [of, to].map(|runs| Group::of(runs.iter().collect()));
+        difference(&of, &to, ALL, Metric::OkPerS).unwrap()
     }
 
     #[test]
-    fn a_trial_counts_only_with_its_partner() {
-        assert_eq!(paired(".x..", "..x."), (vec![1, 4], 2));
-        assert_eq!(paired("..", "."), (vec![1], 1));
+    fn a_trial_counts_only_with_its_partners() {
+        assert_eq!(counted([".x...", "..x..", "....."]), [[1, 4, 5]; 3]);
+        assert_eq!(counted(["....", "..."]), [[1, 2, 3]; 2]);
     }
 
     #[test]
-    fn a_disturbed_pair_is_left_out_while_three_and_half_remain() {
-        assert_eq!(paired("d....d", ".d...."), (vec![3, 4, 5], 3));
-        assert_eq!(paired("d...", ".d.."), (vec![1, 2, 3, 4], 0));
-        assert_eq!(paired("dd.....", "..dd...").1, 0);
+    fn disturbed_trials_count() {
+        assert_eq!(counted(["d...", ".d.."]), [[1, 2, 3, 4]; 2]);
     }
 
     #[test]
-    fn a_group_tells_what_became_of_its_disturbed_trials() {
-        for (states, counted, left_out, kept) in [(".d.x.", 3, 1, 0), (".dx.", 3, 0, 1)] {
-            let runs = trials(0, states, 1.0);
-            let group = group(&runs);
-            assert_eq!(group.ok_per_s_by_trial(ALL).len(), counted);
-            assert_eq!(group.disturbed_left_out(), left_out);
-            assert_eq!(group.disturbed_kept(), kept);
-            assert_eq!(pairs(&group, &group).keeps_disturbed(), kept > 0);
-        }
-    }
-
-    #[test]
-    fn trials_of_different_directories_have_no_partners() {
-        let (of, to) = (trials(0, ".x.", 1.0), trials(1, "..", 1.0));
-        let pairs = pairs(&group(&of), &group(&to));
-        assert!(!pairs.is_paired);
-        assert_eq!(
-            (numbers(&pairs.of), numbers(&pairs.to)),
-            (vec![1, 3], vec![1, 2])
-        );
+    fn a_configuration_that_lost_many_trials_costs_the_others_none() {
+        let found = counted(["xx......", "........", ".......x"]);
+        assert_eq!(found[0], [3, 4, 5, 6, 7, 8]);
+        assert_eq!(found[1..], [[1, 2, 3, 4, 5, 6, 7]; 2]);
+        assert_eq!(counted([".x.", "..."]), [vec![1, 3], vec![1, 2, 3]]);
     }
 
     #[test]
@@ -288,9 +220,8 @@ mod tests {
     }
 
     #[test]
-    fn a_configuration_that_ran_twice_has_one_pair_for_each_trial() {
-        let twice = [trials(0, ".d.x", 0.8), trials(0, "....", 0.8)].concat();
-        assert_eq!(throughput(&twice, &trials(0, "....", 1.0)).ratio.trials, 4);
-        assert_eq!(throughput(&twice, &twice).ratio.trials, 4);
+    fn a_configuration_that_ran_twice_in_each_turn_has_no_pairs() {
+        let twice = |rate| [trials(0, "....", rate), trials(0, "....", rate)].concat();
+        assert!(!throughput(&twice(0.8), &twice(1.0)).is_sure());
     }
 }

@@ -11,6 +11,8 @@ pub(crate) struct Cluster {
     pub(crate) replicas: BTreeMap<u64, ReplicaTotals>,
     /// How often the leader or its term changed between two seconds with a known leader.
     pub(crate) leader_changes: u64,
+    /// The cores that the leader of each second used.
+    pub(crate) leader_cores: Option<Rate>,
     /// What the consensus actor of the leader met.
     pub(crate) actor: Actor,
 }
@@ -139,6 +141,7 @@ struct SampleColumns {
     replica: u64,
     log_bytes: Option<f64>,
     fdatasyncs: Option<f64>,
+    cpu_cores: Option<f64>,
     actor: [Option<f64>; 4],
     seen: ReplicaSecond,
 }
@@ -164,6 +167,7 @@ impl RunRows {
             replica: row.replica,
             log_bytes: row.log_bytes_per_s,
             fdatasyncs: row.fdatasyncs_per_s,
+            cpu_cores: row.cpu_cores,
             actor: Actor::of(row),
             seen: ReplicaSecond {
                 second: row.second,
@@ -211,6 +215,7 @@ impl RunRows {
                 cluster.leader_changes += u64::from(last_leader.is_some_and(|last| last != known));
                 last_leader = Some(known);
                 cluster.actor.add(leader.actor);
+                add(&mut cluster.leader_cores, leader.cpu_cores);
             }
             let committed = leader.and_then(|leader| leader.seen.commit_index);
             for row in second {

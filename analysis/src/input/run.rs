@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use telegraft_loadgen::results::{
-    AuditResult, EventRow, Latencies, LogStorage, OrOther, RunRow, RunVerdict, SEEN, StageRow,
-    Word as _,
+    AuditResult, EventKind, EventRow, Latencies, LogStorage, OrOther, RunRow, RunVerdict, SEEN,
+    StageRow, Word as _,
 };
 use telegraft_loadgen::suite::System;
 
@@ -14,6 +14,7 @@ use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op};
 use crate::input::system::{delay_by, is_baseline};
 use crate::input::timeline::Timeline;
+use crate::stats::Responses;
 
 /// Precedes the missing rows and shards in a verdict.
 pub(crate) const INCOMPLETE: &str = "incomplete: ";
@@ -153,14 +154,31 @@ impl Run {
 
     /// Whether the run is whole, and neither its verdict nor its audit found anything wrong.
     pub(crate) fn valid(&self) -> bool {
-        let valid = |row: &RunRow| row.verdict == RunVerdict::Valid;
-        self.whole() && self.audit_fine() && self.rows.iter().all(valid)
+        self.whole() && self.audit_fine() && self.rows.iter().all(RunRow::counts)
+    }
+
+    /// The run's directory and trial number. Runs that agree in both ran side by side.
+    pub(crate) fn turn(&self) -> (usize, u32) {
+        (self.source, self.any().trial)
     }
 
     /// Whether the host of the virtual machine gave much of the processors' time to others.
     pub(crate) fn is_disturbed(&self) -> bool {
         let stolen = self.any().machine_stolen;
         stolen.is_some_and(|share| share > MUCH_STOLEN)
+    }
+
+    /// Whether the throughput or the response times drifted during the run.
+    pub(crate) fn is_unsteady(&self) -> bool {
+        let steady = self.any().steady.as_str();
+        !["", "steady"].contains(&steady) && !steady.starts_with("not judged")
+    }
+
+    /// The number of changes of leader. The events also have one that came before the first sampled second ended.
+    pub(crate) fn leader_changes(&self) -> u64 {
+        let events = self.events.iter();
+        let noted = events.filter(|it| it.event == EventKind::Leader).count() as u64;
+        noted.max(self.cluster.as_ref().map_or(0, |it| it.leader_changes))
     }
 
     /// Returns the different verdicts of the rows, and what is missing.
@@ -219,6 +237,17 @@ impl Run {
         let alone = self.rows.len() == 1;
         let is_single = |row: &RunRow| row.op != *ALL && row.op.as_str() != SEEN;
         self.rows.iter().filter(move |row| alone || is_single(row))
+    }
+
+    /// Returns the latencies of an operation, with the number that missed. None if its histogram is missing.
+    pub(crate) fn responses(&self, op: &Op, suffix: &str) -> Option<Responses> {
+        let row = self.row(op);
+        // An operation that never succeeded has no histogram.
+        let empty = || row.filter(|row| row.ok == 0).map(|_| Latencies::default());
+        Some(Responses {
+            latencies: self.latencies_of(op, suffix).or_else(empty)?,
+            missed: row.map_or_else(|| self.total(missed), missed),
+        })
     }
 
     /// Returns the latencies of an operation. Those of all operations may be the sum over single

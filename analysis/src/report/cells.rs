@@ -5,22 +5,18 @@ use telegraft_loadgen::results::{LatencyUs, RunVerdict, Word as _};
 use super::table::{Cell, MARK};
 use super::text::Text;
 use crate::groups::group::{Group, Pooled};
+use crate::groups::pairing::is_many;
 use crate::input::run::Run;
 use crate::number::{Number, spread};
 use crate::plots::{Heading, Latency};
 use crate::stats::{Estimate, Interval};
 
-/// A configuration that loses more than one in so many trials gets a mark.
-const LOST_ONE_IN: usize = 5;
-
-/// Whether so many of a group's trials are `lost` that the others may not represent it.
-pub(super) fn is_many(lost: usize, group: &Group<'_>) -> bool {
-    lost * LOST_ONE_IN > group.runs.len()
-}
-
 /// Whether many of a group's trials are invalid.
 pub(super) fn has_many_invalid(group: &Group<'_>) -> bool {
-    is_many(group.runs.iter().filter(|run| !run.valid()).count(), group)
+    is_many(
+        group.runs.iter().filter(|run| !run.valid()).count(),
+        group.runs.len(),
+    )
 }
 
 /// Returns a group's system, with a mark if many of its trials are invalid.
@@ -56,9 +52,9 @@ pub(super) fn warning(text: impl Into<String>) -> Text {
     Text::plain(format!("{MARK} {}", text.into()))
 }
 
-/// The number of valid trials, out of all trials.
+/// The number of trials that count, out of all trials.
 pub(super) fn trials(group: &Group<'_>) -> Cell {
-    trials_of(group.valid().count(), group)
+    trials_of(group.counted.len(), group)
 }
 
 /// The number of `counted` trials, out of all trials.
@@ -67,7 +63,7 @@ pub(super) fn trials_of(counted: usize, group: &Group<'_>) -> Cell {
     let cell = Cell::Of(counted as u64, all as u64);
     match all.saturating_sub(counted) {
         0 => Cell::text(all.to_string()),
-        lost if is_many(lost, group) => cell.marked(),
+        lost if is_many(lost, all) => cell.marked(),
         _ => cell,
     }
 }

@@ -113,17 +113,15 @@ const METHOD: [&str; 3] = [
      a connection took it up. In a closed loop, a client's next operation is due as soon as its last one is \
      answered, so the two are equal. In an open loop, operations are due at their own times, however long \
      others take, so a stall shows in all operations that were due meanwhile.",
-    "Numbers over several trials are of two kinds. *All trials together*: percentiles over the latencies of \
-     all valid trials, which is what the users of these trials met. *Typical trial*: the geometric mean of \
-     one number per trial, with a 95 % interval that says how well this mean is known (Student's t on \
-     logarithms; at least three trials). Numbers are rounded to the precision of their interval, or to three \
-     digits without one.",
-    "Two configurations are compared in pairs: trials with the same number ran close together, so a slow moment of \
-     the machine cancels out of their ratio. Configurations from different directories have no pairs, and get \
-     Welch's interval. *Perhaps* marks a difference that may be chance: the test allows for three metrics \
-     (throughput, p50, p99), so it asks for a little more than an interval without “no difference”. A trial is \
-     *disturbed* if the host of a virtual machine took more than a tenth of the processors' time. It is left out, in \
-     ratios with its partner, as long as half of the trials and at least three remain.",
+    "Each figure comes from all trials together. A throughput is all operations divided by all measured time, and a \
+     percentile is that of all response times. A trial counts with what it achieved, however slow it was. The 95 % \
+     intervals come from the differences between the trials, and need three of them (the delta method for rates, \
+     Woodruff's for percentiles). Numbers are rounded to the precision of their interval, or to three digits without one.",
+    "A ratio is the quotient of two such figures. Trials with the same number ran close together, so its interval comes \
+     from these pairs, in which a slow moment of the machine cancels out. If a trial is invalid, its partners are left \
+     out too, unless that would cost the others many trials. Without pairs, the interval is Welch's. *Perhaps* \
+     marks a difference that may be chance: the test allows for three metrics (throughput, p50, p99), so it asks for a \
+     little more than an interval without “no difference”.",
 ];
 
 /// Follows the name of the baseline.
@@ -217,7 +215,7 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
         "Response time by percentile",
         figures(figures::percentiles(context)),
     );
-    latency.table(latency::typical(context));
+    latency.table(latency::intervals(context));
     latency.table(latency::open(context));
     latency.table(latency::service(context));
     latency.table(stages::table(context));

@@ -8,11 +8,12 @@ use super::lists::distinct;
 use super::setting::Setting;
 use super::table::{Column, MARK, Table};
 use super::text::Text;
+use super::trials;
 use super::varied::{Varied, varied};
 use crate::groups::group::{Group, groups};
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::system::is_default;
+use crate::input::system::{has_system_file, is_default};
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -110,7 +111,7 @@ impl<'a> Context<'a> {
             .is_some_and(|workload| workload.overload)
     }
 
-    /// Returns an empty table with the conditions of the groups' valid runs, or of all their runs if
+    /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of the groups' valid runs, or of all their runs if
     /// none is valid.
     pub(crate) fn table(
         &self,
@@ -126,7 +127,11 @@ impl<'a> Context<'a> {
         }
         Table {
             conditions: conditions(self.data, &runs),
-            ..Table::new(name, Text::parse(caption), columns)
+            ..Table::new(
+                name,
+                Text::parse(caption).then(trials::in_caption(groups)),
+                columns,
+            )
         }
     }
 
@@ -155,21 +160,24 @@ impl<'a> Context<'a> {
         if !parts.is_empty() {
             notes.push(format!("{MARK} Not counted: {}.", parts.join(", ")));
         }
-        match self.disturbed_left_out() {
-            0 => {}
-            1 => notes.push("Left out: 1 run that the host disturbed.".to_owned()),
-            runs => notes.push(format!("Left out: {runs} runs that the host disturbed.")),
-        }
+        notes.extend(self.without_partners());
         notes.into_iter().map(Text::plain).collect()
     }
 
-    /// Returns the number of valid runs that are left out because the host disturbed them.
-    pub(crate) fn disturbed_left_out(&self) -> usize {
-        self.groups.iter().map(Group::disturbed_left_out).sum()
+    /// Says how many valid runs are left out with a trial that does not count, if any are.
+    pub(crate) fn without_partners(&self) -> Option<String> {
+        let runs = match self.groups.iter().map(Group::without_partners).sum() {
+            0 => return None,
+            1 => "1 valid run is".to_owned(),
+            runs => format!("{runs} valid runs are"),
+        };
+        Some(format!(
+            "{runs} left out so that compared rows have the same trials."
+        ))
     }
 
-    /// Returns the configuration of each workload that the findings describe: the default system with the
-    /// usual number of replicas, if it was measured. Stress runs have none, because they do not
+    /// Returns the configuration of each workload that the findings describe: the user's own program or else
+    /// the default system, with the usual number of replicas if it was measured. Stress runs have none, because they do not
     /// measure what a workload can reach.
     pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
         let mut workloads: Vec<&str> = Vec::new();
@@ -188,7 +196,14 @@ impl<'a> Context<'a> {
             }
             workloads.push(workload);
             let of_workload = |g: &&&Group<'_>| g.any().workload == workload && !g.is_baseline();
-            let rank = |g: &Group<'_>| (!is_default(g.any()), g.any().replicas != USUAL_REPLICAS);
+            let rank = |g: &Group<'_>| {
+                let row = g.any();
+                (
+                    !has_system_file(row),
+                    !is_default(row),
+                    row.replicas != USUAL_REPLICAS,
+                )
+            };
             // The first one of equal rank.
             let all: Vec<&Group<'_>> = self.groups.iter().collect();
             found.extend(

@@ -48,7 +48,7 @@ pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
             let due = count_f64(pooled.latencies.count().saturating_add(pooled.missed));
             let last = 1.0 - 0.5 / due.max(1.0);
             let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));
-            let valid = group.valid().count();
+            let valid = group.counted.len();
             let label = match pooled.left_out {
                 0 => group.system(),
                 out => format!(
@@ -81,7 +81,7 @@ pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
         if input.panels.is_empty() {
             continue;
         }
-        let what = "Response times of all operations, the valid trials counted together.";
+        let what = "Response times of all operations, the trials counted together.";
         figures.push(Figure::from_plot(plots::percentiles::draw(&input), what));
     }
     figures
@@ -115,7 +115,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
     let series = curves.iter();
     let series = series.map(|curve| curve.series(context, colour(curve.groups[0])));
     let series: Vec<_> = series.chain(searches(context)).collect();
-    let what = "Percentiles of the response times of all operations; the valid trials of a rate are \
+    let what = "Percentiles of the response times of all operations; the trials of a rate are \
                 counted together, a probe is one run.";
     let is_split = series.len() > MOST_OFFERED;
     let figure = |(nth, series): (usize, &[plots::offered::Series])| {
@@ -170,7 +170,7 @@ fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<RateCurve<'c, 'a>> {
             offered_per_s: rate,
             p50: at(500),
             p99: at(990),
-            valid: group.valid().next().is_some(),
+            valid: !group.counted.is_empty(),
         };
         let same = |curve: &&mut RateCurve<'_, '_>| {
             let changed = differing(group, curve.groups[0]);
@@ -236,7 +236,7 @@ pub(super) fn stage_means(context: &Context<'_>) -> Vec<Figure> {
         heading: heading("stages", "Where a write's time goes in the leader"),
         configurations: configurations.collect(),
     };
-    let what = "Mean times over all writes of the valid trials; of the own log write, over its appends, each of \
+    let what = "Mean times over all writes of the trials; of the own log write, over its appends, each of \
                 which may carry many writes.";
     if input.configurations.is_empty() {
         Vec::new()

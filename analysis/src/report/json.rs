@@ -100,7 +100,11 @@ pub(super) fn everything(data: &Data, document: &Document, summary: &Summary) ->
         environment: source.environment.as_ref().map(value),
     });
     let table = |table: &'_ Table| table.name.to_owned();
-    let tables = document.tables();
+    let tables: Vec<Table> = document
+        .tables()
+        .into_iter()
+        .map(Table::with_aliases)
+        .collect();
     let figures = document.figures();
     let figures = figures.iter().map(|figure| FigureJson {
         name: &figure.name,

@@ -46,6 +46,7 @@ pub(crate) mod table;
 mod terminal;
 pub(crate) mod text;
 mod threats;
+mod trials;
 mod values;
 mod varied;
 

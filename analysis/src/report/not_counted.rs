@@ -71,12 +71,6 @@ fn advice(run: &Run) -> &'static str {
         }
     } else if says(RunVerdict::Errors) {
         "see the failures in intervals.csv; a lower load, or a higher max_errors"
-    } else if says(RunVerdict::NotSteady) {
-        if closed {
-            "a longer warm-up, and a longer run"
-        } else {
-            "a lower rate, or a longer warm-up"
-        }
     } else if !run.whole() {
         "bring the missing rows or shards, or measure again"
     } else {

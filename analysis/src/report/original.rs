@@ -10,7 +10,8 @@ use crate::groups::group::{Group, pooled};
 use crate::input::op::ALL;
 use crate::input::run::{Run, missed, sum};
 use crate::input::system::is_default;
-use crate::number::{Number, spread};
+use crate::number::Number;
+use crate::stats;
 
 /// The published results, with their sources.
 const PUBLISHED: &str = include_str!("original.csv");
@@ -35,8 +36,8 @@ speed-up.";
 const NOTE: &str = "\
 Rates and latencies cover reads and sends together. The original counts failed requests in its \
 rates and latencies. Here, rates count successes only; failed, unknown and unfinished operations \
-are in *failed*, and count in percentiles as slower than all others. Values from here use the \
-valid trials: medians of rates and means, and percentiles and counts over all trials together. A \
+are in *failed*, and count in percentiles as slower than all others. Values from here are \
+those of all trials together. A \
 cell is empty if the original published nothing.";
 
 /// A published result.
@@ -99,11 +100,13 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     ];
     let published = published();
     let mut table = Table::new("original", Text::parse(CAPTION), &columns);
+    let mut measured = Vec::new();
     for target in TARGETS {
         let name = format!("{PREFIX}{target}");
         let of_target = |g: &&Group<'_>| g.any().workload == name && !g.is_baseline();
         let mut shown_replicas: Option<usize> = None;
         for group in context.groups.iter().filter(of_target) {
+            measured.push(group);
             let replicas = group.any().replicas;
             let line = published
                 .iter()
@@ -117,20 +120,23 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                     )));
                 }
             }
-            let runs: Vec<&Run> = group.valid().collect();
+            let runs = &group.counted;
             let mark = if runs.is_empty() { "⚠ " } else { "" };
             let who = if is_default(group.any()) {
                 format!("{mark}here{}", group.label)
             } else {
                 format!("{mark}here, {}{}", group.any().system, group.label)
             };
-            table.row(row(&name, replicas, &who, ours(group, &runs)));
+            table.row(row(&name, replicas, &who, ours(group, runs)));
             let left_out = group.runs.iter().filter(|run| !run.valid());
             let notes = left_out.map(|run| format!("{MARK} {}: {}", run.name, why_not(run)));
             table.notes.extend(notes.map(Text::plain));
         }
     }
-    table.notes.insert(0, Text::parse(NOTE));
+    table.notes.insert(
+        0,
+        Text::parse(NOTE).then(super::trials::in_caption(&measured)),
+    );
     table
 }
 
@@ -165,24 +171,25 @@ fn theirs(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
 
 fn ours(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
     let all: Vec<_> = runs.iter().filter_map(|run| row_of_all(run)).collect();
-    let median = |values: &mut dyn Iterator<Item = f64>| {
-        Cell::number(spread(values).map(|spread| spread.median))
-    };
     let op = all.first().map_or(ALL, |row| &row.op);
     let latencies = pooled(runs, op, "");
     let at = |per_mille| match &latencies {
         Some(latencies) => cells::pooled(Some(latencies), per_mille),
         None => Cell::Unknown,
     };
-    let means = &mut all.iter().filter_map(|row| row.response_mean_us);
+    let waited_ms = |row: &&RunRow| {
+        let ok = cells::count_f64(row.ok);
+        Some((row.response_mean_us? / 1e3 * ok, ok))
+    };
+    let mean_ms = stats::rate(&all.iter().filter_map(waited_ms).collect::<Vec<_>>());
     let count = |count: &dyn Fn(&RunRow) -> u64| match runs {
         [] => Cell::Unknown,
         runs => Cell::count(sum(runs.iter().map(|run| run.total(count)))),
     };
     [
         offered(group.any().target_rate_per_s),
-        median(&mut runs.iter().map(|run| run.ok_per_s())),
-        median(&mut means.map(|us| us / 1000.0)),
+        Cell::number(group.ok_per_s(op)),
+        Cell::number(mean_ms.map(|mean| mean.value)),
         at(500),
         at(950),
         at(990),

@@ -12,6 +12,7 @@ use crate::number::plain;
 use crate::report::context::Context;
 use crate::report::lists::listed;
 use crate::report::setting::Setting;
+use crate::report::trials;
 use crate::stats::{Interval, MIN_TRIALS};
 
 /// The numbers that are written as words.
@@ -73,7 +74,27 @@ pub(crate) fn ended(
     group: &Group<'_>,
     said: &[Setting],
 ) -> String {
-    ended_after(group.valid().count(), context, text, group, said)
+    ended_after(group.counted.len(), context, text, group, said)
+}
+
+/// Ends a sentence with the rates of configurations. It names the settings of the first, and the trials of all.
+pub(crate) fn ended_with_extent(
+    context: &Context<'_>,
+    text: &str,
+    groups: &[&Group<'_>],
+) -> String {
+    let extent = trials::extent(groups).map_or(String::new(), |it| format!(", in {it}"));
+    sentence(&format!(
+        "{text}{}{extent}.",
+        with_settings(context, groups[0], &[])
+    ))
+}
+
+fn with_settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> String {
+    match settings(context, group, said).as_slice() {
+        [] => String::new(),
+        settings => format!(", with {}", listed(settings, "and")),
+    }
 }
 
 /// Does the same as [`ended`] for a comparison, which may rest on fewer `trials` than the configuration has.
@@ -84,10 +105,7 @@ pub(crate) fn ended_after(
     group: &Group<'_>,
     said: &[Setting],
 ) -> String {
-    let settings = match settings(context, group, said).as_slice() {
-        [] => String::new(),
-        settings => format!(", with {}", listed(settings, "and")),
-    };
+    let settings = with_settings(context, group, said);
     let trials = match trials {
         1 => ", in one trial".to_owned(),
         few @ 2..MIN_TRIALS => format!(", in {} trials", number(few)),
@@ -116,7 +134,7 @@ pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     if let [only] = operations.as_slice() {
         return format!("only {}", several(only));
     }
-    let of = |op| group.pooled_ok_per_s(op).unwrap_or(0.0);
+    let of = |op| group.ok_per_s(op).unwrap_or(0.0);
     let sends = share_of_sends(context, group);
     match (of(ALL) > 0.0, sends >= 0.5) {
         (false, _) => group.any().workload.clone(),
@@ -130,7 +148,7 @@ pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
     if let Some(share) = context.workload(group).and_then(weight_of_sends) {
         return share;
     }
-    let of = |op| group.pooled_ok_per_s(op).unwrap_or(0.0);
+    let of = |op| group.ok_per_s(op).unwrap_or(0.0);
     match of(ALL) {
         all if all > 0.0 => of(SEND) / all,
         _ => 0.0,
@@ -227,17 +245,14 @@ fn short(ratio: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::groups::metric::{Metric, TrialValue};
-    use crate::stats::NOISE;
+    use crate::groups::metric::Metric;
+    use crate::stats::{NOISE, Sample};
 
     /// Describes paired trials with these ratios.
     fn described(ratios: &[f64]) -> String {
-        let of: Vec<_> = ratios
-            .iter()
-            .map(|it| Some(TrialValue::Known(*it)))
-            .collect();
-        let to = vec![Some(TrialValue::Known(1.0)); ratios.len()];
-        operations(Difference::between(&of, &to, true, Metric::OkPerS, NOISE).unwrap())
+        let [of, to] =
+            [ratios, &vec![1.0; ratios.len()]].map(|it| Sample::geometric_mean(it).unwrap());
+        operations(Difference::between(&of, &to, true, Metric::OkPerS, NOISE))
     }
 
     #[test]

@@ -23,7 +23,7 @@ that the host of a virtual machine gave to others (⚠ if it was more than a ten
 the share of the time for which it was used. An open loop that did all that it was offered was \
 limited by nothing. For shards, the highest value of any generator.";
 
-const SLO_CAPTION: &str = "Whether each run met what its workload requires. A configuration is judged on its undisturbed trials together, so it can meet an SLO that one run missed.";
+const SLO_CAPTION: &str = "Whether each run met what its workload requires. A configuration is judged on its valid trials together, so it can meet an SLO that one run missed.";
 
 const SHARDS_CAPTION: &str = "\
 Several generators shared the load of these runs. Their counts and histograms are added, and \

@@ -1,7 +1,5 @@
 //! The plots of throughput and response time by a varied setting.
 
-use telegraft_loadgen::results::LatencyUs;
-
 use super::cells::heading;
 use super::context::Context;
 use super::document::Figure;
@@ -11,8 +9,10 @@ use super::phrases::whole;
 use super::results::latency;
 use super::setting::{Setting, SettingValue};
 use super::text::Text;
+use super::trials;
 use super::varied::{Varied, by_value};
 use crate::groups::group::{Group, ceiling};
+use crate::groups::metric::{self, Metric};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Ceiling, DrawnEstimate, Point, Quantity};
 use crate::stats;
@@ -25,13 +25,7 @@ type Curve<'c, 'a> = Vec<&'c Group<'a>>;
 /// Plots throughput and response time by a setting.
 pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let mut curves = context.curves(varied);
-    curves.retain(|curve| {
-        curve
-            .iter()
-            .filter(|it| it.valid().next().is_some())
-            .count()
-            > 1
-    });
+    curves.retain(|curve| curve.iter().filter(|it| !it.counted.is_empty()).count() > 1);
     // Faults would hide the effect of the number of replicas, and the usual response times of systems.
     let is_calm = |curve: &Curve<'_, '_>| !curve[0].runs.iter().any(|run| run.has_faults());
     if varied.setting == Setting::Replicas
@@ -100,7 +94,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
             }
             quantities.push(quantity);
         }
-        let what = "Successful operations of all kinds in the typical trial.";
+        let what = "Successful operations of all kinds.";
         self.figure(
             ["throughput", "Throughput", "Operations per second", what],
             quantities,
@@ -110,15 +104,15 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
     fn latency(self) -> Figure {
         let mut quantities = Vec::new();
         for title in self.titles() {
-            for (name, per_mille) in [("p50", 500), ("p99", 990)] {
+            for (name, metric) in [("p50", Metric::P50), ("p99", Metric::P99)] {
                 let axis = format!("{name} response time (ms)");
                 quantities.push(Quantity {
                     name: format!("{name} in ms"),
-                    ..self.quantity(&title, &axis, |group| percentile(group, per_mille))
+                    ..self.quantity(&title, &axis, |group| percentile(group, metric))
                 });
             }
         }
-        let what = "In the typical trial, half of all operations took at most the p50, and 99 % at most the p99.";
+        let what = "Half of all operations took at most the p50, and 99 % at most the p99.";
         self.figure(
             ["latency", "Response time", "Response time", what],
             quantities,
@@ -216,6 +210,9 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
             quantities,
         };
         let mut figure = Figure::from_plot(sweep::draw(&input), what);
+        figure.caption = figure
+            .caption
+            .then(trials::in_caption(&self.curves.concat()));
         let common = self.facets.common(self.curves[0][0]);
         if !common.is_empty() {
             figure.caption = figure
@@ -227,20 +224,17 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
 }
 
 pub(super) fn throughput(group: &Group<'_>) -> Point {
-    let trials = group.ok_per_s_by_trial(whole(group));
     Point {
-        value: value(stats::typical(&trials)),
-        trials,
+        value: value(group.throughput(whole(group))),
+        trials: group.ok_per_s_by_trial(whole(group)),
         ..Point::default()
     }
 }
 
-fn percentile(group: &Group<'_>, per_mille: u64) -> Point {
-    let trials = group.percentile_by_trial(whole(group), "", per_mille);
-    let value = if trials.contains(&LatencyUs::BeyondTimeout) {
-        sweep::PointValue::BeyondTimeout
-    } else {
-        value(latency::typical_ms(group, whole(group), per_mille))
+fn percentile(group: &Group<'_>, metric: Metric) -> Point {
+    let value = match &*group.figure(whole(group), metric) {
+        metric::Figure::BeyondTimeout => sweep::PointValue::BeyondTimeout,
+        figure => value(latency::in_ms(figure)),
     };
     Point {
         value,
@@ -248,11 +242,11 @@ fn percentile(group: &Group<'_>, per_mille: u64) -> Point {
     }
 }
 
-fn value(typical: Option<stats::Estimate>) -> sweep::PointValue {
-    typical.map_or(sweep::PointValue::Unknown, |typical| {
+fn value(estimate: Option<stats::Estimate>) -> sweep::PointValue {
+    estimate.map_or(sweep::PointValue::Unknown, |estimate| {
         sweep::PointValue::Known(DrawnEstimate {
-            value: typical.value,
-            interval: typical.interval.map(|it| (it.low, it.high)),
+            value: estimate.value,
+            interval: estimate.interval.map(|it| (it.low, it.high)),
         })
     })
 }

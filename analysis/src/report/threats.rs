@@ -7,12 +7,11 @@ use super::hosts;
 use super::lists::{distinct, listed};
 use super::results::{delivery, slos};
 use super::text::Text;
-use crate::groups::group::Group;
-use crate::groups::pairing::{Pairs, pairs};
-use crate::input::run::{MUCH_STOLEN, Run};
+use super::trials;
+use crate::input::run::Run;
 use crate::input::stress::Stress;
 use crate::input::system::is_baseline;
-use crate::number::{count, plain, sig3};
+use crate::number::{count, sig3};
 use crate::stats::MIN_TRIALS;
 use telegraft_loadgen::jobs::stress::FaultKind;
 use telegraft_loadgen::results::{LogStorage, Promise};
@@ -64,7 +63,6 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     if total == 0 && context.data.stress.is_empty() {
         found.push(warning("There is no run to report."));
     }
-    found.extend(disturbed(context));
     let invalid = runs.iter().filter(|run| !run.valid()).count();
     if lost_many(context) {
         found.push(warning(format!(
@@ -109,6 +107,7 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
             "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
         )));
     }
+    found.extend(trials::warnings(context));
     found
 }
 
@@ -117,49 +116,17 @@ fn lost_many(context: &Context<'_>) -> bool {
     context.groups.iter().any(has_many_invalid)
 }
 
-/// Warns about disturbed runs that count, in a configuration's own figures or in a comparison with a neighbour.
-fn disturbed(context: &Context<'_>) -> Option<Text> {
-    let keeps = |group: &&Group<'_>| !group.is_stress() && group.disturbed_kept() > 0;
-    let groups = context.groups.iter().filter(keeps);
-    let mut kept: Vec<&Run> = groups.flat_map(Group::valid).collect();
-    for curve in context.swept().flat_map(|varied| context.curves(varied)) {
-        for (at, one) in curve.iter().enumerate() {
-            let compared = curve[..at].iter().map(|other| pairs(one, other));
-            for pairs in compared.filter(Pairs::keeps_disturbed) {
-                kept.extend(pairs.of.into_iter().chain(pairs.to));
-            }
-        }
-    }
-    kept.retain(|run| run.is_disturbed());
-    let most = kept
-        .iter()
-        .filter_map(|run| run.any().machine_stolen)
-        .reduce(f64::max)?;
-    let runs = match distinct(kept.iter().map(|run| &run.name)).len() {
-        1 => "1 disturbed run counts".to_owned(),
-        runs => format!("{runs} disturbed runs count"),
-    };
-    let workloads = distinct(kept.iter().map(|run| run.any().workload.clone()));
-    Some(warning(format!(
-        "{runs} for lack of others ({}): the host took up to {} % of the processors' time.",
-        workloads.join(", "),
-        sig3(most * 100.0)
-    )))
-}
-
 /// Says how many runs are left out although no warning tells of them.
 pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();
-    let invalid = if lost_many(context) { 0 } else { invalid };
-    let parts = [
-        (context.disturbed_left_out(), "disturbed"),
-        (invalid, "invalid"),
-    ];
-    let parts = parts.iter().filter(|(runs, _)| *runs > 0);
-    let parts: Vec<String> = parts.map(|(runs, why)| format!("{runs} {why}")).collect();
-    (!parts.is_empty())
-        .then(|| format!("Left out: {} of {} runs.", parts.join(" and "), runs.len()))
+    let noted = (invalid > 0 && !lost_many(context))
+        .then(|| format!("Left out: {invalid} invalid of {} runs.", runs.len()));
+    let parts: Vec<String> = noted
+        .into_iter()
+        .chain(context.without_partners())
+        .collect();
+    (!parts.is_empty()).then(|| parts.join(" "))
 }
 
 /// Warns about shards of a run that did not start together.
@@ -189,7 +156,6 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
     found.extend(spread(context));
     found.extend(generator(context));
     found.extend(lateness(context));
-    found.extend(stolen(context));
     found.extend(young(context));
     found.extend(machine_and_build(context));
     if !stress_alone(context) {
@@ -324,7 +290,7 @@ fn few_trials(context: &Context<'_>) -> Option<Text> {
     let few = context
         .groups
         .iter()
-        .filter(|g| g.valid().count() < MIN_TRIALS);
+        .filter(|g| g.counted.len() < MIN_TRIALS);
     let few = few.count();
     (few > 0).then(|| {
         Text::plain(format!(
@@ -416,25 +382,6 @@ fn lateness(context: &Context<'_>) -> Option<Text> {
             count(late as u64),
             context.data.runs.len(),
             sig3(LATE_SHARE * 100.0)
-        ))
-    })
-}
-
-/// Reports runs from which the host took much processor time.
-fn stolen(context: &Context<'_>) -> Option<Text> {
-    let runs = &context.data.runs;
-    let share = |run: &Run| run.any().machine_stolen.unwrap_or(0.0);
-    let count = runs.iter().filter(|run| run.is_disturbed()).count();
-    let most = runs.iter().max_by(|a, b| share(a).total_cmp(&share(b)))?;
-    (count > 0).then(|| {
-        Text::plain(format!(
-            "In {count} of {} runs, the host of this virtual machine gave more than {} % of the processors' time to \
-             others, and up to {} % ({}). Such runs are slower than the machine is. Left out for this reason: {}.",
-            runs.len(),
-            plain(MUCH_STOLEN * 100.0),
-            sig3(share(most) * 100.0),
-            most.name,
-            context.disturbed_left_out()
         ))
     })
 }

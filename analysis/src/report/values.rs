@@ -264,6 +264,7 @@ mod tests {
             of_ceiling: None,
             p50: LatencyUs::None,
             p99: LatencyUs::None,
+            seen_p50: LatencyUs::None,
             trials: 5,
             audit: Audit::Ok,
             settings: Vec::new(),

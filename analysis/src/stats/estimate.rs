@@ -82,12 +82,12 @@ pub fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
 }
 
 /// Half the width of a [`CONFIDENCE`] interval with `df` degrees of freedom, in standard errors.
-fn critical_value(df: f64) -> f64 {
+pub(super) fn critical_value(df: f64) -> f64 {
     student::quantile(f64::midpoint(1.0, CONFIDENCE), df)
 }
 
 /// Returns the interval from `value` / exp(`half`) to `value` × exp(`half`).
-fn around(value: f64, half: f64) -> Interval {
+pub(super) fn around(value: f64, half: f64) -> Interval {
     Interval {
         low: value * (-half).exp(),
         high: value * half.exp(),

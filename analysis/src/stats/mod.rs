@@ -1,29 +1,35 @@
 //! Statistics behind the claims of reports and comparisons.
 //!
-//! The unit is the trial: one run of a configuration yields one number (a throughput, a
-//! percentile). The thousands of operations in a run are not independent observations, because they
-//! share a cluster, its elections and its disk. All numbers are positive and their errors multiply,
-//! so means, intervals and tests use logarithms:
+//! The unit is the trial. The thousands of operations in a run are not independent observations,
+//! because they share a cluster, its elections and its disk. No trial is ever rejected as an outlier.
 //!
-//! - [`typical`]: the geometric mean over trials, with a 95 % confidence interval;
-//! - [`ratio`]: the ratio of two configurations, with Welch's interval;
-//! - [`welch`]: a test for a difference between two configurations;
-//! - [`paired()`]: the ratio and the test for trials that were measured in pairs;
+//! Reports and comparisons pool their trials:
+//!
+//! - [`rate`]: all operations divided by all seconds, with a 95 % confidence interval;
+//! - [`rate_ratio`], [`paired_rate_ratio`]: the quotient of two such rates, and a test for a difference;
 //! - [`holm`]: adjusts the p-values of a table, so that a long table raises no more false alarms
 //!   than a short one;
 //! - [`judge`]: the verdict that readers see.
 //!
-//! [`student`] computes Student's distribution. No trial is ever rejected as an outlier.
+//! A percentile is that of all trials' histograms together (`percentile.rs`).
 //!
-//! The methods assume that the logarithms of trials are independent and roughly normal.
-//! `simulation_tests.rs` measures how often the intervals cover the true value over 3, 5 and 10
-//! trials: 94.0, 94.7 and 94.9 % for log-normal trials, and 92.8 to 95.0 % for normal, uniform and
-//! exponential ones. Coverage is worse for two modes, because three trials may all come from the
-//! same one (75 %), and for one outlier in ten trials, because most small samples have no outlier
-//! (63, 46 and 65 %).
+//! Numbers that cannot be added up, such as the percentiles that another tool has printed, get tests on
+//! their logarithms:
+//!
+//! - [`typical`]: the geometric mean over trials, with its interval;
+//! - [`ratio`], [`welch`]: the ratio of two such means, and the test for a difference;
+//! - [`paired()`]: both for trials that were measured in pairs.
+//!
+//! [`student`] computes Student's distribution.
+//!
+//! `simulation_tests.rs` measures how often the intervals cover the true value. All methods assume
+//! that a sample shows the spread of its trials. So they cover it less often if a few trials miss a
+//! rare stall or a second mode.
 
 mod estimate;
 mod paired;
+mod percentile;
+mod sample;
 mod significance;
 mod verdict;
 
@@ -34,5 +40,8 @@ mod simulation_tests;
 
 pub use estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS, ratio, typical};
 pub use paired::{Paired, paired};
+pub(crate) use percentile::{Responses, percentile};
+pub(crate) use sample::Sample;
+pub use sample::{paired_rate_ratio, rate, rate_ratio};
 pub use significance::{Welch, holm, welch};
 pub use verdict::{ALPHA, Better, NOISE, Verdict, judge};

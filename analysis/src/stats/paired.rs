@@ -3,10 +3,10 @@
 use super::estimate::{Estimate, Logs, typical};
 use super::student;
 
-/// The result of the paired t-test.
+/// A ratio, and the test of whether it differs from 1.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Paired {
-    /// The geometric mean of the pairs' ratios, with Student's interval.
+    /// The ratio, with Student's interval.
     pub ratio: Estimate,
     /// The two-sided p-value; `None` for a single pair. If the ratios do not vary, it is 1 if they
     /// are 1, and otherwise 0.

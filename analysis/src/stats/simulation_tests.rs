@@ -4,7 +4,12 @@
 
 use std::f64::consts::TAU;
 
-use super::{ALPHA, Better, NOISE, Verdict, holm, judge, ratio, typical, welch};
+use telegraft_loadgen::results::{Latencies, LatencyUs, latency_histogram};
+
+use super::{
+    ALPHA, Better, Estimate, NOISE, Responses, Verdict, holm, judge, paired_rate_ratio, percentile,
+    rate, ratio, typical, welch,
+};
 
 /// Each simulation derives its own seed from this one.
 const SEED: u64 = 20_260_301;
@@ -90,6 +95,106 @@ fn intervals_cover_the_true_value_as_often_as_claimed() {
                 assert!((93.0..=97.0).contains(&percent), "{name}: {percent} %");
             }
         }
+    }
+}
+
+/// The percentage of 2,000 estimates whose interval holds `truth`.
+fn holding(truth: f64, mut estimate: impl FnMut() -> Estimate) -> f64 {
+    let holds = |_: &u32| {
+        let interval = estimate().interval.unwrap();
+        interval.low <= truth && truth <= interval.high
+    };
+    f64::from(u32::try_from((0..2_000).filter(holds).count()).unwrap()) / 20.0
+}
+
+/// Trials of 0.35 s of two configurations in turn, of which the first is 0.65 times as fast. The machine's speed drifts
+/// by `drift` from turn to turn. One trial in 20 stalls for most of its time.
+fn stalling_turns(random: &mut Random, turns: usize, drift: f64) -> [Vec<(f64, f64)>; 2] {
+    let (mut machine, mut trials) = (1.0, [Vec::new(), Vec::new()]);
+    for _ in 0..turns {
+        machine *= random.log_normal(drift);
+        for (own, per_s) in trials.iter_mut().zip([13_000.0, 20_000.0]) {
+            let stalls = random.uniform() < 0.05;
+            let working = if stalls { 0.2 * random.uniform() } else { 1.0 };
+            own.push((
+                per_s * 0.35 * machine * working * random.log_normal(0.1),
+                0.35,
+            ));
+        }
+    }
+    trials
+}
+
+#[test]
+fn intervals_of_ratios_hold_the_truth_despite_drift_and_stalls() {
+    for turns in [5, 10, 20] {
+        let mut random = Random(SEED + 3);
+        let percent = holding(0.65, || {
+            let [of, to] = stalling_turns(&mut random, turns, 0.05);
+            paired_rate_ratio(&of, &to).unwrap().ratio
+        });
+        eprintln!(
+            "seed {}: {percent} % of ratios from {turns} pairs",
+            SEED + 3
+        );
+        assert!((92.0..=99.0).contains(&percent), "{percent} % of {turns}");
+    }
+}
+
+/// A third of these samples has no stall, and cannot know of one. So the intervals hold the rate less often than a ratio.
+#[test]
+fn intervals_of_rates_mostly_hold_the_truth_despite_stalls() {
+    let truth = 20_000.0 * (0.95 + 0.05 * 0.1) * 0.005_f64.exp();
+    let mut random = Random(SEED + 4);
+    let percent = holding(truth, || {
+        rate(&stalling_turns(&mut random, 20, 0.0)[1]).unwrap()
+    });
+    eprintln!("seed {}: {percent} % of rates from 20 trials", SEED + 4);
+    assert!((80.0..=99.0).contains(&percent), "{percent} %");
+}
+
+/// Trials differ in their speed by 10 %, and one in 20 has a stall that holds a tenth of its operations.
+#[test]
+#[allow(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    clippy::cast_precision_loss,
+    reason = "all are small and positive"
+)]
+fn intervals_of_percentiles_mostly_hold_the_truth() {
+    let mut random = Random(SEED + 5);
+    let trial = |nth: usize| {
+        let (mut histogram, median) = (latency_histogram(), 60.0 * random.log_normal(0.1));
+        for _ in 0..1_000 {
+            histogram
+                .record((median * random.log_normal(0.3)) as u64)
+                .unwrap();
+        }
+        if nth.is_multiple_of(20) {
+            histogram.record_n(10_000, 100).unwrap();
+        }
+        Responses {
+            latencies: Latencies::of(&histogram),
+            missed: 0,
+        }
+    };
+    let all: Vec<Responses> = (0..200).map(trial).collect();
+    let together = Responses::together(&all.iter().collect::<Vec<_>>());
+    for (per_mille, n) in [(500, 3), (500, 20), (990, 3), (990, 20)] {
+        let LatencyUs::Known(truth) = together.at(per_mille) else {
+            panic!("no operation missed");
+        };
+        let percent = holding(truth as f64, || {
+            let drawn: Vec<_> = (0..n)
+                .map(|_| &all[random.next() as usize % all.len()])
+                .collect();
+            percentile(&drawn, per_mille).unwrap().estimate()
+        });
+        eprintln!(
+            "seed {}: {percent} % of percentiles at {per_mille} ‰ from {n} trials",
+            SEED + 5
+        );
+        assert!(percent >= 88.0, "{percent} % at {per_mille} from {n}");
     }
 }
 

@@ -109,7 +109,7 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
             key: key.to_owned(),
         });
     };
-    let table = table(document, name)?;
+    let table = &table(document, name)?.with_aliases();
     let index = table.columns.iter().position(|known| known.key == column);
     let index = index.ok_or_else(|| {
         let names = table.columns.iter().map(|column| column.key.to_owned());

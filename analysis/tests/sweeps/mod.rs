@@ -4,7 +4,7 @@ use std::fs;
 
 use telegraft_analysis::report::{self, Draft, Question};
 use telegraft_analysis::write_up::write_up;
-use telegraft_loadgen::results::RunRow;
+use telegraft_loadgen::results::{Promise, Promises, RunRow};
 use tempfile::TempDir;
 
 use crate::fixtures::{Variant, sweep};
@@ -19,6 +19,7 @@ fn reported(trials: u32, variants: &[Variant]) -> (TempDir, Draft) {
     sweep(&path, trials, variants);
     let draft = report::draft(std::slice::from_ref(&path)).unwrap();
     draft.write(&path).unwrap();
+    crate::agreement::check(&draft);
     (dir, draft)
 }
 
@@ -151,53 +152,105 @@ fn a_comparison_of_systems_begins_with_their_picture() {
     assert_eq!(draft.summary().answers[0].question, Question::Systems);
 }
 
-/// Three replicas lose a third of the processors in their first `disturbed` trials.
-fn disturbed(disturbed: u32) -> [Variant; 2] {
+/// Returns the summary of ten trials of one and three replicas. `first` changes the first trial of three.
+fn with_first_trial(first: fn(&mut RunRow)) -> report::Summary {
     let three = variant(move |row| {
-        let is_disturbed = row.trial <= disturbed;
-        row.machine_stolen = Some(if is_disturbed { 0.33 } else { 0.0 });
-        row.ok = if is_disturbed { 300 } else { 837 };
+        row.ok = 744;
+        if row.trial == 1 {
+            first(row);
+        }
     });
-    [variant(|row| row.replicas = 1), three]
+    let (_dir, draft) = reported(10, &[variant(|row| row.replicas = 1), three]);
+    draft.summary().clone()
+}
+
+fn trials(summary: &report::Summary) -> Vec<usize> {
+    summary.rows.iter().map(|row| row.trials).collect()
 }
 
 #[test]
-fn disturbed_trials_are_left_out_while_enough_remain() {
-    let (_dir, draft) = reported(6, &disturbed(2));
-    let (summary, markdown) = (draft.summary(), &draft.report().markdown);
-    assert_eq!(summary.warnings, [""; 0]);
+fn a_disturbed_trial_counts_and_gets_one_warning() {
+    let summary = with_first_trial(|row| row.machine_stolen = Some(0.33));
+    assert_eq!(trials(&summary), [10, 10]);
+    let expected = "⚠ In 1 of 20 runs, the virtual machine's host took 10 to 33 % of the time.";
+    assert_eq!(summary.warnings, [expected]);
+    // The intervals of both clusters are wide, but the pairs agree.
+    let expected = "Three replicas handle 20 % fewer operations a second than one (90 % sends).";
+    assert_eq!(summary.answers[0].text, expected);
     assert!(
         summary
             .notes
-            .join(" ")
-            .contains("Left out: 2 disturbed of 12 runs.")
+            .contains(&"Intervals: 95 %, from 10 trials of 0.4 s.".to_owned())
     );
-    // The intervals of both clusters overlap, but the pairs agree.
-    let expected = "Three replicas handle 10 % fewer operations a second than one (90 % sends).";
-    assert_eq!(summary.answers[0].text, expected);
-    assert!(markdown.contains("in an order that changes from trial to trial"));
-    assert!(!markdown.contains("shorter than") && !markdown.contains("over time"));
+}
 
-    let (_dir, draft) = reported(6, &disturbed(4));
-    let text = draft.summary().terminal("");
-    let warning = text.lines().nth(1).unwrap();
-    assert!(warning.starts_with("⚠ 4 disturbed runs count"), "{text}");
+/// Earlier versions marked such a trial as invalid.
+#[test]
+fn a_trial_that_stalled_throughout_counts_with_nothing() {
+    let summary = with_first_trial(|row| {
+        (row.ok, row.verdict) = (0, "invalid:nothing-due".into());
+    });
+    assert_eq!(trials(&summary), [10, 10]);
+    assert_eq!(
+        summary.warnings,
+        ["⚠ 1 of 20 runs stalled, for up to 400 ms (variant-1-t1)."]
+    );
+    assert!(
+        summary.answers[0].text.contains("28 % fewer"),
+        "{summary:?}"
+    );
 }
 
 #[test]
-fn an_slo_is_judged_on_the_undisturbed_trials_together() {
-    let warnings = |slow_trials: u32, stolen: f64| {
+fn an_unsteady_trial_counts_and_is_named() {
+    let summary = with_first_trial(|row| {
+        (row.steady, row.verdict) = ("throughput falls".into(), "invalid:not-steady".into());
+    });
+    assert_eq!(trials(&summary), [10, 10]);
+    assert!(summary.warnings[0].contains("1 of 20 runs did not reach a steady state"));
+}
+
+#[test]
+fn an_invalid_trial_takes_its_partner_along() {
+    let summary = with_first_trial(|row| row.verdict = "invalid:generator-saturated".into());
+    assert_eq!(trials(&summary), [9, 9]);
+    let notes = summary.notes.join(" ");
+    assert!(
+        notes.contains("Left out: 1 invalid of 20 runs. 1 valid run is left out so"),
+        "{notes}"
+    );
+}
+
+#[test]
+fn speed_and_latency_describe_the_users_program() {
+    let own = variant(|row| {
+        (row.system, row.ok) = ("mine".into(), 93);
+        row.promises = Some(Promises::of(&[Promise::Stores, Promise::Numbers]));
+    });
+    let (_dir, draft) = reported(3, &[variant(|_| {}), own]);
+    for question in [Question::Speed, Question::Latency] {
+        let mut answers = draft.summary().answers.iter();
+        let text = &answers.find(|it| it.question == question).unwrap().text;
+        assert!(text.contains("replicas of mine"), "{text}");
+    }
+}
+
+#[test]
+fn an_slo_is_judged_on_the_valid_trials_together() {
+    let warnings = |slow_trials: u32, verdict: &'static str| {
         let trials = variant(move |row| {
             row.slo = "met".into();
             if row.trial <= slow_trials {
                 row.slo = "missed: send: response_p50 9 ms, bound 2 ms".into();
-                (row.response_mean_us, row.machine_stolen) = (Some(9_000.0), Some(stolen));
+                (row.response_mean_us, row.verdict) = (Some(9_000.0), verdict.into());
             }
         });
         reported(3, &[trials]).1.summary().warnings.join(" ")
     };
-    assert_eq!(warnings(1, 0.0), "");
-    assert_eq!(warnings(2, 0.0), "⚠ 1 of 1 configurations missed an SLO.");
-    assert!(!warnings(2, 0.3).contains("SLO"));
-    assert!(warnings(3, 0.3).contains("SLO"));
+    assert_eq!(warnings(1, "valid"), "");
+    assert_eq!(
+        warnings(2, "valid"),
+        "⚠ 1 of 1 configurations missed an SLO."
+    );
+    assert!(!warnings(2, "invalid:generator-saturated").contains("SLO"));
 }

@@ -25,6 +25,7 @@ fn measured(systems: &[SystemFixture]) -> (TempDir, [PathBuf; 1]) {
 fn reported(paths: &[PathBuf]) -> Draft {
     let draft = report::draft(paths).unwrap();
     draft.write(&paths[0]).unwrap();
+    crate::agreement::check(&draft);
     draft
 }
 

@@ -28,7 +28,8 @@ impl Operation {
             step,
         };
         let throughput = self.ok_per_s.iter();
-        let throughput = throughput.map(|ok| reading(Metric::OkPerS, TrialValue::Known(*ok), 0.0));
+        let throughput =
+            throughput.map(|ok| reading(Metric::OkPerS, TrialValue::Rate(*ok, 1.0), 0.0));
         let latencies = [(Metric::P50, self.p50, 0.5), (Metric::P99, self.p99, 0.01)];
         let latencies = latencies
             .into_iter()

@@ -1,7 +1,5 @@
 //! Chooses the answer, the figure and the table of each question of the paper.
 
-use telegraft_loadgen::suite::System;
-
 use crate::groups::differences::differing;
 use crate::groups::group::{Group, ceiling};
 use crate::plots::Colour;
@@ -10,14 +8,12 @@ use crate::report::cells::heading;
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::document::{Document, Figure};
 use crate::report::lists::listed;
+use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::{actors, consistency, stress};
 use crate::report::summary::{Question, Summary, percent};
 use crate::report::table::{MARK, Table};
 use crate::report::text::Text;
-use crate::report::{phrases, sweep_figures};
-
-/// Follows an answer with ratios that readers may try to compute from the rates.
-const IN_PAIRS: &str = "These ratios compare trials that ran side by side, so they can differ from the quotient of two rates.";
+use crate::report::{phrases, sweep_figures, trials};
 
 /// What the paper says on a question.
 pub(super) struct Part {
@@ -56,7 +52,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     };
     let mut stressed = stress::short(context).into_iter();
     let mut fast = answers(&[Question::Speed]);
-    fast.extend(ceilings(summary));
+    fast.extend(ceilings(context));
     fast.extend(answers(&[
         Question::Workload,
         Question::Disk,
@@ -96,11 +92,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         },
         Part {
             name: "replicas",
-            answer: joined(
-                answers(&[Question::Replicas])
-                    .into_iter()
-                    .flat_map(|text| [text, Text::plain(IN_PAIRS)]),
-            ),
+            answer: answers(&[Question::Replicas]),
             figure: figure(&["throughput-replicas", "latency-replicas"]),
             table: table(&["replicas"]).map(|it| only(it, "op", "all")),
         },
@@ -116,14 +108,13 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
 }
 
 /// Says how close the usual cluster comes to a server without consensus.
-fn ceilings(summary: &Summary) -> Option<Text> {
-    let usual = summary.rows.iter().filter(|row| {
-        row.is_usual
-            && row.replicas == USUAL_REPLICAS
-            && row.system == System::default().to_string()
+fn ceilings(context: &Context<'_>) -> Option<Text> {
+    let mut usual = context.usual_groups();
+    usual.retain(|group| group.any().replicas == USUAL_REPLICAS);
+    let shares = usual.iter().filter_map(|group| {
+        let share = share_of_ceiling(group, phrases::whole(group), context)?;
+        Some(format!("{} % ({})", percent(share), group.any().workload))
     });
-    let shares =
-        usual.filter_map(|row| Some(format!("{} % ({})", percent(row.of_ceiling?), row.workload)));
     let shares: Vec<String> = shares.collect();
     (!shares.is_empty()).then(|| {
         Text::plain(format!(
@@ -227,8 +218,7 @@ fn by_workload(context: &Context<'_>) -> Option<Figure> {
             ..Quantity::default()
         }],
     });
-    Some(Figure::from_plot(
-        plot,
-        "Successful operations of all kinds in the typical trial.",
-    ))
+    let mut figure = Figure::from_plot(plot, "Successful operations of all kinds.");
+    figure.caption = figure.caption.then(trials::in_caption(&usual));
+    Some(figure)
 }

@@ -1,28 +1,30 @@
 //! How the consensus actor and its mailbox bear an overload.
 
-use telegraft_loadgen::results::{EventKind, LatencyUs, ReplicaMailbox};
+use telegraft_loadgen::results::ReplicaMailbox;
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;
-use crate::groups::metric::{Metric, TrialValue};
-use crate::groups::pairing::{Difference, difference, difference_in};
-use crate::input::cluster::Rate;
-use crate::input::run::Run;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::{Difference, are_pairs, difference};
+use crate::input::cluster::{Actor, Rate};
+use crate::input::run::sum;
 use crate::number::{count, sig3};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
-use crate::report::cells::{self, count_f64, heading, ms};
+use crate::report::cells::{self, heading};
 use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::lists::distinct;
 use crate::report::phrases::{self, whole};
 use crate::report::table::{Cell, Column, Table};
+use crate::report::trials;
+use crate::stats::{self, NOISE, Sample};
 
 const CAPTION: &str = "\
 Clients send without a pause, and at least four threads of each replica take their requests. `lanes`: the actor takes the messages of its peers and its log before those of clients. \
 `fifo`: all wait in one queue. *Depth*: the messages in the mailbox when the leader's actor wakes up. *Batch*: the \
 messages that it then takes. *Heartbeat*: from sending one until the first answer is handled. Depth and heartbeat are the \
-p99 of a trial's worst second. Each number is the mean of the valid trials; elections are summed.";
+p99 of a trial's worst second. Depth, batch, refusals and heartbeat are means of the trials; elections are summed.";
 
 const COLUMNS: [Column; 11] = [
     Column::text("workload", "workload"),
@@ -39,39 +41,53 @@ const COLUMNS: [Column; 11] = [
 ];
 
 /// Something that is measured in each run.
-type Measure = fn(&Run) -> Option<f64>;
+#[derive(Clone, Copy)]
+enum Measure {
+    /// Its figure is the mean of the trials.
+    OfActor(fn(&Actor) -> Option<f64>),
+    Throughput,
+    P99,
+}
 
-const THROUGHPUT: Measure = |run| Some(run.ok_per_s());
-const DEPTH: Measure = |run| run.cluster.as_ref()?.actor.depth;
-const BATCH: Measure = |run| run.cluster.as_ref()?.actor.batch.map(Rate::per_s);
-const REFUSALS: Measure = |run| run.cluster.as_ref()?.actor.refusals.map(Rate::per_s);
-const HEARTBEAT: Measure = |run| run.cluster.as_ref()?.actor.heartbeat_ms;
-const P99: Measure = |run| match run.rows.last()?.response_p99_us {
-    LatencyUs::Known(us) => Some(ms(us)),
-    LatencyUs::BeyondTimeout => Some(f64::INFINITY),
-    LatencyUs::None => None,
-};
+const DEPTH: Measure = Measure::OfActor(|actor| actor.depth);
+const BATCH: Measure = Measure::OfActor(|actor| actor.batch.map(Rate::per_s));
+const REFUSALS: Measure = Measure::OfActor(|actor| actor.refusals.map(Rate::per_s));
+const HEARTBEAT: Measure = Measure::OfActor(|actor| actor.heartbeat_ms);
 
-/// The mean over the valid trials. A geometric one could not take the trials without a refusal.
-fn mean(group: &Group<'_>, measure: Measure) -> Option<f64> {
-    let trials = group.per_trial(measure);
-    // A mean without the trials whose p99 is beyond the timeout would be too low.
-    let is_whole = !trials.is_empty() && !trials.contains(&f64::INFINITY);
-    is_whole.then(|| trials.iter().sum::<f64>() / count_f64(trials.len() as u64))
+impl Measure {
+    fn by_trial(self, group: &Group<'_>) -> Vec<f64> {
+        group.per_trial(|run| match self {
+            Measure::OfActor(of) => of(&run.cluster.as_ref()?.actor),
+            Measure::Throughput => Some(run.ok_per_s()),
+            Measure::P99 => Some(Metric::P99.of(run, whole(group))?.known()? / 1e3),
+        })
+    }
+}
+
+/// Returns the figure of all trials together.
+fn overall(group: &Group<'_>, measure: Measure) -> Option<f64> {
+    match measure {
+        Measure::OfActor(_) => Some(stats::rate(&equally_weighted(group, measure, 1.0))?.value),
+        Measure::Throughput => group.ok_per_s(whole(group)),
+        Measure::P99 => Some(group.figure(whole(group), Metric::P99).known()?.value() / 1e3),
+    }
+}
+
+/// Returns the trials' values times `scale`, in the form whose rate is their mean.
+fn equally_weighted(group: &Group<'_>, measure: Measure, scale: f64) -> Vec<(f64, f64)> {
+    let trials = measure.by_trial(group).into_iter();
+    trials.map(|value| (value * scale, 1.0)).collect()
 }
 
 fn elections(group: &Group<'_>) -> u64 {
-    let events = group.valid().flat_map(|run| &run.events);
-    events
-        .filter(|event| event.event == EventKind::Leader)
-        .count() as u64
+    sum(group.counted.iter().map(|run| run.leader_changes()))
 }
 
 /// The overloaded configurations, by their clients. Lanes come before one queue.
 fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let groups = context.groups.iter();
     let mut groups: Vec<_> = groups
-        .filter(|group| context.is_overload(group) && mean(group, DEPTH).is_some())
+        .filter(|group| context.is_overload(group) && overall(group, DEPTH).is_some())
         .collect();
     groups.sort_by_key(|group| {
         let row = group.any();
@@ -114,10 +130,13 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::text(&row.mailbox),
         ];
         cells.extend(
-            [THROUGHPUT, DEPTH, BATCH, REFUSALS, HEARTBEAT].map(|it| Cell::number(mean(group, it))),
+            [Measure::Throughput, DEPTH, BATCH, REFUSALS, HEARTBEAT]
+                .map(|it| Cell::number(overall(group, it))),
         );
         cells.push(Cell::count(elections(group)));
-        cells.push(mean(group, P99).map_or(Cell::BeyondTimeout, |ms| Cell::number(Some(ms))));
+        cells.push(
+            overall(group, Measure::P99).map_or(Cell::BeyondTimeout, |ms| Cell::number(Some(ms))),
+        );
         if cells::has_many_invalid(group) {
             cells[3] = cells[3].clone().marked();
         }
@@ -134,7 +153,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let most = groups.last()?.any().clients;
     let heaviest = *groups.iter().find(|group| group.any().clients == most)?;
     let clients = |group: &Group<'_>| count(group.any().clients as u64);
-    let number = |group, measure| mean(group, measure).map(sig3);
+    let number = |group, measure| overall(group, measure).map(sig3);
     let mut text = format!(
         "The consensus actor handles the messages that wait in one batch: {} on average with {} clients",
         number(lightest, BATCH)?,
@@ -147,7 +166,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             clients(heaviest)
         );
     }
-    let refused = match mean(heaviest, REFUSALS)? {
+    let refused = match overall(heaviest, REFUSALS)? {
         0.0 => "no request".to_owned(),
         rate => format!("{} requests a second", sig3(rate)),
     };
@@ -168,8 +187,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Compares lanes with one queue under the same load.
 fn lanes_against(lanes: &Group<'_>, fifo: &Group<'_>) -> Option<String> {
-    let microseconds = |run: &Run| Some(TrialValue::Known(HEARTBEAT(run)? * 1e3));
-    let heartbeat = difference_in(fifo, lanes, Metric::P99, microseconds);
+    let microseconds = |group| Sample::rate(&equally_weighted(group, HEARTBEAT, 1e3));
+    let is_paired = are_pairs(&fifo.counted, &lanes.counted);
+    let heartbeat = microseconds(fifo).zip(microseconds(lanes));
+    let heartbeat =
+        heartbeat.map(|(of, to)| Difference::between(&of, &to, is_paired, Metric::P99, NOISE));
     let [rate, p99] =
         [Metric::OkPerS, Metric::P99].map(|metric| difference(fifo, lanes, whole(lanes), metric));
     let mut text = format!(
@@ -183,8 +205,8 @@ fn lanes_against(lanes: &Group<'_>, fifo: &Group<'_>) -> Option<String> {
         text += &format!(
             ". The delay of heartbeats is {} ({} ms against {} ms)",
             phrases::latency(heartbeat),
-            sig3(mean(fifo, HEARTBEAT)?),
-            sig3(mean(lanes, HEARTBEAT)?)
+            sig3(overall(fifo, HEARTBEAT)?),
+            sig3(overall(lanes, HEARTBEAT)?)
         );
     }
     let held = [lanes, fifo].map(elections);
@@ -208,13 +230,13 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let quantity = |(axis, measure): (&str, Measure)| {
         let point = |group: &&Group<'_>| Point {
             place: places.partition_point(|clients| *clients < group.any().clients),
-            value: mean(group, measure).map_or(PointValue::Unknown, |value| {
+            value: overall(group, measure).map_or(PointValue::Unknown, |value| {
                 PointValue::Known(DrawnEstimate {
                     value,
                     interval: None,
                 })
             }),
-            trials: group.per_trial(measure),
+            trials: measure.by_trial(group),
         };
         let line = |lanes: &bool| {
             groups
@@ -252,8 +274,8 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
             ("batch (messages)", BATCH),
             ("refusals/s", REFUSALS),
             ("heartbeat (ms)", HEARTBEAT),
-            ("successful operations/s", THROUGHPUT),
-            ("p99 response time (ms)", P99),
+            ("successful operations/s", Measure::Throughput),
+            ("p99 response time (ms)", Measure::P99),
         ]
         .map(quantity)
         .into(),
@@ -264,5 +286,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         .replace(sweep::NO_WHISKER, "")
         .trim()
         .to_owned();
-    Some(Figure::from_plot(plot, "Means over the valid trials."))
+    let mut figure = Figure::from_plot(plot, "The lines show all trials together.");
+    figure.caption = figure.caption.then(trials::in_caption(&groups));
+    Some(figure)
 }

@@ -70,9 +70,9 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 const CAPTION: &str = "\
 How far followers are behind, sampled once a second. *Lag*: entries that are missing in the \
 follower's log. *Stale*: committed entries that the follower has not applied, which its `local` \
-reads do not see. Each value is that of the worst follower in any valid trial: *p50* is its \
+reads do not see. Each value is that of the worst follower in any trial: *p50* is its \
 median over the seconds, *max* its highest value. Milliseconds are computed from the rate of \
-sends. *Leader changes* are summed over the valid trials.";
+sends. *Leader changes* are summed over the trials.";
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
@@ -107,7 +107,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("consistency", CAPTION, &clusters(context), &COLUMNS);
     for group in clusters(context) {
         let clusters: Vec<_> = group
-            .valid()
+            .counted
+            .iter()
+            .copied()
             .filter_map(|run| run.cluster.as_ref())
             .collect();
         let replicas = || {
@@ -122,7 +124,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let lag = |at| worst(|replica| replica.lag_entries, at);
         let stale = |at| worst(|replica| replica.stale_entries, at);
         let cell = |entries: Option<u64>| entries.map_or(Cell::Unknown, Cell::count);
-        let sends_per_s = group.pooled_ok_per_s(SEND).filter(|rate| *rate > 0.0);
+        let sends_per_s = group.ok_per_s(SEND).filter(|rate| *rate > 0.0);
         let stale_ms = stale(|over| over.max)
             .zip(sends_per_s)
             .map(|(entries, rate)| {
@@ -131,7 +133,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 entries / rate * 1000.0
             });
         let audited = group.runs.iter().filter(|run| run.audited()).count();
-        let changes = clusters.iter().map(|cluster| cluster.leader_changes);
+        let changes = group.counted.iter().map(|run| run.leader_changes());
         table.row(vec![
             Cell::text(&group.any().workload),
             cells::system(group),

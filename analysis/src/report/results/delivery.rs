@@ -14,7 +14,7 @@ use crate::report::text::Text;
 
 const CAPTION: &str = "\
 From the moment when a send was due until a member of its room has the message, by polling or by a subscription. Each \
-message counts once for each online member, over all valid trials together. *Never*: deliveries that had not happened at the \
+message counts once for each online member, over all trials together. *Never*: deliveries that had not happened at the \
 end of the run; they count as slower than all others. *Send*: the response time of the sends themselves.";
 
 const COLUMNS: [Column; 10] = [
@@ -33,9 +33,18 @@ const COLUMNS: [Column; 10] = [
 /// The most configurations in the answer.
 const MAX_NAMED: usize = 6;
 
+fn has_seen(group: &Group<'_>) -> bool {
+    group.runs.iter().any(|run| run.row(&seen()).is_some())
+}
+
 fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let has_seen = |group: &&Group<'_>| group.runs.iter().any(|run| run.row(&seen()).is_some());
-    context.groups.iter().filter(has_seen).collect()
+    context.groups.iter().filter(|it| has_seen(it)).collect()
+}
+
+/// Whether deliveries were measured in every workload.
+pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
+    let mut usual = context.usual_groups().into_iter().peekable();
+    usual.peek().is_some() && usual.all(|group| has_seen(group))
 }
 
 /// Names the median of each configuration.
@@ -92,7 +101,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let op = seen();
     for group in groups {
         let (times, sends) = (group.latencies(&op, ""), group.latencies(SEND, ""));
-        let rows = || group.valid().filter_map(|run| run.row(&op));
+        let rows = || group.counted.iter().copied().filter_map(|run| run.row(&op));
         table.row(vec![
             Cell::text(&group.any().workload),
             cells::system(group),

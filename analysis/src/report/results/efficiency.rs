@@ -5,16 +5,17 @@ use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::report::cells::{self, estimate};
 use crate::report::context::Context;
+use crate::report::results::sharing::leader_us;
 use crate::report::table::{Cell, Column, Table};
 use crate::stats;
 
 const CAPTION: &str = "\
 *Per CPU-second*: successful operations for each second of processor time, which is summed over \
-all replicas; the typical trial. *Log per message*: by how much a replica's log grows for each \
-message. *Messages per fdatasync*: how many messages share one sync. Processor use and the last \
-two columns are means over the valid trials.";
+all replicas. *Leader*: the leader's own processor time for an operation. *Log per message*: by how much a replica's log grows for each \
+message. *Messages per fdatasync*: how many messages share one sync. These two and the cores \
+are means over the trials.";
 
-const COLUMNS: [Column; 8] = [
+const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("ops_per_cpu_s", "per CPU-second", "ops"),
@@ -23,22 +24,23 @@ const COLUMNS: [Column; 8] = [
     Column::number("generator_cpu_cores", "generator CPU", "cores"),
     Column::number("log_bytes_per_message", "log per message", "B"),
     Column::number("messages_per_fdatasync", "messages per fdatasync", ""),
+    Column::number("leader_cpu_us", "leader", "µs"),
 ];
 
 /// The costs by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("efficiency", CAPTION, &context.all(), &COLUMNS);
     for group in &context.groups {
-        let per_cpu_s: Vec<f64> = group.per_trial(|run| {
-            let cores = run.any().cluster_cpu_cores;
-            (cores > 0.0).then(|| run.ok_per_s() / cores)
+        let trials = group.per_trial(|run| {
+            let (cores, seconds) = (run.any().cluster_cpu_cores, run.any().duration_s);
+            (cores > 0.0).then(|| (run.ok_per_s() * seconds, cores * seconds))
         });
-        let [typical, interval] = estimate(stats::typical(&per_cpu_s));
+        let [per_cpu_s, interval] = estimate(stats::rate(&trials));
         let mean = |values: Vec<f64>| cells::mean(&values);
         table.row(vec![
             Cell::text(&group.any().workload),
             cells::system(group),
-            typical,
+            per_cpu_s,
             interval,
             mean(group.per_trial(|run| Some(run.any().cluster_cpu_cores))),
             mean(group.per_trial(|run| Some(run.any().generator_cpu_cores))),
@@ -47,6 +49,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 let syncs = per_message(run, |replica| replica.fdatasyncs)?;
                 (syncs > 0.0).then_some(1.0 / syncs)
             })),
+            Cell::number(leader_us(group)),
         ]);
     }
     table.notes = context.left_out();

@@ -31,7 +31,7 @@ however soon another is elected.";
 const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::number("failover_ms", "typical trial", "ms"),
+    Column::number("failover_ms", "mean", "ms"),
     Column::interval("failover_95_ms", "95 % interval", "ms"),
     Column::interval("failover_trials_ms", "least–greatest", "ms"),
     Column::interval("election_timeout_ms", "election timeout", "ms"),
@@ -46,9 +46,10 @@ fn by_trial(group: &Group<'_>) -> Vec<f64> {
     })
 }
 
-/// Returns the longest time without a successful write, in milliseconds, for the typical trial.
+/// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
 fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
-    stats::typical(&by_trial(group))
+    let trials = by_trial(group).into_iter().map(|ms| (ms, 1.0));
+    stats::rate(&trials.collect::<Vec<_>>())
 }
 
 /// Returns the shortest and the longest election timeout, in milliseconds.
@@ -73,7 +74,7 @@ fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 /// Describes the faults as far as the files name them, for example `kill of the leader`.
 fn faults(group: &Group<'_>) -> String {
     let mut known: Vec<String> = Vec::new();
-    for event in group.valid().flat_map(|run| &run.events) {
+    for event in group.counted.iter().copied().flat_map(|run| &run.events) {
         // Events that end a fault have no detail.
         if !event.event.is_fault() || event.detail.is_empty() {
             continue;
@@ -97,11 +98,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("failover", &caption, &all, &COLUMNS);
     for group in all {
         let by_trial = by_trial(group);
-        let [typical, interval] = estimate(stats::typical(&by_trial));
+        let [mean, interval] = estimate(outage_ms(group));
         table.row(vec![
             Cell::text(&group.any().workload),
             cells::system(group),
-            typical,
+            mean,
             interval,
             cells::range(&by_trial),
             election_ms(group.any())
@@ -124,7 +125,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         .flatten()
         .filter_map(|group| {
             let by_trial = by_trial(group);
-            let typical = stats::typical(&by_trial)?;
+            let mean = outage_ms(group)?;
             let longest = by_trial.iter().copied().reduce(f64::max)?;
             let trials = match by_trial.len() {
                 1 => "one trial".to_owned(),
@@ -137,7 +138,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
                 group.any().workload,
                 faults(group),
                 group.system(),
-                estimate_text(typical)
+                estimate_text(mean)
             )))
         });
     sentences.collect()
@@ -240,7 +241,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         quantities: sets.iter().map(panel).collect(),
         places,
     };
-    let what = "The longest time without a successful write in the typical trial.";
+    let what = "The longest time without a successful write, as the mean of the trials.";
     let mut figure = Figure::from_plot(sweep::draw(&input), what);
     figure.caption = figure.caption.then(Text::plain(timeouts.concat()));
     Some(figure)

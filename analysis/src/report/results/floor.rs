@@ -15,7 +15,7 @@ use crate::report::facets::Facets;
 use crate::report::lists::evenly;
 use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
-use crate::stats;
+use crate::report::trials;
 
 const CAPTION: &str = "\
 *Network and disk alone*: a round trip to the nearest followers that complete a majority, and their sync. The disk's \
@@ -51,7 +51,7 @@ fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
     Some(network + (sync_us / 1e3).max(ms(row.sync_time_us?)))
 }
 
-/// Returns the median response time of sends over all valid trials, in milliseconds.
+/// Returns the median response time of sends over all trials, in milliseconds.
 fn p50_ms(group: &Group<'_>) -> Option<f64> {
     match group.latencies(SEND, "")?.at(500) {
         LatencyUs::Known(us) => Some(ms(us)),
@@ -147,7 +147,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             let point = |(group, floor_ms): &&(&Group<'_>, f64)| plots::floor::Point {
                 floor_ms: *floor_ms,
                 p50_ms: p50_ms(group),
-                ok_per_s: stats::typical(&group.ok_per_s_by_trial(SEND)).map(|found| found.value),
+                ok_per_s: group.ok_per_s(SEND),
             };
             curves.push((*base, what, similar.iter().map(point).collect()));
         }
@@ -169,14 +169,15 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         }
     });
     let series: Vec<_> = series.collect();
-    let what =
-        "Sends of all valid trials. The dashed line is what a round trip and a sync take alone.";
+    let what = "Sends of all trials. The dashed line is what a round trip and a sync take alone.";
     let figure = |(nth, series): (usize, &[plots::floor::Series])| {
         let input = plots::floor::Floor {
             heading: heading(numbered("floor", nth), "Sends on slower networks and disks"),
             series: series.to_vec(),
         };
-        Figure::from_plot(plots::floor::draw(&input), what)
+        let mut figure = Figure::from_plot(plots::floor::draw(&input), what);
+        figure.caption = figure.caption.then(trials::in_caption(&bases));
+        figure
     };
     evenly(&series, MOST_LINES)
         .enumerate()

@@ -170,7 +170,7 @@ fn grown<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
     };
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     groups
-        .filter_map(|group| Some((group, group.valid().find(grows)?)))
+        .filter_map(|group| Some((group, group.counted.iter().copied().find(grows)?)))
         .collect()
 }
 

@@ -5,30 +5,32 @@ use std::rc::Rc;
 use telegraft_loadgen::results::{LatencyUs, SERVICE_SUFFIX};
 
 use crate::groups::group::{Group, Pooled, baseline_of};
-use crate::input::op::{ALL, Op};
+use crate::groups::metric::{Figure, Metric};
+use crate::input::op::ALL;
 use crate::number::{Number, plain, sig3};
 use crate::report::cells::{self, estimate, ms};
 use crate::report::context::Context;
 use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, MARK, Table, UNKNOWN};
 use crate::report::text::Text;
-use crate::stats::{self, Estimate};
+use crate::stats::{Estimate, Interval};
 
 const RESPONSE_CAPTION: &str = "\
-The time from when an operation was due until it was answered: percentiles over all valid trials \
+The time from when an operation was due until it was answered: percentiles over all trials \
 together. Operations without a successful answer count as slower than all others. `>timeout` \
 means that there are too many of them to know the percentile.";
 
 const SERVICE_CAPTION: &str = "\
 The time from when a connection took up an operation until the answer, without the time that it \
-waited for a connection. Percentiles over all valid trials together.";
+waited for a connection. Percentiles over all trials together.";
 
-const TYPICAL_CAPTION: &str = "\
-The geometric mean of each trial's percentile, with its 95 % interval.";
+const INTERVALS_CAPTION: &str = "\
+Percentiles over all trials together, with their 95 % intervals. If no trial has its histogram, the geometric mean \
+of the trials' percentiles stands in.";
 
 const OPEN_CAPTION: &str = "\
 Operations arrive at a given rate, whether earlier ones are answered or not. The difference \
 between response time and service time is the time that an operation waited for a connection. \
-Percentiles over all valid trials together.";
+Percentiles over all trials together.";
 
 /// The percentiles in the tables, in thousandths.
 const SHOWN: [u64; 5] = [500, 900, 990, 999, 1000];
@@ -82,7 +84,7 @@ fn pooled(
             ];
             let found = group.latencies(op, suffix);
             cells.extend(SHOWN.map(|q| cells::pooled(found.as_deref(), q)));
-            let some = group.valid().next().is_some();
+            let some = !group.counted.is_empty();
             lacking |= found.as_ref().map_or(some, |found| found.left_out > 0);
             cells.push(match &found {
                 Some(found) if found.left_out == 0 => Cell::count(found.operations()),
@@ -98,8 +100,8 @@ fn pooled(
     table
 }
 
-/// Percentiles of the typical trial, with intervals.
-pub(crate) fn typical(context: &Context<'_>) -> Table {
+/// The p50 and the p99 with their intervals.
+pub(crate) fn intervals(context: &Context<'_>) -> Table {
     let columns = [
         Column::text("workload", "workload"),
         Column::text("op", "op"),
@@ -110,7 +112,12 @@ pub(crate) fn typical(context: &Context<'_>) -> Table {
         Column::interval("p99_95_ms", "95 % interval", "ms"),
         Column::text("trials", "trials"),
     ];
-    let mut table = context.table("latency-typical", TYPICAL_CAPTION, &context.all(), &columns);
+    let mut table = context.table(
+        "latency-typical",
+        INTERVALS_CAPTION,
+        &context.all(),
+        &columns,
+    );
     for group in &context.groups {
         for op in group.operations() {
             let mut cells = vec![
@@ -118,8 +125,11 @@ pub(crate) fn typical(context: &Context<'_>) -> Table {
                 Cell::text(op),
                 cells::system(group),
             ];
-            for per_mille in [500, 990] {
-                cells.extend(typical_cells(group, op, per_mille));
+            for metric in [Metric::P50, Metric::P99] {
+                cells.extend(match &*group.figure(op, metric) {
+                    Figure::BeyondTimeout => [Cell::BeyondTimeout, Cell::Unknown],
+                    figure => estimate(in_ms(figure)),
+                });
             }
             cells.push(cells::trials(group));
             table.row(cells);
@@ -129,30 +139,22 @@ pub(crate) fn typical(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
-fn typical_cells(group: &Group<'_>, op: &Op, per_mille: u64) -> [Cell; 2] {
-    let trials = group.percentile_by_trial(op, "", per_mille);
-    if trials.contains(&LatencyUs::BeyondTimeout) {
-        return [Cell::BeyondTimeout, Cell::Unknown];
-    }
-    estimate(typical_ms(group, op, per_mille))
-}
-
-/// Returns the typical trial's percentile of response time, in milliseconds; `None` if it is
-/// unknown in a trial.
-pub(crate) fn typical_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<Estimate> {
-    let typical = stats::typical(&by_trial_ms(group, op, per_mille)?)?;
-    Some(cells::as_recorded(typical, cells::BUCKET))
-}
-
-/// Returns each trial's percentile of response time, in milliseconds; `None` if it is unknown in a
-/// trial.
-fn by_trial_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<Vec<f64>> {
-    let trials = group.percentile_by_trial(op, "", per_mille);
-    let known = trials.into_iter().map(|latency| match latency {
-        LatencyUs::Known(us) => Some(ms(us)),
-        LatencyUs::BeyondTimeout | LatencyUs::None => None,
+/// Returns a percentile in milliseconds, if it is known.
+pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
+    let us = percentile.known()?.estimate();
+    let interval = us.interval.map(|it| Interval {
+        low: it.low / 1e3,
+        high: it.high / 1e3,
     });
-    known.collect()
+    let value = us.value / 1e3;
+    Some(cells::as_recorded(
+        Estimate {
+            value,
+            interval,
+            ..us
+        },
+        cells::BUCKET,
+    ))
 }
 
 /// Offered and achieved rates of open loops, with response and service times.
@@ -189,7 +191,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
                 Cell::text(*op),
                 cells::system(group),
                 offered.map_or(Cell::Unknown, |rate| Cell::Number(Number::setting(rate))),
-                Cell::number(group.pooled_ok_per_s(op)),
+                Cell::number(group.ok_per_s(op)),
                 at(&response, 500),
                 at(&service, 500),
                 at(&response, 990),
@@ -232,13 +234,13 @@ fn answers(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
         Some(format!("; {} has {p50} and {p99}", baseline.any().system))
     });
     let baseline = baseline.unwrap_or_default();
-    let valid = group.valid().count();
+    let valid = group.counted.len();
     let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {
         0 => String::new(),
         // Without a histogram, the percentiles of a single trial come from its row.
         _ if valid == 1 => String::new(),
         out => format!(
-            " ({MARK} from {} of {valid} valid trials: the other histograms are missing)",
+            " ({MARK} from {} of {valid} trials: the other histograms are missing)",
             valid - out.min(valid)
         ),
     };

@@ -11,6 +11,7 @@ pub(super) mod growth;
 pub(super) mod latency;
 pub(super) mod replicas;
 pub(super) mod settings;
+pub(super) mod sharing;
 pub(super) mod slos;
 pub(super) mod speed;
 pub(super) mod stages;

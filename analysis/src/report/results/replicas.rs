@@ -13,7 +13,7 @@ use crate::report::text::Text;
 
 const CAPTION: &str = "\
 The results of a cluster divided by those of the cluster that it is compared with, which differs \
-only in the number of replicas. Ratios of paired trials, with 95 % intervals. Open loops have a \
+only in the number of replicas. The 95 % intervals come from paired trials. Open loops have a \
 given rate, so only their response times are compared.";
 
 const COLUMNS: [Column; 10] = [

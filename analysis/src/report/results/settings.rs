@@ -12,18 +12,16 @@ use crate::report::context::Context;
 use crate::report::results::replicas::{differences, ratio_cells};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-use crate::stats;
 
 const CAPTION: &str = "\
-The results with the changed setting divided by those without the change. Ratios of paired \
-trials, with 95 % intervals. Open loops have a given rate, so only their response times are \
+The results with the changed setting divided by those without the change. The 95 % \
+intervals come from paired trials. Open loops have a given rate, so only their response times are \
 compared.";
 
 const READ_CAPTION: &str = "\
 `linearizable`: the leader confirms with a round of heartbeats that it still leads; all waiting \
 reads share one round. `lease`: the leader relies on its lease and needs no round. `local`: the \
-replica answers at once, so the answer may be old. Throughput of the typical trial, and \
-percentiles over all valid trials together.";
+replica answers at once, so the answer may be old.";
 
 /// The settings whose effects are reported.
 const COMPARED: [&str; 8] = [
@@ -151,7 +149,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
         Column::text("system", "system"),
         Column::text("consistency", "reads"),
         Column::text("targets", "targets"),
-        Column::number("typical_per_s", "typical trial", "ops/s"),
+        Column::number("typical_per_s", "throughput", "ops/s"),
         Column::interval("typical_95_per_s", "95 % interval", "ops/s"),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
@@ -165,7 +163,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
         let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
         let is_read = |op: &&Op| reads.iter().any(|read| **op == *read);
         for op in group.operations().into_iter().filter(is_read) {
-            let [typical, interval] = estimate(stats::typical(&group.ok_per_s_by_trial(op)));
+            let [rate, interval] = estimate(group.throughput(op));
             let pooled = group.latencies(op, "");
             lacking |= pooled.as_ref().is_some_and(|pooled| pooled.left_out > 0);
             let at = |per_mille| cells::pooled(pooled.as_deref(), per_mille);
@@ -175,7 +173,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
                 cells::system(group),
                 Cell::text(&row.consistency),
                 Cell::text(&row.targets),
-                typical,
+                rate,
                 interval,
                 at(500),
                 at(990),

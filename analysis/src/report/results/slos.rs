@@ -21,20 +21,17 @@ pub(crate) struct Judged<'c, 'a> {
     pub(crate) misses: Vec<String>,
 }
 
-/// Judges each configuration as `telegraft bench` does: on its undisturbed trials together, or else on each trial alone.
+/// Judges each configuration as `telegraft bench` does: on its valid trials together, or else on each trial alone.
 pub(crate) fn judged<'c, 'a>(context: &'c Context<'a>) -> Vec<Judged<'c, 'a>> {
     let of = |group: &'c Group<'a>| {
         let has_slo = |run: &&Run| run.rows.iter().any(|row| !row.slo.as_str().is_empty());
-        let mut runs: Vec<&Run> = group.runs.iter().copied().filter(has_slo).collect();
-        let any_undisturbed = runs.iter().any(|run| !run.is_disturbed());
-        if any_undisturbed {
-            runs.retain(|run| !run.is_disturbed());
-        }
+        let valid = group.runs.iter().copied().filter(|run| run.valid());
+        let runs: Vec<&Run> = valid.filter(has_slo).collect();
         let rows = runs.iter().flat_map(|run| &run.rows);
         let of_single_runs = distinct(rows.filter_map(|row| row.slo.misses().map(str::to_owned)));
         // Trials that all meet a goal also meet it together. Without the goals or the histograms, each
         // trial's own verdict counts.
-        let must_pool = any_undisturbed && runs.len() > 1 && !of_single_runs.is_empty();
+        let must_pool = runs.len() > 1 && !of_single_runs.is_empty();
         let workload = context.workload(group).filter(|_| must_pool);
         let together = workload.and_then(|workload| misses_together(workload, &runs));
         (!runs.is_empty()).then(|| Judged {

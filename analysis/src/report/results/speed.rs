@@ -2,28 +2,26 @@
 
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
-use crate::groups::pairing::{difference, pairs};
-use crate::groups::settings::CLOSED;
+use crate::groups::pairing::difference;
 use crate::input::op::Op;
 use crate::report::audit::Audit;
-use crate::report::cells::{self, estimate, estimate_text, is_many};
+use crate::report::cells::{self, estimate, estimate_text};
 use crate::report::context::Context;
 use crate::report::phrases::several;
-use crate::report::table::{Cell, Column, MARK, Table};
+use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-use crate::stats::{self, Estimate};
+use crate::report::trials;
+use crate::stats::Estimate;
 
 const CAPTION: &str = "\
-Successful operations per second. *Pooled*: over all valid trials together. *Typical trial*: the \
-geometric mean of the trials, with its 95 % interval. *Of ceiling*: the share of what the baseline \
+All successful operations divided by all measured time. *Of ceiling*: the share of what the baseline \
 handles under the same load. Open loops have a given rate and so no ceiling.";
 
-const COLUMNS: [Column; 11] = [
+const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
-    Column::number("pooled_per_s", "pooled", "ops/s"),
-    Column::number("typical_per_s", "typical trial", "ops/s"),
+    Column::number("typical_per_s", "throughput", "ops/s").also("pooled_per_s"),
     Column::interval("typical_95_per_s", "95 % interval", "ops/s"),
     Column::interval("trials_per_s", "least–greatest", "ops/s").page_only(),
     Column::number("of_null", "of ceiling", ""),
@@ -35,122 +33,60 @@ const COLUMNS: [Column; 11] = [
 /// Throughput by workload, operation and system.
 pub(crate) fn throughput(context: &Context<'_>) -> Table {
     let mut table = context.table("throughput", CAPTION, &context.all(), &COLUMNS);
-    let mut partly = false;
     for group in &context.groups {
         for op in group.operations() {
-            let by_trial = group.ok_per_s_by_trial(op);
-            let typical = stats::typical(&by_trial);
-            let trials = typical.map_or(0, |typical| typical.trials);
-            let [typical, interval] = estimate(typical);
-            let share = of_ceiling(group, op, context);
-            let numbers = share
-                .and_then(|share| share.estimate)
-                .map(cells::share_with_ends);
-            let of_ceiling = numbers.map_or(Cell::Unknown, |(share, _)| Cell::Number(share));
-            let ends = numbers.and_then(|(_, ends)| ends);
-            let of_ceiling_interval =
-                ends.map_or(Cell::Unknown, |[low, high]| Cell::Interval(low, high));
-            let of_ceiling = match share {
-                Some(share) if share.left_out > 0 && trials > 0 => {
-                    partly = true;
-                    of_ceiling.marked()
-                }
-                _ => of_ceiling,
-            };
+            let [rate, interval] = estimate(group.throughput(op));
+            let share = share_of_ceiling(group, op, context).map(cells::share_with_ends);
+            let ends = share.and_then(|(_, ends)| ends);
             table.row(vec![
                 Cell::text(&group.any().workload),
                 Cell::text(op),
                 cells::system(group),
-                Cell::number(group.pooled_ok_per_s(op)),
-                typical,
+                rate,
                 interval,
-                cells::range(&by_trial),
-                of_ceiling,
-                of_ceiling_interval,
-                match trials {
-                    0 => cells::trials(group),
-                    trials => cells::trials_of(trials, group),
-                },
+                cells::range(&group.ok_per_s_by_trial(op)),
+                share.map_or(Cell::Unknown, |(share, _)| Cell::Number(share)),
+                ends.map_or(Cell::Unknown, |[low, high]| Cell::Interval(low, high)),
+                cells::trials(group),
                 Audit::of(group).cell(),
             ]);
         }
     }
     table.notes = context.left_out();
-    if partly {
-        table.notes.push(Text::plain(format!(
-            "{MARK} This share uses only the trials that count for both systems."
-        )));
-    }
     table.without_empty_columns()
 }
 
-/// A group's throughput as a fraction of that of the baseline under the same load.
-#[derive(Clone, Copy, Debug)]
-struct Share {
-    /// `None` if no trial number counts for both systems.
-    estimate: Option<Estimate>,
-    /// The number of trials that the estimate leaves out, if they are many.
-    left_out: usize,
-}
-
 /// Returns a group's throughput as a fraction of that of the baseline under the same load. `None`
-/// for open loops, and if no trial number counts for both systems.
+/// for open loops.
 pub(crate) fn share_of_ceiling(
     group: &Group<'_>,
     op: &Op,
     context: &Context<'_>,
 ) -> Option<Estimate> {
-    of_ceiling(group, op, context)?.estimate
-}
-
-fn of_ceiling(group: &Group<'_>, op: &Op, context: &Context<'_>) -> Option<Share> {
     let baseline = ceiling(group, &context.groups)?;
-    let left_out = pairs(group, baseline).left_out;
-    Some(Share {
-        estimate: difference(group, baseline, op, Metric::OkPerS).map(|found| found.ratio),
-        left_out: if is_many(left_out, group) {
-            left_out
-        } else {
-            0
-        },
-    })
+    Some(difference(group, baseline, op, Metric::OkPerS)?.ratio)
 }
 
 /// Compares the throughput of each workload's usual cluster with the ceiling.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let usual = context.usual_groups();
-    let closed = usual.into_iter().filter(|g| g.any().arrival == CLOSED);
+    let closed = usual.into_iter().filter(|group| !group.is_open());
     closed.filter_map(|group| finding(group, context)).collect()
 }
 
 fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let op = *group.operations().last()?;
-    let typical = stats::typical(&group.ok_per_s_by_trial(op))?;
-    let share = of_ceiling(group, op, context).map_or(String::new(), share_text);
+    let share = match share_of_ceiling(group, op, context).map(cells::share_with_ends) {
+        Some((share, Some([low, high]))) => format!(", {share} [{low}, {high}] of the ceiling"),
+        Some((share, None)) => format!(", {share} of the ceiling"),
+        None => String::new(),
+    };
     Some(Text::plain(format!(
-        "{}: {} handles {} {} a second{share}.",
+        "{}: {} handles {} {} a second{share} ({}).",
         group.any().workload,
         group.system(),
-        estimate_text(typical),
+        estimate_text(group.throughput(op)?),
         several(op),
+        trials::extent(&[group])?,
     )))
-}
-
-/// Describes a share in a sentence, with a mark if it leaves out trials.
-fn share_text(share: Share) -> String {
-    match (share.estimate, share.left_out) {
-        (None, 0) => String::new(),
-        (None, _) => format!("; {MARK} no trial counts for both it and the baseline"),
-        (Some(estimate), left_out) => {
-            let text = match cells::share_with_ends(estimate) {
-                (share, Some([low, high])) => format!(", {share} [{low}, {high}] of the ceiling"),
-                (share, None) => format!(", {share} of the ceiling"),
-            };
-            if left_out == 0 {
-                return text;
-            }
-            let (trials, all) = (estimate.trials, estimate.trials + left_out);
-            format!("{text} ({MARK} from the {trials} of {all} trials that count for both)")
-        }
-    }
 }

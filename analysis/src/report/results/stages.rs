@@ -9,7 +9,7 @@ use crate::report::context::Context;
 use crate::report::table::{Cell, Column, Table};
 
 const CAPTION: &str = "\
-Mean times over all writes of the valid trials. *Queue*: from the arrival in the leader's \
+Mean times over all writes of the trials. *Queue*: from the arrival in the leader's \
 mailbox to the proposal. *Commit*: until a majority has the entry. *Apply*: until the leader has \
 applied it. *Own log write*: one append to the leader's own log, which may carry many writes; it \
 is part of the commit time. *Commit p99*: the 99th percentile in the best and the worst trial. \
@@ -56,7 +56,7 @@ fn leader(stages: &[StageRow]) -> Option<u64> {
 #[allow(clippy::cast_precision_loss, reason = "no run has 2^52 operations")]
 fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
     let (mut sum, mut count) = (0.0, 0.0);
-    for run in group.valid() {
+    for run in &group.counted {
         let leader = leader(&run.stages);
         let counts = |row: &&StageRow| stage != LOG_WRITE || Some(row.replica) == leader;
         let rows = run.stages.iter().filter(|row| row.stage == stage);

@@ -21,10 +21,7 @@ pub(crate) fn answer(context: &Context<'_>, varied: &Varied) -> Option<String> {
 }
 
 fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Option<String> {
-    let mut counted = curve
-        .iter()
-        .copied()
-        .filter(|it| it.valid().next().is_some());
+    let mut counted = curve.iter().copied().filter(|it| !it.counted.is_empty());
     let base = counted.next()?;
     let metric = if base.is_open() {
         Metric::P99

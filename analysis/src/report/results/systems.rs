@@ -10,11 +10,10 @@ use crate::number::spread;
 use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
 use crate::report::lists::listed;
-use crate::report::phrases::{ended, mix, whole};
+use crate::report::phrases::{ended_with_extent, mix, whole};
 use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-use crate::stats;
 
 const CAPTION: &str = "\
 *Synced*: whether a write is on the disks before the client is told of it. One client wrote, and the disk's flushes were \
@@ -87,13 +86,15 @@ fn not_used(group: &Group<'_>) -> String {
 
 /// Compares the systems in one sentence.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let rate =
-        |group: &Group<'_>| stats::typical(&group.ok_per_s_by_trial(whole(group))).map(rounded);
+    let rate = |group: &Group<'_>| group.throughput(whole(group)).map(rounded);
     let usual = context.usual_groups().into_iter();
     let closed = usual.filter(|group| !group.is_open());
     for usual in closed {
-        let all = std::iter::once(usual).chain(beside(context, usual));
+        let all: Vec<_> = std::iter::once(usual)
+            .chain(beside(context, usual))
+            .collect();
         let mut rates: Vec<(String, _)> = all
+            .iter()
             .filter_map(|group| Some((group.any().system.to_string(), rate(group)?)))
             .collect();
         if rates.len() < 2 {
@@ -110,7 +111,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             mix(context, usual),
             listed(&rates, "and")
         );
-        return Some(ended(context, &text, usual, &[]));
+        return Some(ended_with_extent(context, &text, &all));
     }
     None
 }
@@ -150,7 +151,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             }
         }
         let op = whole(group);
-        let [rate, interval] = estimate(stats::typical(&group.ok_per_s_by_trial(op)));
+        let [rate, interval] = estimate(group.throughput(op));
         let latencies = group.latencies(op, "");
         let at = |per_mille| {
             let found = latencies.as_ref().map(|found| found.at(per_mille));

@@ -13,12 +13,12 @@ use crate::number::{plain, sig3};
 use crate::report::cells::{ms, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::{
-    self, Change, change, ended, ended_after, mix, number, operations, replicas, settings, several,
-    share_of_sends, verb_ending, whole,
+    self, Change, change, ended, ended_after, ended_with_extent, mix, number, operations, replicas,
+    settings, several, share_of_sends, verb_ending, whole,
 };
-use crate::report::results::{delivery, failover, floor, growth, sweep, systems};
+use crate::report::results::{delivery, failover, floor, growth, sharing, sweep, systems};
 use crate::report::setting::Setting;
-use crate::stats::{self, Estimate};
+use crate::stats::Estimate;
 
 /// The maximum number of workloads in one sentence.
 const MAX_WORKLOADS: usize = 2;
@@ -58,7 +58,8 @@ pub enum Question {
     Sweep,
 }
 
-/// Returns the answers to all questions that the data answers. Those on the swept settings come first.
+/// Returns the answers to all questions that the data answers. Those on what the suite asks come first: its
+/// deliveries, or its swept settings.
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     let latency = latency(context).map(|usual| match growth::answer(context) {
         Some(growth) => format!("{usual} {growth}"),
@@ -98,6 +99,10 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
         }
     }
     all.append(&mut others);
+    all.push((Question::Replicas, shared_machine(context)));
+    if delivery::is_the_subject(context) {
+        all.sort_by_key(|(question, _)| *question != Question::Latency);
+    }
     let answered = all.into_iter().filter_map(|(question, text)| {
         let text = text?;
         Some(Answer { question, text })
@@ -106,7 +111,7 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
 }
 
 fn throughput(group: &Group<'_>) -> Option<Estimate> {
-    stats::typical(&group.ok_per_s_by_trial(whole(group)))
+    group.throughput(whole(group))
 }
 
 /// The usual configurations with closed loops, whose throughput depends on the system.
@@ -125,7 +130,12 @@ fn speed(context: &Context<'_>) -> Option<String> {
         (one.replicas, &one.system) == (other.replicas, &other.system)
             && settings(context, group, &[]) == settings(context, first, &[])
     };
-    let groups: Vec<_> = groups.iter().filter(same).take(MAX_WORKLOADS).collect();
+    let groups: Vec<_> = groups
+        .iter()
+        .filter(same)
+        .take(MAX_WORKLOADS)
+        .copied()
+        .collect();
     let mut mixes: Vec<String> = groups.iter().map(|group| mix(context, group)).collect();
     for at in 0..mixes.len() {
         // Workloads with the same operations are told apart by their names.
@@ -146,7 +156,7 @@ fn speed(context: &Context<'_>) -> Option<String> {
         verb_ending(first),
         crate::report::lists::listed(&parts, "and")
     );
-    Some(ended(context, &text, first, &[]))
+    Some(ended_with_extent(context, &text, &groups))
 }
 
 fn latency(context: &Context<'_>) -> Option<String> {
@@ -197,26 +207,45 @@ fn latency(context: &Context<'_>) -> Option<String> {
     Some(ended(context, &text, group, &[said]))
 }
 
-fn by_replicas(context: &Context<'_>) -> Option<String> {
-    let similar = |usual: &Group<'_>| -> Vec<&Group<'_>> {
+/// Returns the sizes of the first usual cluster that was measured in several, from the smallest. Closed loops come first.
+fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
+    let similar = |usual: &Group<'_>| {
         let groups = context.groups.iter();
         let mut groups: Vec<_> = groups
-            .filter(|group| same_but_replicas(group, usual) && group.valid().next().is_some())
+            .filter(|group| same_but_replicas(group, usual) && !group.counted.is_empty())
             .collect();
         groups.sort_by_key(|group| group.any().replicas);
         groups
     };
-    let several = closed(context).into_iter().map(similar);
-    let Some(groups) = several.clone().find(|groups| groups.len() > 1) else {
-        let usual = context.usual_groups().into_iter().map(similar);
-        return latency_by_replicas(context, &usual.clone().find(|groups| groups.len() > 1)?);
+    let usual = closed(context).into_iter().chain(context.usual_groups());
+    usual.map(similar).find(|groups| groups.len() > 1)
+}
+
+/// Returns the smallest cluster, the usual or else the largest one, and the largest one.
+fn steps<'c, 'a>(sizes: &[&'c Group<'a>]) -> [&'c Group<'a>; 3] {
+    let (first, last) = (sizes[0], sizes[sizes.len() - 1]);
+    let mut sizes = sizes.iter().copied();
+    let middle = sizes.find(|group| group.any().replicas == USUAL_REPLICAS);
+    [first, middle.unwrap_or(last), last]
+}
+
+/// Says how much of the first loss comes from sharing one machine.
+fn shared_machine(context: &Context<'_>) -> Option<String> {
+    let [first, middle, last] = steps(&sizes(context)?);
+    let more = if std::ptr::eq(first, middle) {
+        last
+    } else {
+        middle
     };
-    let (first, last) = (groups[0], groups[groups.len() - 1]);
-    let middle = groups
-        .iter()
-        .copied()
-        .find(|group| group.any().replicas == USUAL_REPLICAS)
-        .unwrap_or(last);
+    sharing::sentence(more, first)
+}
+
+fn by_replicas(context: &Context<'_>) -> Option<String> {
+    let groups = sizes(context)?;
+    if groups[0].is_open() {
+        return latency_by_replicas(context, &groups);
+    }
+    let [first, middle, last] = steps(&groups);
     let (mut parts, mut trials) = (Vec::new(), usize::MAX);
     for (more, fewer) in [(middle, first), (last, middle)] {
         if more.any().replicas == fewer.any().replicas {

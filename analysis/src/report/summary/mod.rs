@@ -68,7 +68,7 @@ impl Summary {
         }
     }
 
-    /// Returns the summary for the start of a document. The plots are about the first answer, which precedes them.
+    /// Returns the summary for the start of a document. The first answer leads, and the plots are about it.
     pub(super) fn blocks(&self, plots: Vec<Figure>) -> Vec<Block> {
         let mut blocks = vec![Block::Answer(Text::plain(&self.verdict))];
         if !self.warnings.is_empty() {
@@ -77,9 +77,7 @@ impl Summary {
             ));
         }
         let mut answers = self.answers.iter().map(|answer| Text::plain(&answer.text));
-        if !plots.is_empty() {
-            blocks.extend(answers.next().map(Block::Answer));
-        }
+        blocks.extend(answers.next().map(Block::Answer));
         blocks.extend(plots.into_iter().map(Block::Figure));
         let table = self.table();
         if !table.is_empty() {

@@ -1,6 +1,6 @@
 //! The notes that explain the table of a summary.
 
-use telegraft_loadgen::results::LogStorage;
+use telegraft_loadgen::results::{LatencyUs, LogStorage};
 
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
@@ -10,10 +10,12 @@ use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
 use crate::report::results::systems::synced;
 use crate::report::setting::Setting;
-use crate::report::{phrases, threats};
+use crate::report::{phrases, threats, trials};
 use crate::stats::MIN_TRIALS;
 
 pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
+
+const SEEN: &str = "Seen: from a send until a member has the message. The other times are those of single requests.";
 
 /// Explains the table, and names the settings that it has no columns for.
 pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
@@ -21,8 +23,11 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     if rows.iter().any(|row| row.of_ceiling.is_some()) {
         notes.push(CEILING.to_owned());
     }
-    notes.extend(intervals(rows));
+    if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
+        notes.push(SEEN.to_owned());
+    }
     let groups: Vec<&Group<'_>> = groups(context).into_iter().map(|it| it.0).collect();
+    notes.extend(intervals(&groups));
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
     let columns: Vec<Setting> = settings.map(|it| it.setting).collect();
     notes.extend(defaults(context, &groups, &columns));
@@ -32,12 +37,12 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     notes
 }
 
-fn intervals(rows: &[Row]) -> Option<String> {
-    let trials = || rows.iter().map(|row| row.trials).filter(|n| *n > 0);
-    Some(match (trials().min()?, trials().max()?) {
-        (_, ..MIN_TRIALS) => format!("Intervals need {MIN_TRIALS} trials."),
-        (least, most) if least == most => format!("Intervals: 95 %, from {most} trials."),
-        (least, most) => format!("Intervals: 95 %, from {least} to {most} trials."),
+fn intervals(groups: &[&Group<'_>]) -> Option<String> {
+    let extent = trials::extent_by_workload(groups)?;
+    Some(if groups.iter().any(|it| it.counted.len() >= MIN_TRIALS) {
+        format!("Intervals: 95 %, from {extent}.")
+    } else {
+        format!("From {extent}; intervals need {MIN_TRIALS} trials.")
     })
 }
 

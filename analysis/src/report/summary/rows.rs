@@ -7,6 +7,7 @@ use telegraft_loadgen::suite::System;
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::settings::CLOSED;
+use crate::input::op::seen;
 use crate::number::Number;
 use crate::report::audit::Audit;
 use crate::report::cells::{self, estimate, ms};
@@ -17,7 +18,7 @@ use crate::report::results::systems;
 use crate::report::setting::{Setting, SettingValue};
 use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, Table};
 use crate::report::text::Text;
-use crate::stats::{self, Estimate};
+use crate::stats::Estimate;
 
 /// A row of a summary: one configuration with all its operations.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -31,16 +32,23 @@ pub struct Row {
     /// Whether operations are due at their own times (an open loop). Then the rate is given, and
     /// only the latencies depend on the system.
     pub open_loop: bool,
-    /// Successful operations per second in the typical trial.
+    /// The successful operations of all trials, divided by their seconds.
     pub ops_per_s: Option<Estimate>,
     /// `ops_per_s` as a fraction of what the baseline reaches under the same load.
     pub of_ceiling: Option<Estimate>,
-    /// The median response time over all valid trials. In JSON, it is in milliseconds.
+    /// The median response time over all trials. In JSON, it is in milliseconds.
     #[serde(rename = "p50_ms", serialize_with = "milliseconds")]
     pub p50: LatencyUs,
     /// The 99th percentile.
     #[serde(rename = "p99_ms", serialize_with = "milliseconds")]
     pub p99: LatencyUs,
+    /// The median time from a send until a member has the message, if it was measured.
+    #[serde(
+        rename = "seen_p50_ms",
+        serialize_with = "milliseconds",
+        skip_serializing_if = "is_unknown"
+    )]
+    pub(crate) seen_p50: LatencyUs,
     /// The number of trials that count.
     pub trials: usize,
     /// The result of the audits.
@@ -72,6 +80,10 @@ pub(crate) struct RowSetting {
 
 fn key<S: Serializer>(setting: &Setting, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(setting.names().key)
+}
+
+fn is_unknown(latency: &LatencyUs) -> bool {
+    *latency == LatencyUs::None
 }
 
 fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::Ok, S::Error> {
@@ -146,11 +158,14 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             system: group.any().system.to_string(),
             replicas: group.any().replicas,
             open_loop: group.any().arrival != CLOSED,
-            ops_per_s: stats::typical(&group.ok_per_s_by_trial(op)),
+            ops_per_s: group.throughput(op),
             of_ceiling: share_of_ceiling(group, op, context),
             p50: at(500),
             p99: at(990),
-            trials: group.valid().count(),
+            seen_p50: group
+                .latencies(&seen(), "")
+                .map_or(LatencyUs::None, |it| it.at(500)),
+            trials: group.counted.len(),
             audit: Audit::of(group),
             settings: columns.iter().map(setting).collect(),
             is_usual: usual.iter().any(|it| std::ptr::eq(*it, group)),
@@ -171,6 +186,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
     let names = settings.map(|it| it.setting.names());
     columns.extend(names.map(|names| Column::text(names.key, names.head)));
     columns.extend([
+        Column::number("seen_p50_ms", "seen p50", "ms"),
         Column::number("ops_per_s", "operations/s", ""),
         Column::interval("ops_per_s_95", "95 % interval", ""),
         Column::number("of_ceiling_percent", "of ceiling", "%"),
@@ -199,6 +215,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         let values = row.settings.iter().map(|it| it.value.as_ref());
         cells.extend(values.map(|it| it.map_or(Cell::Unknown, |it| Cell::text(it.to_string()))));
         cells.extend([
+            cells::latency(row.seen_p50),
             rate,
             interval,
             row.of_ceiling

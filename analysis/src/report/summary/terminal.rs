@@ -1,5 +1,6 @@
 //! Writes a summary for a terminal.
 
+use telegraft_loadgen::results::LatencyUs;
 use telegraft_loadgen::suite::System;
 
 use super::notes::CEILING;
@@ -220,7 +221,12 @@ fn names(rows: &[&Row]) -> Vec<TextColumn> {
 
 /// Returns the columns with the results.
 fn results(rows: &[&Row]) -> Vec<TextColumn> {
-    let mut columns = vec![TextColumn::new("operations/s", true, rows, rate)];
+    let mut columns = Vec::new();
+    if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
+        let seen = |row: &Row| latency(row.seen_p50).shown();
+        columns.push(TextColumn::new("seen p50 ms", true, rows, seen));
+    }
+    columns.push(TextColumn::new("operations/s", true, rows, rate));
     if rows.iter().any(|row| row.of_ceiling.is_some()) {
         columns.push(TextColumn::new("ceiling", true, rows, |row| {
             let share = row.of_ceiling;
@@ -282,7 +288,6 @@ fn wrap(text: &str, indent: &str) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::report::summary::Answer;
-    use telegraft_loadgen::results::LatencyUs;
 
     fn estimate(value: f64, low: f64, high: f64) -> Estimate {
         Estimate {
@@ -303,6 +308,7 @@ mod tests {
             of_ceiling: None,
             p50: LatencyUs::Known(1_000),
             p99: LatencyUs::Known(2_000),
+            seen_p50: LatencyUs::None,
             trials: 3,
             audit: Audit::Ok,
             settings: Vec::new(),

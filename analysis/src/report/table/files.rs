@@ -10,7 +10,7 @@ pub(crate) fn files(table: &Table) -> [(String, String); 3] {
     [
         (name("md"), table.markdown_with_conditions()),
         (name("tex"), table.latex()),
-        (name("csv"), table.csv()),
+        (name("csv"), table.with_aliases().csv()),
     ]
 }
 

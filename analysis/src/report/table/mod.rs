@@ -54,6 +54,8 @@ pub(crate) struct Column {
     pub(crate) kind: ColumnKind,
     /// Whether terminals, which have little room, omit the column.
     pub(crate) page_only: bool,
+    /// A second key, under which programs and write-ups find the same values.
+    pub(crate) alias: Option<&'static str>,
 }
 
 /// The kind of values in a column. Any cell may also be unknown.
@@ -107,6 +109,7 @@ impl Column {
             unit,
             kind,
             page_only: false,
+            alias: None,
         }
     }
 
@@ -130,6 +133,13 @@ impl Column {
     pub(crate) const fn page_only(self) -> Self {
         Column {
             page_only: true,
+            ..self
+        }
+    }
+
+    pub(crate) const fn also(self, key: &'static str) -> Self {
+        Column {
+            alias: Some(key),
             ..self
         }
     }
@@ -212,6 +222,19 @@ impl Table {
     /// Returns the index of the column with this key.
     pub(crate) fn position(&self, key: &str) -> Option<usize> {
         self.columns.iter().position(|column| column.key == key)
+    }
+
+    /// Returns the table with a column of its own for each alias.
+    pub(crate) fn with_aliases(&self) -> Table {
+        let mut table = self.clone();
+        for (at, column) in self.columns.iter().enumerate().rev() {
+            let Some(key) = column.alias else { continue };
+            table.columns.insert(at, Column { key, ..*column });
+            for row in &mut table.rows {
+                row.insert(at, row[at].clone());
+            }
+        }
+        table
     }
 
     pub(crate) fn remove_column(&mut self, at: usize) {

@@ -18,7 +18,7 @@ pub(crate) const TITLES: [(&str, &str); 34] = [
     ("growth", "Cost of a large log"),
     ("hosts", "Hosts"),
     ("latency", "Response time"),
-    ("latency-typical", "Response time of the typical trial"),
+    ("latency-typical", "Response time with intervals"),
     ("not-counted", "Runs that do not count"),
     ("open-loop", "Open loops"),
     ("original", "Comparison with the original of 2023"),

@@ -177,6 +177,16 @@ impl RunRow {
         self.promises.unwrap_or_else(older)
     }
 
+    /// Whether the verdict lets the row count. A stalled or unsteady run counts with what it achieved, also if an earlier
+    /// version has marked it.
+    pub fn counts(&self) -> bool {
+        match self.verdict.known() {
+            Some(RunVerdict::Valid | RunVerdict::NotSteady) => true,
+            Some(RunVerdict::NothingDue) => self.arrival == ArrivalModel::Closed,
+            _ => false,
+        }
+    }
+
     /// The suite and the workload of stress runs.
     pub(crate) const STRESS: &str = "stress";
 

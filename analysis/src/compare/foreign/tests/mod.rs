@@ -6,7 +6,7 @@ mod ycsb;
 use super::file::parse;
 use super::run::ToolRun;
 use super::tool::Tool;
-use crate::compare::trial::{Metric, Reading, TrialValue};
+use crate::compare::trial::{Metric, Reading};
 
 /// Each value with its operation; `None` for unknown percentiles.
 type Values = Vec<(String, Metric, Option<f64>)>;
@@ -26,11 +26,11 @@ fn trials(text: &str) -> Vec<Values> {
 fn values(run: &ToolRun) -> Values {
     let readings = run.operations.iter().flat_map(|op| op.readings());
     let number = |reading: Reading| {
-        let value = match reading.value {
-            // Removes the rounding error of a sum of fractions.
-            TrialValue::Known(value) => Some((value * 1e6).round() / 1e6),
-            TrialValue::BeyondTimeout => None,
-        };
+        // Removes the rounding error of a sum of fractions.
+        let value = reading
+            .value
+            .known()
+            .map(|value| (value * 1e6).round() / 1e6);
         (reading.op, reading.metric, value)
     };
     readings.map(number).collect()

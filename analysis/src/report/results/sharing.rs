@@ -1,0 +1,50 @@
+//! How much of the cost of more replicas comes from sharing one machine.
+//!
+//! On machines of their own, replicas are limited by the leader, which does the most work for each
+//! operation (Ailijiang, Charapko and Demirbas, 2019). On one machine, the followers also take
+//! processor time from the leader.
+
+use crate::groups::group::Group;
+use crate::groups::limit::has_busy_processors;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::number::sig3;
+use crate::report::phrases::{number, whole};
+use crate::stats;
+
+/// Returns the leader's processor time for an operation, in microseconds.
+pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
+    let trials = group.per_trial(|run| {
+        let cores = run.cluster.as_ref()?.leader_cores?.per_s();
+        let seconds = run.any().duration_s;
+        Some((run.ok_per_s() * seconds, cores * seconds))
+    });
+    let per_cpu_s = stats::rate(&trials)?.value;
+    (per_cpu_s > 0.0).then(|| 1e6 / per_cpu_s)
+}
+
+/// Splits the loss of a larger cluster in one sentence. Returns `None` unless there surely is a loss, and the replicas
+/// competed for the processors of one machine.
+pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
+    let is_shared = more.any().hosts.is_none() && !more.runs[0].standing();
+    let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
+    let (from, to) = (leader_us(fewer)?, leader_us(more)?);
+    let [measured, modelled] =
+        [found.ratio.value, from / to].map(|it| ((1.0 - it) * 100.0).round());
+    if !is_shared || !has_busy_processors(&more.counted) || !found.is_sure() || measured <= 0.0 {
+        return None;
+    }
+    let cause = match measured - modelled.max(0.0) {
+        shared if shared > 0.0 => format!("{shared} points"),
+        _ => "none".to_owned(),
+    };
+    Some(format!(
+        "By a model (Ailijiang et al., 2019), {cause} of the {measured} % that {} replicas lose against {} come from sharing \
+         one machine: the leader's own time for an operation goes from {} to {} µs, which would cost {} %.",
+        number(more.any().replicas),
+        number(fewer.any().replicas),
+        sig3(from),
+        sig3(to),
+        if modelled > 0.0 { modelled } else { 0.0 },
+    ))
+}

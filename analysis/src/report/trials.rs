@@ -1,0 +1,135 @@
+//! How the trials went: their number and length, and those that stalled, drifted or were disturbed.
+//!
+//! All of these count. The report only says that they occurred.
+
+use telegraft_loadgen::results::{LatencyUs, RunRow};
+
+use super::cells::{ms, warning};
+use super::context::Context;
+use super::lists::{distinct, listed};
+use super::text::Text;
+use crate::groups::group::Group;
+use crate::input::run::{MUCH_STOLEN, Run};
+use crate::number::{plain, sig3, spread};
+
+/// The shortest wait that is called a stall, in milliseconds.
+const STALL_MS: f64 = 100.0;
+
+/// A stall is at least so many times as long as the median response time of the best trial.
+const STALL_MEDIANS: f64 = 20.0;
+
+/// For example `20 trials of 0.35 s`; `None` if no trial counts.
+pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
+    let counts = groups.iter().map(|group| group.counted.len());
+    let (least, most) = (counts.clone().filter(|n| *n > 0).min()?, counts.max()?);
+    let runs = groups.iter().flat_map(|group| &group.counted);
+    // A recording may end at any microsecond.
+    let seconds = spread(runs.map(|run| (run.any().duration_s * 1e3).round() / 1e3))?;
+    let range = |ends: [String; 2]| distinct(ends).join(" to ");
+    let trials = match most {
+        1 => "one trial".to_owned(),
+        _ => format!("{} trials", range([least, most].map(|n| n.to_string()))),
+    };
+    Some(format!(
+        "{trials} of {} s",
+        range([seconds.min, seconds.max].map(plain))
+    ))
+}
+
+/// Like [`extent`], and tells workloads apart: `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
+pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
+    let workload = |group: &&Group<'_>| group.any().workload.clone();
+    let of_workload = |name: String| {
+        let own = groups.iter().copied().filter(|it| workload(it) == name);
+        Some((extent(&own.collect::<Vec<_>>())?, name))
+    };
+    let workloads = distinct(groups.iter().map(workload)).into_iter();
+    let each: Vec<(String, String)> = workloads.filter_map(of_workload).collect();
+    let extents = distinct(each.iter().map(|(extent, _)| extent.clone()));
+    let with_names = |extent: &String| {
+        let own = each.iter().filter(|(own, _)| own == extent);
+        let names: Vec<&str> = own.map(|(_, name)| name.as_str()).collect();
+        format!("{extent} ({})", names.join(", "))
+    };
+    match extents.len() {
+        2 | 3 => Some(listed(
+            &extents.iter().map(with_names).collect::<Vec<_>>(),
+            "and",
+        )),
+        _ => extent(groups),
+    }
+}
+
+/// Returns the sentence that ends a caption: ` From 20 trials of 0.35 s.`
+pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
+    let extent = extent_by_workload(groups);
+    Text::plain(extent.map_or(String::new(), |it| format!(" From {it}.")))
+}
+
+/// Returns a warning for each kind of trouble in the runs that count.
+pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
+    let groups = context.groups.iter().filter(|group| !group.is_stress());
+    let counted: Vec<&Run> = groups.flat_map(|it| it.counted.iter().copied()).collect();
+    let of_all = |count: usize| format!("{count} of {} runs", context.data.runs.len());
+    let mut found = Vec::new();
+
+    let stalls = context.groups.iter().flat_map(|it| stalls(context, it));
+    let stalls: Vec<(&Run, f64)> = stalls.collect();
+    if let Some((run, wait_ms)) = stalls.iter().max_by(|a, b| a.1.total_cmp(&b.1)) {
+        found.push(format!(
+            "{} stalled, for up to {} ms ({}).",
+            of_all(stalls.len()),
+            sig3(*wait_ms),
+            run.name
+        ));
+    }
+
+    let unsteady: Vec<&&Run> = counted.iter().filter(|run| run.is_unsteady()).collect();
+    if let Some(first) = unsteady.first() {
+        found.push(format!(
+            "{} did not reach a steady state, so the figures depend on the length of the run ({}).",
+            of_all(unsteady.len()),
+            first.name
+        ));
+    }
+
+    let disturbed = counted.iter().filter(|run| run.is_disturbed());
+    let stolen: Vec<f64> = disturbed
+        .filter_map(|run| run.any().machine_stolen)
+        .collect();
+    if let Some(most) = stolen.iter().copied().reduce(f64::max) {
+        found.push(format!(
+            "In {}, the virtual machine's host took {} to {:.0} % of the time.",
+            of_all(stolen.len()),
+            plain(MUCH_STOLEN * 100.0),
+            most * 100.0
+        ));
+    }
+    found.into_iter().map(warning).collect()
+}
+
+/// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.
+fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<(&'a Run, f64)> {
+    // Long waits are what faults and an overload are meant to show.
+    if group.is_stress() || context.is_overload(group) {
+        return Vec::new();
+    }
+    let longest = |run: &Run, of: fn(&RunRow) -> LatencyUs| {
+        let known = run.operations().filter_map(|row| match of(row) {
+            LatencyUs::Known(us) => Some(ms(us)),
+            LatencyUs::BeyondTimeout | LatencyUs::None => None,
+        });
+        known.reduce(f64::max)
+    };
+    let medians = group.per_trial(|run| longest(run, |row| row.response_p50_us));
+    let usual = medians.into_iter().reduce(f64::min).unwrap_or(0.0);
+    let stall = |run: &&'a Run| {
+        if !group.is_open() && run.total(|row| row.ok) == 0 {
+            return Some((*run, run.any().duration_s * 1e3));
+        }
+        let wait = longest(run, |row| row.response_max_us)?;
+        (wait >= STALL_MS.max(usual * STALL_MEDIANS)).then_some((*run, wait))
+    };
+    let calm = group.counted.iter().filter(|run| !run.has_faults());
+    calm.filter_map(stall).collect()
+}

@@ -1,0 +1,189 @@
+//! Checks that the numbers of a report agree with each other, as a reader with a calculator would.
+
+use serde_json::Value;
+use telegraft_analysis::report::Draft;
+
+/// Checks the ratios, sentences, plots and counts of a report against its tables.
+pub(crate) fn check(draft: &Draft) {
+    let report = Numbers(serde_json::from_str(&draft.json().unwrap()).unwrap());
+    report.rates_are_all_operations_over_all_seconds();
+    report.ratios_are_quotients();
+    report.the_answer_on_replicas_follows_from_the_summary();
+    report.plots_show_the_summary();
+    report.counts_add_up();
+}
+
+struct Numbers(Value);
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Returns a text without its mark.
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or("").trim_start_matches("⚠ ")
+}
+
+/// Returns the numbers in a text.
+fn numbers(text: &str) -> Vec<f64> {
+    let words = text.split(|c: char| !c.is_ascii_digit() && c != '.' && c != ',');
+    let number = |word: &str| word.trim_matches('.').replace(',', "").parse().ok();
+    words.filter_map(number).collect()
+}
+
+#[track_caller]
+fn assert_near(found: f64, expected: f64, what: &Value) {
+    assert!(
+        (found - expected).abs() <= expected * 1e-3,
+        "{found} is not {expected}: {what}"
+    );
+}
+
+impl Numbers {
+    fn rows(&self, table: &str) -> &[Value] {
+        list(&self.0["tables"][table]["rows"])
+    }
+
+    /// Returns a number of `system`, for the workload and operation of `row`.
+    fn cell(&self, table: &str, row: &Value, system: &Value, column: &str) -> Option<f64> {
+        let is_same = |it: &&Value| {
+            ["workload", "op"].iter().all(|key| it[key] == row[key])
+                && text(&it["system"]) == text(system)
+        };
+        self.rows(table).iter().find(is_same)?[column].as_f64()
+    }
+
+    fn rates_are_all_operations_over_all_seconds(&self) {
+        for configuration in list(&self.0["configurations"]) {
+            let runs = list(&self.0["runs"]).iter();
+            let runs = runs.filter(|run| list(&configuration["runs"]).contains(&run["name"]));
+            let rows: Vec<&Value> = runs.flat_map(|run| list(&run["operations"])).collect();
+            for row in self.rows("throughput") {
+                let is_own = row["workload"] == configuration["workload"]
+                    && row["system"] == configuration["system"];
+                let sum = |key: &str| -> f64 {
+                    let of_op = rows.iter().filter(|it| it["op"] == row["op"]);
+                    of_op.filter_map(|it| it[key].as_f64()).sum()
+                };
+                let has_all_trials = !text(&row["trials"]).contains('/');
+                if is_own && has_all_trials && sum("duration_s") > 0.0 {
+                    let rate = row["typical_per_s"].as_f64().unwrap();
+                    assert_near(rate, sum("ok") / sum("duration_s"), row);
+                    assert_eq!(row["pooled_per_s"], row["typical_per_s"]);
+                }
+            }
+        }
+    }
+
+    fn ratios_are_quotients(&self) {
+        for row in self.rows("replicas") {
+            for (ratio, table, column) in [
+                ("ops_per_s_ratio", "throughput", "typical_per_s"),
+                ("p50_ratio", "latency", "p50_ms"),
+                ("p99_ratio", "latency", "p99_ms"),
+            ] {
+                let [of, to] = ["system", "of"].map(|key| self.cell(table, row, &row[key], column));
+                if let Some((of, to)) = of.zip(to) {
+                    assert_near(row[ratio].as_f64().unwrap_or(of / to), of / to, row);
+                }
+            }
+        }
+        for row in self.rows("latency-typical") {
+            for column in ["p50_ms", "p99_ms"] {
+                if let Some(pooled) = self.cell("latency", row, &row["system"], column) {
+                    assert_near(row[column].as_f64().unwrap(), pooled, row);
+                }
+            }
+        }
+        let rates = self.rows("throughput");
+        for row in rates.iter().filter(|row| row["of_null"].is_number()) {
+            let ceiling = row["typical_per_s"].as_f64().unwrap() / row["of_null"].as_f64().unwrap();
+            let is_ceiling = |it: &Value| {
+                let rate = it["typical_per_s"].as_f64().unwrap_or(0.0);
+                text(&it["system"]).starts_with("null") && (rate / ceiling - 1.0).abs() < 1e-6
+            };
+            assert!(
+                rates.iter().any(is_ceiling),
+                "no baseline has {ceiling}: {row}"
+            );
+        }
+    }
+
+    fn the_answer_on_replicas_follows_from_the_summary(&self) {
+        let summary = &self.0["summary"];
+        let mut answers = list(&summary["answers"]).iter();
+        let Some(answer) = answers.find(|it| it["question"] == "replicas") else {
+            return;
+        };
+        let rate = |row: &Value| row["ops_per_s"]["value"].as_f64().unwrap_or(f64::NAN);
+        for claim in text(&answer["text"]).split("; ") {
+            let Some((before, _)) = claim.split_once(" % fewer") else {
+                continue;
+            };
+            let follows = |two: &[Value]| {
+                let loss = 100.0 * (1.0 - rate(&two[1]) / rate(&two[0]));
+                (loss - numbers(before).last().unwrap()).abs() <= 0.5
+            };
+            assert!(
+                list(&summary["rows"]).windows(2).any(follows),
+                "{claim}: {summary}"
+            );
+        }
+    }
+
+    /// The text of a plot lists its points like `write-heavy: 2.6 [2.5, 2.7] at 1, …`.
+    fn plots_show_the_summary(&self) {
+        for figure in list(&self.0["figures"]) {
+            let (table, columns): (_, &[&str]) = match text(&figure["name"]).split_once('-') {
+                Some(("throughput", _)) => ("throughput", &["typical_per_s"]),
+                Some(("latency", _)) => ("latency-typical", &["p50_ms", "p99_ms"]),
+                _ => continue,
+            };
+            let cells = self
+                .rows(table)
+                .iter()
+                .flat_map(|row| columns.iter().map(move |key| &row[key]));
+            let cells: Vec<f64> = cells.filter_map(Value::as_f64).collect();
+            for (at, _) in text(&figure["alt"]).match_indices(" [") {
+                let point = text(&figure["alt"])[..at].rsplit(' ').next().unwrap();
+                let Some(value) = numbers(point).pop() else {
+                    continue;
+                };
+                let digits = point.replace(',', "");
+                let last_digit = match digits.split_once('.') {
+                    Some((_, decimals)) => 0.1_f64.powf(decimals.len() as f64),
+                    None => 10_f64.powf((digits.len() - digits.trim_end_matches('0').len()) as f64),
+                };
+                let is_in_table = cells
+                    .iter()
+                    .any(|it| (it - value).abs() <= last_digit * 0.501);
+                assert!(is_in_table, "{point} is in no row of {table}: {figure}");
+            }
+        }
+    }
+
+    fn counts_add_up(&self) {
+        let (runs, summary) = (list(&self.0["runs"]), &self.0["summary"]);
+        let invalid = runs.iter().filter(|run| run["valid"] == false).count() as f64;
+        let mut without_partners = 0.0;
+        for said in list(&summary["warnings"])
+            .iter()
+            .chain(list(&summary["notes"]))
+        {
+            let found = numbers(text(said));
+            if text(said).contains("not count (see") || text(said).starts_with("Left out") {
+                assert_eq!(found[..2], [invalid, runs.len() as f64], "{said}");
+            }
+            if let Some((before, _)) = text(said).split_once(" valid run") {
+                without_partners = *numbers(before).last().unwrap();
+            }
+        }
+        let trials = self
+            .rows("throughput")
+            .chunk_by(|a, b| ["workload", "system"].iter().all(|key| a[key] == b[key]));
+        let counted: f64 = trials
+            .map(|rows| numbers(text(&rows[0]["trials"]))[0])
+            .sum();
+        assert_eq!(counted + invalid + without_partners, runs.len() as f64);
+    }
+}
