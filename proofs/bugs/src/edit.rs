@@ -88,13 +88,7 @@ pub(crate) fn apply_all(
     let mut misfits = Vec::new();
     for EditFile { path, edits } in edit_files {
         for (edit, number) in edits.iter().zip(1..) {
-            let text = match texts.entry(edit.file.clone()) {
-                Entry::Occupied(text) => text.into_mut(),
-                Entry::Vacant(place) => {
-                    let file = root.join(&edit.file);
-                    place.insert(fs::read_to_string(&file).map_err(Error::io(&file))?)
-                }
-            };
+            let text = text_of(root, &edit.file, &mut texts)?;
             let times = text.matches(&edit.find).count();
             if times == 1 {
                 *text = text.replacen(&edit.find, &edit.replace, 1);
@@ -114,4 +108,19 @@ pub(crate) fn apply_all(
     } else {
         Err(Misfits(misfits).into())
     }
+}
+
+/// The text of a file with the edits so far. The first call for a file reads it.
+pub(crate) fn text_of<'a>(
+    root: &Path,
+    file: &Path,
+    texts: &'a mut BTreeMap<PathBuf, String>,
+) -> Result<&'a mut String, Error> {
+    Ok(match texts.entry(file.to_owned()) {
+        Entry::Occupied(text) => text.into_mut(),
+        Entry::Vacant(place) => {
+            let path = root.join(file);
+            place.insert(fs::read_to_string(&path).map_err(Error::io(&path))?)
+        }
+    })
 }

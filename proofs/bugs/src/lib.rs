@@ -26,6 +26,7 @@
 
 mod edit;
 mod tree;
+mod version;
 
 use std::fs;
 use std::io;
@@ -163,7 +164,8 @@ impl Project {
     /// # Errors
     /// Some edit does not fit, or a file cannot be read or written.
     pub fn copy_to(&self, copy: &Path) -> Result<usize, Error> {
-        let edited = edit::apply_all(&self.root, &self.edit_files())?;
+        let mut edited = edit::apply_all(&self.root, &self.edit_files())?;
+        version::mark(&self.root, &mut edited)?;
         let added = self.root.join(DIRECTORY).join("added");
         tree::copy(&self.root, &added, &edited, copy)
     }

@@ -33,6 +33,27 @@ fn every_known_bug_has_a_description_and_its_own_switch() {
 }
 
 #[test]
+fn no_crate_of_a_copy_can_be_taken_for_the_real_one() {
+    let copy = TempDir::new().expect("a directory for the copy");
+    let made = project().copy_to(copy.path());
+    made.unwrap_or_else(|error| panic!("{error}"));
+    let read = |file| -> toml::Table {
+        let text = fs::read_to_string(copy.path().join(file)).expect("a file of the copy");
+        text.parse().expect("the file is TOML")
+    };
+    let marked = toml::Value::from(concat!(env!("CARGO_PKG_VERSION"), "+known-bugs"));
+    assert_eq!(
+        read("Cargo.toml")["workspace"]["package"]["version"],
+        marked
+    );
+    let lock = read("Cargo.lock");
+    for package in lock["package"].as_array().expect("a list of packages") {
+        let is_ours = package.get("source").is_none();
+        assert_eq!(package["version"] == marked, is_ours, "{package}");
+    }
+}
+
+#[test]
 fn a_copy_changes_only_with_the_sources() {
     let directory = TempDir::new().expect("a directory for the copy");
     let copy = directory.path();
