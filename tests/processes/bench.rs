@@ -148,6 +148,54 @@ async fn a_comma_between_thousands_is_not_read_as_a_list() {
     assert!(stderr.contains("--rate 10,000 is ambiguous"), "{stderr}");
 }
 
+#[tokio::test]
+async fn stages_and_recordings_run_whole_unless_the_user_gives_a_duration() {
+    let dir = TempDir::new().expect("a directory");
+    let staged = |name, last| {
+        let text = format!(
+            "message_bytes = 64\npopulation = {{ users = 2, rooms = 1, rooms_per_user = 1 }}\n\
+             operations.send = {{}}\n\
+             arrival = {{ model = 'open', stages = [{{ rate = 10, for = '11s' }}, {last}] }}"
+        );
+        file(dir.path(), name, &text)
+    };
+    let ramp = staged("ramp.toml", "{ rate = 200, for = '2s' }");
+    let endless = staged("endless.toml", "{ rate = 200 }");
+    let long = staged("long.toml", "{ rate = 200, for = '1h' }");
+    let recording = "time,user,room\n2026-03-01T12:00:00Z,a,r\n2026-03-01T12:00:31Z,b,r\n";
+    file(dir.path(), "day.csv", recording);
+    let day = "arrival = { model = 'trace', file = 'day.csv' }";
+    let day = file(dir.path(), "day.toml", day);
+    // A result directory has such a suite.
+    let timed = "workloads = ['ramp', 'day']\nduration = '10s'";
+    let timed = file(dir.path(), "timed.toml", timed);
+
+    let stages = "cuts off the stages of workload ramp; a whole run takes 13s";
+    let recording = "cuts off the recording of workload day";
+    let cases: [(&[&str], &str, &[&str]); 8] = [
+        (&["bench", &ramp], "1s + 13s", &[]),
+        (&["bench", &endless], "1s + 22s", &[]),
+        (&["bench", "--workload", &ramp], "300ms + 13s", &[]),
+        (&["bench", &day], "1s + 30", &[]),
+        (&["bench", &timed], "1s + 10s", &[stages, recording]),
+        (&["load", &ramp], "13s", &[]),
+        (&["load", &ramp, "--duration", "5s"], "5s", &[stages]),
+        (&["load", &day, "--duration", "5s"], "day", &[recording]),
+    ];
+    for (words, length, warnings) in cases {
+        let ended = run(&[words, &["--explain"]].concat()).await;
+        let Ended { stdout, stderr, .. } = ended.exits_with(0).says(warnings);
+        assert!(stdout.contains(length), "{words:?}: {stdout}");
+        assert_eq!(
+            stderr.matches("cuts off").count(),
+            warnings.len(),
+            "{stderr}"
+        );
+    }
+    let refused = run(&["bench", &long, "--explain"]).await;
+    refused.exits_with(2).says(&["may last 1h at most"]);
+}
+
 /// A single workload with an SLO. `bench` runs it once.
 fn with_slo(slo: &str) -> String {
     let mixed = SUITE.split_once("[workload.mixed]").expect("it exists").1;

@@ -26,8 +26,9 @@ use telegraft_cluster::say;
 
 use crate::jobs::run::Scenario;
 use crate::results::{BuildInfo, Environment, ResultDir, ResultsError};
-use crate::suite::{self, Overrides, Suite};
+use crate::suite::{self, Overrides, Suite, Workload};
 use crate::workload::bounds::MAX_DURATION;
+use crate::workload::units::rounded_duration_text;
 
 /// The parent of all result directories that the user did not name.
 const RESULTS: &str = "results";
@@ -88,7 +89,8 @@ pub struct Lengths {
     pub duration: Duration,
 }
 
-/// Returns how long a run of `scenario` takes: what the user asked for, or a recording's own length.
+/// Returns how long a run of `scenario` takes: what the user asked for, or a recording's own length. Warns if
+/// that cuts the workload off.
 ///
 /// # Errors
 /// When a recording is longer than a run may be.
@@ -97,19 +99,37 @@ pub fn lengths(
     overrides: &Overrides,
     suite: &Suite,
 ) -> Result<Lengths, JobError> {
-    let Some(length) = scenario.length() else {
-        return Ok(Lengths {
-            warmup: suite.warmup,
-            duration: suite.duration,
-        });
-    };
-    let warmup = overrides.warmup.unwrap_or_default();
-    let left = length.saturating_sub(warmup).max(Duration::from_millis(1));
-    let duration = overrides.duration.unwrap_or(left);
+    let (mut warmup, mut duration) = (suite.warmup, suite.duration);
+    if let Some(length) = scenario.length() {
+        warmup = overrides.warmup.unwrap_or_default();
+        let left = length.saturating_sub(warmup).max(Duration::from_millis(1));
+        duration = overrides.duration.unwrap_or(left);
+    }
     if duration > MAX_DURATION {
         return Err(JobError::LongRecording(duration));
     }
-    Ok(Lengths { warmup, duration })
+    let lengths = Lengths { warmup, duration };
+    warn_if_cut_off(scenario.workload(), scenario.length(), lengths);
+    Ok(lengths)
+}
+
+/// Warns if a run ends before the stages of its workload, or before its recording of the length `recorded`.
+fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: Lengths) {
+    let (what, needed) = match recorded {
+        Some(length) => ("recording", Some(length.saturating_sub(lengths.warmup))),
+        None => (
+            "stages",
+            suite::needed_for_stages(workload, lengths.duration),
+        ),
+    };
+    if let Some(needed) = needed.filter(|needed| *needed > lengths.duration) {
+        say!(
+            "warning: the duration of {} cuts off the {what} of workload {}; a whole run takes {}",
+            rounded_duration_text(lengths.duration),
+            workload.name,
+            rounded_duration_text(needed)
+        );
+    }
 }
 
 /// Describes the first workload of `suite`, and how its recording is understood if it has one.

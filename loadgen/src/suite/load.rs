@@ -11,7 +11,7 @@ use super::listed::{INLINE, from_command_line, inline, listed, replicas, systems
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
     Conditions, Overrides, Short, Stress, Suite, SuiteError, Sweep, System, Workload, conditions,
-    overrides, parts, read, short, stress, sweep,
+    overrides, parts, read, short, stages, stress, sweep,
 };
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
@@ -56,7 +56,8 @@ const THREE: usize = 3;
 
 /// Loads a suite with its workloads and applies the overrides.
 ///
-/// `name` is a file or a built-in name. A workload is loaded as a suite of this workload alone.
+/// `name` is a file or a built-in name. A workload is loaded as a suite of this workload alone. Unless the overrides or
+/// the file give a duration, the runs are long enough for all stages of the workloads.
 ///
 /// # Errors
 /// The error with its file and line.
@@ -73,6 +74,20 @@ pub fn load_with_note(
     name: &str,
     overrides: &Overrides,
 ) -> Result<(Suite, Option<String>), SuiteError> {
+    load_described(name, overrides).map(|loaded| (loaded.suite, loaded.note))
+}
+
+/// A suite, and what it does not show of its file.
+pub(crate) struct Loaded {
+    pub(crate) suite: Suite,
+    /// Says which parts of the file the overrides leave out.
+    pub(crate) note: Option<String>,
+    /// Whether the user has given the duration, in an option or a file. A built-in suite only suggests one.
+    pub(crate) has_duration: bool,
+}
+
+/// Does the same as [`load`], and describes the file.
+pub(crate) fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
     overrides::check(overrides)?;
     let source = Source::find("suite", name, None, &[&SUITES, &WORKLOADS])?;
     let document = source.parse()?;
@@ -87,6 +102,11 @@ pub fn load_with_note(
         suite(&source, &table, overrides)?
     };
     overrides::apply(&mut suite, overrides)?;
+    let has_duration = overrides.duration.is_some()
+        || source.directory.is_some() && table.get("duration").is_some();
+    if !has_duration {
+        stages::lengthen(&mut suite)?;
+    }
     check_faults(&source, &suite, &offsets, overrides)?;
     let options = overrides.product_options().join(", ");
     let has_lost_stress = suite.stress.take_if(|_| !options.is_empty()).is_some();
@@ -104,7 +124,11 @@ pub fn load_with_note(
             "because of {options}, {tables} and its stress run are left out"
         )),
     };
-    Ok((suite, note))
+    Ok(Loaded {
+        suite,
+        note,
+        has_duration,
+    })
 }
 
 /// Loads a single workload and applies the overrides that concern workloads.
@@ -143,6 +167,9 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
     suite.durability = overrides.durability.unwrap_or(suite.durability);
     suite.mailbox = overrides.mailbox.unwrap_or(suite.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
+    if overrides.duration.is_none() {
+        stages::lengthen(&mut suite)?;
+    }
     Ok(suite)
 }
 

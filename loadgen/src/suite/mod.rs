@@ -21,6 +21,7 @@ mod parts;
 mod read;
 mod short;
 mod source;
+mod stages;
 mod stress;
 mod sweep;
 mod system_file;
@@ -37,9 +38,11 @@ pub use explain::explain;
 pub(crate) use explain::goals;
 #[doc(hidden)]
 pub use hosts_file::{Host, HostList};
+pub(crate) use load::{Loaded, load_described};
 pub use load::{load, load_alone, load_with_note, load_workload};
 pub use outline::outline;
 pub use short::Short;
+pub(crate) use stages::needed_for_stages;
 pub use stress::Stress;
 pub use sweep::{Setting, Sweep};
 #[doc(hidden)]

@@ -2,6 +2,7 @@
 
 pub(crate) mod fresh;
 mod leftovers;
+mod lengths;
 mod plan;
 mod programs;
 mod resume;
@@ -26,14 +27,13 @@ pub(super) use work::Work;
 use crate::driver::{Programs, Promise};
 use crate::engine::Stop;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
-use crate::jobs::run::Scenario;
 use crate::jobs::stress::Work as StressWork;
 use crate::jobs::{
-    JobError, Machines, ResumeError, Workplace, create_data_dir, lengths, new_nonce, result_dir,
+    JobError, Machines, ResumeError, Workplace, create_data_dir, new_nonce, result_dir,
     system_files,
 };
 use crate::results::{BuildInfo, ResultDir};
-use crate::suite::{self, HostList, Overrides, Suite, SuiteError, System, Tls};
+use crate::suite::{self, HostList, Loaded, Overrides, Suite, SuiteError, System, Tls};
 
 /// The file in a result directory that has the resolved suite.
 const SUITE_FILE: &str = "suite.toml";
@@ -110,7 +110,7 @@ pub async fn run(
             let begun = resume::read(directory, &files, job.hosts.is_some());
             let (nonce, overrides) = begun.map_err(not_resumed(directory))?;
             let path = directory.join(SUITE_FILE);
-            let suite = suite::load(&path.to_string_lossy(), &overrides)?;
+            let suite = suite::load_described(&path.to_string_lossy(), &overrides)?;
             (suite, nonce)
         }
     };
@@ -122,7 +122,7 @@ pub async fn run(
 /// Boxes the work, so that this crate compiles it and not each caller of [`run`].
 fn boxed(
     job: Job,
-    suite: Suite,
+    suite: Loaded,
     nonce: String,
     stop: Stop,
 ) -> BoxFuture<'static, Result<Outcome, JobError>> {
@@ -137,17 +137,17 @@ fn not_resumed(directory: &Path) -> impl FnOnce(ResumeError) -> JobError + '_ {
 }
 
 /// Loads the suite, and tells the user at once which parts of it the overrides leave out.
-fn load_suite(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
-    let (suite, note) = suite::load_with_note(name, overrides)?;
-    if let Some(note) = note {
+fn load_suite(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
+    let loaded = suite::load_described(name, overrides)?;
+    if let Some(note) = &loaded.note {
         say!("{note}");
     }
-    for system in &suite.systems {
-        for note in left_out_by(*system, &suite) {
+    for system in &loaded.suite.systems {
+        for note in left_out_by(*system, &loaded.suite) {
             say!("{note}");
         }
     }
-    Ok(suite)
+    Ok(loaded)
 }
 
 /// Names the workloads of the suite that a system cannot run, and why.
@@ -185,32 +185,16 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
 /// # Errors
 /// When the suite, a workload or an override is wrong.
 pub fn explain(name: &str, overrides: &Overrides) -> Result<String, JobError> {
-    let mut suite = load_suite(name, overrides)?;
+    let Loaded {
+        mut suite,
+        has_duration,
+        ..
+    } = load_suite(name, overrides)?;
     let (mut runs, recordings) = plan::plan_and_describe(&suite)?;
-    fit_recording(&mut suite, &mut runs, overrides)
+    lengths::fit(&mut suite, &mut runs, overrides, has_duration)
         .inspect_err(|_| crate::jobs::show_span(&recordings))?;
     stress::plan(&suite, None, true)?;
     Ok(suite::outline(&suite)? + &recordings)
-}
-
-/// Sets the lengths of the suite and its runs to those of the recording that replaces its workloads, if there is one.
-fn fit_recording(
-    suite: &mut Suite,
-    runs: &mut [Planned],
-    overrides: &Overrides,
-) -> Result<(), JobError> {
-    if overrides.trace.is_some()
-        && let Some(run) = runs.first()
-    {
-        let scenario = Scenario::new(run.workload.clone(), run.seed, run.trace.clone());
-        let scenario = scenario.map_err(JobError::Scenario)?;
-        let lengths = lengths(&scenario, overrides, suite)?;
-        (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
-        for run in runs {
-            run.lengths = lengths;
-        }
-    }
-    Ok(())
 }
 
 /// A result directory with the runs that it lacks.
@@ -239,7 +223,11 @@ fn prepare(job: &Job, suite: &Suite, planned: &BTreeSet<String>) -> Result<Prepa
 
 async fn run_all(
     job: Job,
-    mut suite: Suite,
+    Loaded {
+        mut suite,
+        has_duration,
+        ..
+    }: Loaded,
     nonce: String,
     stop: Stop,
 ) -> Result<Outcome, JobError> {
@@ -249,7 +237,7 @@ async fn run_all(
     let mut runs = plan(&suite)?;
     let mut stress = stress::plan(&suite, job.hosts.as_ref(), job.quiet)?;
     check_tls(&job, &runs)?;
-    fit_recording(&mut suite, &mut runs, &job.overrides)?;
+    lengths::fit(&mut suite, &mut runs, &job.overrides, has_duration)?;
     for run in &runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.

@@ -1,0 +1,55 @@
+//! Fits the length of a suite's runs to its recordings.
+
+use std::collections::BTreeSet;
+
+use super::fresh::Planned;
+use crate::jobs::run::Scenario;
+use crate::jobs::{JobError, lengths, warn_if_cut_off};
+use crate::suite::{Overrides, Suite};
+use crate::workload::bounds::MAX_DURATION;
+
+/// Lets the runs replay their recordings whole, unless the user has given a duration. Warns of each workload that is
+/// cut off.
+pub(super) fn fit(
+    suite: &mut Suite,
+    runs: &mut [Planned],
+    overrides: &Overrides,
+    has_duration: bool,
+) -> Result<(), JobError> {
+    let before = suite.duration;
+    let mut known = BTreeSet::new();
+    for run in runs.iter() {
+        if !known.insert(&run.workload.name) {
+            continue;
+        }
+        let Some(trace) = run.trace.clone() else {
+            warn_if_cut_off(&run.workload, None, run.lengths);
+            continue;
+        };
+        let scenario = Scenario::new(run.workload.clone(), run.seed, Some(trace))?;
+        if overrides.trace.is_some() {
+            let lengths = lengths(&scenario, overrides, suite)?;
+            (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
+        } else if has_duration {
+            warn_if_cut_off(&run.workload, scenario.length(), run.lengths);
+        } else {
+            let length = scenario.length().unwrap_or_default();
+            suite.duration = suite.duration.max(length.saturating_sub(suite.warmup));
+        }
+    }
+    if suite.duration > MAX_DURATION {
+        return Err(JobError::LongRecording(suite.duration));
+    }
+    if overrides.trace.is_some() || suite.duration != before {
+        // Short trials keep their own length.
+        let configurations = suite.configurations()?;
+        for run in runs {
+            let own = configurations
+                .iter()
+                .find(|it| it.name == run.configuration);
+            let own = own.expect("a length changes no name");
+            (run.lengths.warmup, run.lengths.duration) = (own.warmup, own.duration);
+        }
+    }
+    Ok(())
+}
