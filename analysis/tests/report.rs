@@ -521,7 +521,11 @@ fn the_loss_from_sharing_a_machine_needs_one_busy_machine() {
         let mut answers = draft.summary().answers.iter().map(|it| it.text.clone());
         answers.find(|text| text.contains("sharing one machine"))
     };
-    assert_eq!(sharing("machine_stolen", "0").unwrap(), "");
+    let text = sharing("machine_stolen", "0").unwrap();
+    assert!(
+        text.contains("none of the 16 %") && text.contains("from 656 to 784 µs"),
+        "{text}"
+    );
     assert_eq!(sharing("machine_busy", "0.3"), None);
     assert_eq!(sharing("hosts", "a b c"), None);
 }

@@ -153,7 +153,8 @@ fn intervals_of_rates_mostly_hold_the_truth_despite_stalls() {
     assert!((80.0..=99.0).contains(&percent), "{percent} %");
 }
 
-/// Trials differ in their speed by 10 %, and one in 20 has a stall that holds a tenth of its operations.
+/// Trials differ in their speed by 10 %, and one in 20 has a stall that holds a tenth of its operations. A sample
+/// without a stall has too low a p99, and cannot know it.
 #[test]
 #[allow(
     clippy::cast_possible_truncation,
@@ -180,7 +181,12 @@ fn intervals_of_percentiles_mostly_hold_the_truth() {
     };
     let all: Vec<Responses> = (0..200).map(trial).collect();
     let together = Responses::together(&all.iter().collect::<Vec<_>>());
-    for (per_mille, n) in [(500, 3), (500, 20), (990, 3), (990, 20)] {
+    for (per_mille, n, least) in [
+        (500, 3, 92.0),
+        (500, 20, 92.0),
+        (990, 3, 70.0),
+        (990, 20, 80.0),
+    ] {
         let LatencyUs::Known(truth) = together.at(per_mille) else {
             panic!("no operation missed");
         };
@@ -194,7 +200,7 @@ fn intervals_of_percentiles_mostly_hold_the_truth() {
             "seed {}: {percent} % of percentiles at {per_mille} ‰ from {n} trials",
             SEED + 5
         );
-        assert!(percent >= 88.0, "{percent} % at {per_mille} from {n}");
+        assert!(percent >= least, "{percent} % at {per_mille} from {n}");
     }
 }
 

@@ -120,14 +120,17 @@ impl Numbers {
             let Some((before, _)) = claim.split_once(" % fewer") else {
                 continue;
             };
-            let follows = |two: &[Value]| {
-                let loss = 100.0 * (1.0 - rate(&two[1]) / rate(&two[0]));
-                (loss - numbers(before).last().unwrap()).abs() <= 0.5
-            };
-            assert!(
-                list(&summary["rows"]).windows(2).any(follows),
-                "{claim}: {summary}"
-            );
+            let rows = list(&summary["rows"]);
+            let mut pairs = rows
+                .iter()
+                .flat_map(|more| rows.iter().map(move |fewer| (more, fewer)));
+            let follows = pairs.any(|(more, fewer)| {
+                let loss = 100.0 * (1.0 - rate(more) / rate(fewer));
+                let is_step =
+                    more["workload"] == fewer["workload"] && more["settings"] == fewer["settings"];
+                is_step && (loss - numbers(before).last().unwrap()).abs() <= 0.5
+            });
+            assert!(follows, "{claim}: {summary}");
         }
     }
 

@@ -39,8 +39,8 @@ pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
         _ => "none".to_owned(),
     };
     Some(format!(
-        "By a model (Ailijiang et al., 2019), {cause} of the {measured} % that {} replicas lose against {} come from sharing \
-         one machine: the leader's own time for an operation goes from {} to {} µs, which would cost {} %.",
+        "By a model (Ailijiang et al., 2019), sharing one machine causes {cause} of the {measured} % that {} replicas lose against \
+         {}: the leader's own time for an operation goes from {} to {} µs, which alone would cost {} %.",
         number(more.any().replicas),
         number(fewer.any().replicas),
         sig3(from),
