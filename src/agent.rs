@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use telegraft_loadgen::jobs::generator::serve_as_agent;
 use telegraft_loadgen::suite::HostList;
-use tokio::signal::unix::{SignalKind, signal};
 
 use crate::args;
 use crate::exit::{Exit, Failure};
@@ -37,13 +36,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     let runtime = runtime::stress()?;
     let served = runtime.block_on(async {
         let mut interrupts = Interrupts::new()?;
-        let mut hangups = signal(SignalKind::hangup()).map_err(Failure::io("handle signals"))?;
-        let interrupt = async {
-            tokio::select! {
-                () = interrupts.next() => {}
-                _ = hangups.recv() => {}
-            }
-        };
+        let interrupt = interrupts.next();
         let served =
             serve_as_agent(&args.directory, args::binary()?, args::build(), interrupt).await;
         served.map_err(Failure::io(format!(

@@ -238,12 +238,10 @@ fn exit(outcome: &Outcome) -> Exit {
         Exit::Failed
     } else if outcome.interrupted {
         Exit::Interrupted
-    } else if outcome.not_audited + outcome.failed > 0 {
+    } else if outcome.not_audited + outcome.failed > 0 || outcome.has_failed_before {
         Exit::Failed
-    } else if outcome.slo_missed > 0 {
-        Exit::SloMissed
     } else {
-        Exit::Done
+        outcome.standing.into()
     }
 }
 

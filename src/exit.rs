@@ -11,6 +11,7 @@ use telegraft_cluster::say;
 use telegraft_cluster::tls::CertsError;
 use telegraft_history::export::ExportError;
 use telegraft_loadgen::jobs::JobError;
+use telegraft_loadgen::jobs::goals::Standing;
 use telegraft_loadgen::jobs::stress::StressError;
 
 use crate::admin::RequestError;
@@ -46,6 +47,16 @@ impl Exit {
                 Ok(exit)
             }
             (Ok(()), exit) => Ok(exit),
+        }
+    }
+}
+
+impl From<Standing> for Exit {
+    fn from(standing: Standing) -> Exit {
+        match standing {
+            Standing::Passed => Exit::Done,
+            Standing::Missed => Exit::SloMissed,
+            Standing::Unjudged | Standing::NothingCounts => Exit::Failed,
         }
     }
 }

@@ -7,6 +7,7 @@ use telegraft_cluster::tls::Right;
 use telegraft_loadgen::check::audit;
 use telegraft_loadgen::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs;
+use telegraft_loadgen::jobs::goals::Standing;
 use telegraft_loadgen::jobs::load::{self, Job, Outcome};
 use telegraft_loadgen::results::utc;
 use telegraft_loadgen::suite::System;
@@ -132,12 +133,14 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         build: args::build(),
         quiet,
     };
-    let outcome = runtime::launcher()?.block_on(async {
+    let (outcome, standing) = runtime::launcher()?.block_on(async {
         let interrupt = runtime::interrupt()?;
-        load::run(job, interrupt).await.map_err(Failure::from)
+        load::run_and_judge(job, interrupt)
+            .await
+            .map_err(Failure::from)
     })?;
     publish::finish(
-        exit(&outcome),
+        exit(&outcome, standing),
         &outcome.directory,
         &outcome.notes,
         quiet,
@@ -147,17 +150,12 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
 
 /// Returns the exit code of the worst thing that happened. An interruption may be why the audit was
 /// not possible, so it comes first.
-fn exit(outcome: &Outcome) -> Exit {
-    let missed = outcome
-        .judgement
-        .as_ref()
-        .is_some_and(|j| !j.misses.is_empty());
+fn exit(outcome: &Outcome, standing: Standing) -> Exit {
     match &outcome.audit {
         Some(audit::Verdict::Violated(_)) => Exit::Inconsistent,
         _ if outcome.interrupted => Exit::Interrupted,
         Some(audit::Verdict::Impossible(_)) => Exit::Failed,
-        _ if missed => Exit::SloMissed,
-        _ => Exit::Done,
+        _ => standing.into(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The tokio runtimes of the subcommands, and the signals that end a command.
 
-use std::io;
+use std::{fs, io};
 
 use telegraft_cluster::{descriptors, local};
 use tokio::runtime::{Builder, Runtime};
@@ -55,18 +55,23 @@ fn checked(runtime: io::Result<Runtime>) -> Result<Runtime, Failure> {
     runtime.map_err(Failure::io("start the runtime"))
 }
 
-/// SIGINT and SIGTERM, caught from the moment this is created.
+/// SIGINT, SIGTERM and SIGHUP, caught from the moment this is created.
 #[derive(Debug)]
 pub(crate) struct Interrupts {
     interrupt: Signal,
     terminate: Signal,
+    /// None if it is ignored, as under `nohup`, and after the first signal. A terminal that closes sends it twice, through the
+    /// shell and through the kernel, and a second signal would end a command before it has written its results.
+    hangup: Option<Signal>,
 }
 
 impl Interrupts {
     /// Catches the signals, which would otherwise end the process. Must be called inside a runtime.
     pub(crate) fn new() -> Result<Self, Failure> {
         let listen = |kind| signal(kind).map_err(Failure::io("handle signals"));
+        let hangup = Some(SignalKind::hangup()).filter(|kind| !is_ignored(*kind));
         Ok(Interrupts {
+            hangup: hangup.map(listen).transpose()?,
             interrupt: listen(SignalKind::interrupt())?,
             terminate: listen(SignalKind::terminate())?,
         })
@@ -74,11 +79,23 @@ impl Interrupts {
 
     /// Waits for the next signal.
     pub(crate) async fn next(&mut self) {
+        let hangup = async { self.hangup.as_mut()?.recv().await };
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.terminate.recv() => {}
+            Some(()) = hangup => {}
         }
+        // Tokio keeps its handler, so later hangups have no effect.
+        self.hangup = None;
     }
+}
+
+/// Whether this process ignores a signal. `sigaction` would need unsafe code, so this reads the mask in `/proc`.
+fn is_ignored(kind: SignalKind) -> bool {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok());
+    mask.is_some_and(|mask| mask >> (kind.as_raw_value() - 1) & 1 == 1)
 }
 
 /// Returns a future that completes at the first signal. A second signal ends the process at once,

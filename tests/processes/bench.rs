@@ -84,6 +84,8 @@ async fn a_suite_is_run_audited_and_recorded() {
     }
     assert_sound(results.row("telegraft-3-mixed-t1", "all"));
     assert!(results.dir.read_suite().is_ok() && results.dir.read_environment().is_ok());
+    let stalls = results.dir.read_sync_stalls().expect("it can be read");
+    assert!(stalls.is_some_and(|stalls| stalls.seconds() > 0.0));
     assert!(
         !results.dir.path().join("data").exists(),
         "the replicas' data is gone"
@@ -213,9 +215,14 @@ async fn a_missed_slo_has_its_own_exit_code_and_is_reported_with_its_margin() {
     let printed = |how: &[&'static str]| [&short[..], how].concat();
 
     let impossible = with_slo("response_p99 = \"1us\"\nok_per_s = \"1M\"");
-    let output = bench(dir.path(), &impossible, &printed(&["--details"]))
-        .await
-        .exits_with(99);
+    let output = bench(dir.path(), &impossible, &printed(&["--details"])).await;
+    // On a busy machine the run may not count. It then decides nothing, and does not pass either.
+    let (code, note) = if results(dir.path()).only().counts() {
+        (99, "SLO missed: ")
+    } else {
+        (1, "SLO not judged")
+    };
+    let output = output.exits_with(code);
     let slo = results(dir.path()).only().slo.to_string();
     for part in [
         "send: response_p99 ",
@@ -227,11 +234,15 @@ async fn a_missed_slo_has_its_own_exit_code_and_is_reported_with_its_margin() {
         let line = output
             .stderr
             .lines()
-            .find(|line| line.contains("SLO missed: ") && line.contains(part));
+            .find(|line| line.contains(note) && line.contains(part));
         assert!(line.is_some(), "{part:?} is not in: {}", output.stderr);
     }
     assert!(slo.starts_with("missed: "), "{slo}");
-    assert!(output.stdout.contains("missed: "), "{}", output.stdout);
+    assert!(
+        code == 1 || output.stdout.contains("missed: "),
+        "{}",
+        output.stdout
+    );
 
     let dir = TempDir::new().expect("a directory");
     let generous = with_slo("response_p99 = \"1m\"\nfailed = 0.5\nok_per_s = 1");

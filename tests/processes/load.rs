@@ -317,7 +317,7 @@ async fn losing_the_cluster_makes_the_run_invalid() {
         for replica in &target.launched.replicas[1..] {
             kill(replica.pid, Signal::KILL);
         }
-        let output = load.ended().await.exits_with(0);
+        let output = load.ended().await.exits_with(1);
         // On a busy machine the generator can be too slow. That reason comes first.
         let verdict = target.results().only().verdict.to_string();
         tries += 1;
@@ -417,4 +417,42 @@ async fn an_interrupted_load_keeps_what_it_measured() {
     );
     assert!(row.duration_s < 60.0, "{row:?}");
     assert!(results.text("report.md").contains("invalid:interrupted"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_closed_terminal_interrupts_a_load_and_its_second_hangup_loses_nothing() {
+    let target = Target::start().await;
+    // The tests themselves may run under `nohup`.
+    let mut command = Command::new("env");
+    command.args(["--default-signal=HUP", BINARY]);
+    let load =
+        Running::start(command.args(target.arguments(&["--warmup", "0s", "--duration", "20s"])));
+    target.wait_for_load().await;
+    until("the run is written", async || {
+        load.signal(Signal::HUP);
+        target
+            .dir
+            .path()
+            .join("out/runs.csv")
+            .exists()
+            .then_some(())
+    })
+    .await;
+    load.ended().await.exits_with(105);
+    assert!(
+        target
+            .results()
+            .text("report.md")
+            .contains("invalid:interrupted")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_load_under_nohup_ignores_a_hangup() {
+    let target = Target::start().await;
+    let arguments = target.arguments(&["--warmup", "0s", "--duration", "500ms"]);
+    let load = Running::start(Command::new("nohup").arg(BINARY).args(arguments));
+    target.wait_for_load().await;
+    load.signal(Signal::HUP);
+    load.ended().await.exits_with(0);
 }

@@ -262,6 +262,8 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
     let more = [
         "--busiest",
         "10m",
+        "--speed",
+        "1200",
         "--systems",
         "telegraft",
         "--trials",
@@ -276,11 +278,17 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
     let suite = dir.path().join("out/suite.toml");
     let resolved = fs::read_to_string(&suite).expect("it exists");
     fs::write(&suite, resolved.replace("trials = 1", "trials = 2")).expect("it is written");
+    let original = fs::read_to_string(&export).expect("it exists");
+    fs::write(&export, original.replace("eve", "joe")).expect("it is written");
+    let refused = run(&["bench", "--resume", &out]).await;
+    refused.exits_with(1).says(&["export.csv has changed"]);
+    fs::write(&export, original).expect("it is written");
     run(&["bench", "--resume", &out]).await.exits_with(0);
     let results = Results::open(&out);
     let [first, second] =
         [1, 2].map(|trial| results.row(&format!("telegraft-1-export-t{trial}"), "all"));
     assert_eq!((first.ok, first.message_bytes), (3, 699), "{first:?}");
+    assert!((first.ok_per_s - 6.0).abs() < 1e-6, "{first:?}");
     assert_eq!((second.ok, &second.config_hash), (3, &first.config_hash));
 }
 
@@ -315,6 +323,10 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
             "the times are whole minutes, so all operations of a minute are due at once",
         ),
         (
+            "ts,user,room,text\n1772366401,ada,a,hi\n1772366401,bob,a,hi\n",
+            "the times are whole seconds, so all operations of a second are due at once",
+        ),
+        (
             "ts,user,room,text\n1772366401,ada,Café,hi\n1772366402,bob,cafe,hi\n",
             "\"Café\" and \"cafe\" look alike, but count as two rooms",
         ),
@@ -330,4 +342,34 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
         let stderr = output.exits_with(0).stderr;
         assert_eq!(stderr, format!("warning: {export}: {warning}\n"));
     }
+}
+
+#[tokio::test]
+async fn a_recording_replaces_neither_the_replayed_file_nor_a_pipe() {
+    let dir = TempDir::new().expect("a directory");
+    let text = "ts,user,room,text\n1772366401,ada,a,hi\n";
+    let export = file(dir.path(), "export.csv", text);
+    let [soft, hard, pipe, out] =
+        ["soft", "hard", "pipe", "out"].map(|name| path_in(dir.path(), name));
+    std::os::unix::fs::symlink(&export, &soft).expect("a link");
+    fs::hard_link(&export, &hard).expect("a link");
+    rustix::fs::mkfifoat(rustix::fs::CWD, &pipe, rustix::fs::Mode::RWXU).expect("a pipe");
+    // The refusal comes before any request, so nothing needs to answer here.
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let target = listener.local_addr().expect("it has one").to_string();
+    let replays = "which this run replays";
+    for (record, why) in [
+        (&export, replays),
+        (&soft, replays),
+        (&hard, replays),
+        (&pipe, "not a regular file"),
+    ] {
+        let options = ["--replay", &export, "--record", record, "--out", &out];
+        for command in [&["bench"][..], &["load", "--target", &target]] {
+            let refused = run(&[command, &options].concat()).await;
+            refused.exits_with(2).says(&[record, why]);
+        }
+    }
+    assert_eq!(fs::read_to_string(&export).expect("it exists"), text);
+    assert!(!dir.path().join("out").exists());
 }

@@ -235,3 +235,43 @@ async fn only_a_started_result_directory_can_be_resumed() {
     let entries = fs::read_dir(dir.path()).expect("it exists").count();
     assert_eq!(entries, 1, "no file was created");
 }
+
+#[tokio::test]
+async fn a_resumed_suite_remembers_what_its_earlier_runs_found() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let settings = "warmup = \"0s\"\nduration = \"200ms\"\ntrials = 1\ndurability = \"none\"";
+    let text = suite_of_sends(settings) + "[workload.sends.slo.send]\nresponse_p99 = \"1us\"\n";
+    let (suite, out) = (
+        file(dir.path(), "mine.toml", &text),
+        path_in(dir.path(), "results"),
+    );
+    run(&["bench", &suite, "--out", &out]).await;
+    // The rows are set here, so that the machine's load decides nothing.
+    let resume_after = async |verdict: &str, audit: &str| {
+        let Results { dir, mut rows } = Results::open(&out);
+        for row in &mut rows {
+            (row.verdict, row.audit) = (verdict.into(), audit.into());
+        }
+        fs::remove_file(dir.path().join("runs.csv")).expect("it exists");
+        dir.append_run(&rows).expect("it is written");
+        run(&["bench", "--resume", &out]).await
+    };
+    let resumed = resume_after("valid", "ok").await;
+    resumed.exits_with(99).says(&["sends: SLO missed: send"]);
+    let resumed = resume_after("invalid:audit", "not possible: replica 1 has ended").await;
+    resumed
+        .exits_with(1)
+        .says(&["before the resume: not possible"]);
+
+    let resolved = results(dir.path()).text("suite.toml");
+    file(
+        dir.path(),
+        "results/suite.toml",
+        &resolved.replace("trials = 1", "trials = 2"),
+    );
+    let resumed = resume_after("invalid:audit", "a message is lost").await;
+    resumed
+        .exits_with(3)
+        .says(&["a message is lost", "1 were missing"]);
+}

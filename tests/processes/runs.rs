@@ -274,7 +274,6 @@ pub(crate) fn assert_sound(row: &RunRow) {
         "valid",
         "invalid:generator-saturated",
         "invalid:schedule-missed",
-        "invalid:not-steady",
     ];
     assert!(busy.contains(&row.verdict.as_str()), "{row:?}");
     assert_eq!(row.audit.as_str(), "ok", "{row:?}");

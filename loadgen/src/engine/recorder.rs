@@ -5,6 +5,10 @@
 //! An operation counts if it was due within the window, no matter when it completes. So every
 //! operation that was due ends as ok, failed, unknown or unfinished, and a stall at the end of the
 //! window is not cut off. The operation counts in the second in which it completed.
+//!
+//! In a closed loop nothing is due during a stall, so the operation that waits from the warm-up into the window is the only
+//! witness of it. To add it for each client would raise the rate. So it takes the place of the client's next success, if it was
+//! much slower ([`Recorder::record_closed`]).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -21,6 +25,9 @@ use crate::workload::plan::Kind;
 /// Significant digits of a latency, as in the result files.
 const DIGITS: u8 = 3;
 
+/// An operation from the warm-up has stalled if it took more than this many times as long as its client's next one.
+const STALL_FACTOR: u32 = 2;
+
 /// The measured part of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Window {
@@ -34,6 +41,11 @@ impl Window {
     /// Whether an operation that is due at `moment` counts.
     pub fn contains(&self, moment: Instant) -> bool {
         self.from <= moment && moment < self.to
+    }
+
+    /// Whether a time of waiting overlaps the window.
+    fn overlaps(&self, due: Instant, done: Instant) -> bool {
+        self.contains(due.max(self.from)) && done >= self.from
     }
 
     /// Returns the length in seconds, rounded up; at least 1.
@@ -197,6 +209,15 @@ pub struct Times {
     pub taken: Instant,
     /// When its outcome was known.
     pub done: Instant,
+}
+
+/// A successful operation of a closed loop that began in the warm-up and ended after it. Its client keeps it until it is known
+/// whether it counts.
+#[derive(Debug)]
+pub(super) struct Carried {
+    kind: Kind,
+    times: Times,
+    tries: Tries,
 }
 
 /// One second of one thread.
@@ -387,13 +408,55 @@ impl Recorder {
 
     /// Records the outcome of an operation.
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Outcome, tries: &Tries) {
-        let Times { due, taken, done } = times;
+        self.note_write(kind, times.done, outcome);
+        if self.window().contains(times.due) {
+            self.count(kind, times, outcome, tries);
+        }
+    }
+
+    /// Records the outcome of an operation of a closed loop. `carried` belongs to its client, who passes what is left in it to
+    /// [`Recorder::count_carried`] at its end.
+    pub(super) fn record_closed(
+        &mut self,
+        carried: &mut Option<Carried>,
+        kind: Kind,
+        times: Times,
+        outcome: Outcome,
+        tries: &Tries,
+    ) {
+        self.note_write(kind, times.done, outcome);
+        if !self.window().overlaps(times.due, times.done) {
+            return;
+        }
+        let took = |times: Times| times.done - times.due;
+        if outcome != Outcome::Ok {
+            self.count(kind, times, outcome, tries);
+        } else if times.due < self.window.from {
+            let tries = tries.clone();
+            *carried = Some(Carried { kind, times, tries });
+        } else {
+            match carried.take() {
+                Some(early) if took(early.times) > took(times) * STALL_FACTOR => {
+                    self.count_carried(&early)
+                }
+                _ => self.count(kind, times, outcome, tries),
+            }
+        }
+    }
+
+    /// Counts an operation from the warm-up.
+    pub(super) fn count_carried(&mut self, carried: &Carried) {
+        self.count(carried.kind, carried.times, Outcome::Ok, &carried.tries);
+    }
+
+    fn note_write(&mut self, kind: Kind, done: Instant, outcome: Outcome) {
         if kind == Kind::Send && outcome == Outcome::Ok && done >= self.window.from {
             self.writes.insert(done - self.window.from);
         }
-        if !self.window().contains(due) {
-            return;
-        }
+    }
+
+    fn count(&mut self, kind: Kind, times: Times, outcome: Outcome, tries: &Tries) {
+        let Times { due, taken, done } = times;
         let open = self.open;
         let tenth = self.tenth_of(done);
         let counts = self.at(done, kind);
@@ -436,7 +499,8 @@ impl Recorder {
 
     /// Records that an operation was given up at `now`.
     pub fn unfinished(&mut self, kind: Kind, due: Instant, now: Instant, tries: &Tries) {
-        if self.window().contains(due) {
+        let window = self.window();
+        if window.contains(due) || !self.open && window.overlaps(due, now) {
             let counts = self.at(now, kind);
             counts.add_attempts(tries);
             counts.unfinished += 1;
@@ -531,6 +595,78 @@ mod tests {
             (inbox.unfinished, inbox.retries, inbox.response.len()),
             (1, 2, 0)
         );
+    }
+
+    /// Records one client of a closed loop, whose window is from 100 to 450 ms. Its operations take 10 ms, but for those that
+    /// begin at the given times and take the given times. Returns the number of successes, and the times of the slow ones.
+    fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
+        let start = Instant::now();
+        let (from, to) = (start + millis(100), start + millis(450));
+        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), false);
+        let (mut carried, mut at) = (None, 5);
+        while at < 450 {
+            let stall = stalls.iter().find(|(begin, _)| *begin == at);
+            let done = at + stall.map_or(10, |(_, length)| *length);
+            let times = times(start + millis(at), start + millis(done));
+            recorder.record_closed(
+                &mut carried,
+                Kind::Send,
+                times,
+                Outcome::Ok,
+                &Tries::default(),
+            );
+            at = done;
+        }
+        if let Some(carried) = carried {
+            recorder.count_carried(&carried);
+        }
+        recorder.finish();
+        let [send, ..] = total(&all(&mut recorder));
+        assert_eq!(send.response.len(), send.ok);
+        let all_ms = send
+            .response
+            .iter_recorded()
+            .map(|it| it.value_iterated_to() / 1_000);
+        (send.ok, all_ms.filter(|ms| *ms > 10).collect())
+    }
+
+    #[test]
+    fn a_closed_loop_counts_stalls_at_both_ends_and_keeps_its_rate() {
+        assert_eq!(closed_loop(&[]), (35, vec![]));
+        assert_eq!(
+            closed_loop(&[(5, 80)]),
+            (35, vec![]),
+            "it ends in the warm-up"
+        );
+        assert_eq!(closed_loop(&[(55, 250)]), (15, vec![250]));
+        assert_eq!(closed_loop(&[(405, 900)]), (31, vec![900]));
+        assert_eq!(closed_loop(&[(55, 250), (405, 900)]), (11, vec![250, 900]));
+        assert_eq!(
+            closed_loop(&[(55, 1_000)]),
+            (1, vec![1_000]),
+            "it spans the window"
+        );
+    }
+
+    #[test]
+    fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
+        let due = Instant::now();
+        let (from, to) = (due + millis(100), due + millis(450));
+        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), false);
+        let (late, once) = (due + millis(9_000), Tries::default());
+        for done in [due + millis(50), late] {
+            recorder.record_closed(
+                &mut None,
+                Kind::Send,
+                times(due, done),
+                Outcome::Unknown,
+                &once,
+            );
+        }
+        recorder.unfinished(Kind::Send, due, late, &once);
+        recorder.finish();
+        let [send, ..] = total(&all(&mut recorder));
+        assert_eq!((send.ok, send.unknown, send.unfinished), (0, 1, 1));
     }
 
     #[test]

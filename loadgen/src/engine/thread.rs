@@ -16,7 +16,7 @@ use super::queue::{Next, Queue};
 use super::{LoadError, Loaded, Stop};
 use crate::driver::Pool;
 use crate::engine::client::Client;
-use crate::engine::recorder::{Recorder, Second, Times, Window};
+use crate::engine::recorder::{Carried, Recorder, Second, Times, Window};
 use crate::workload::plan::{ClientPlan, Step, Timeline};
 use crate::workload::trace::RecordingPart;
 
@@ -201,10 +201,13 @@ async fn client_main(
     shared: Arc<Shared>,
 ) -> Client {
     let mut open: Option<(Step, Instant)> = None;
+    let mut carried = None;
     {
         let operations = async {
             match plan {
-                Some(plan) => closed_loop(&mut client, plan, &shared, &mut open).await,
+                Some(plan) => {
+                    closed_loop(&mut client, plan, &shared, &mut open, &mut carried).await
+                }
                 None => open_loop(&mut client, place, &shared, &mut open).await,
             }
         };
@@ -215,6 +218,9 @@ async fn client_main(
             () = operations => {}
             () = give_up => {}
         }
+    }
+    if let Some(carried) = carried {
+        locked(&shared.recorder).count_carried(&carried);
     }
     if let Some((step, due)) = open {
         client.give_up();
@@ -230,6 +236,7 @@ async fn closed_loop(
     mut plan: ClientPlan,
     shared: &Shared,
     open: &mut Option<(Step, Instant)>,
+    carried: &mut Option<Carried>,
 ) {
     let mut free = Instant::now().max(shared.start);
     loop {
@@ -255,7 +262,7 @@ async fn closed_loop(
             taken,
             done: free,
         };
-        locked(&shared.recorder).record(step.kind, times, outcome, &client.tries);
+        locked(&shared.recorder).record_closed(carried, step.kind, times, outcome, &client.tries);
         *open = None;
     }
 }

@@ -26,7 +26,7 @@ use super::{HostIndex, Hosts, Way, blocking, echo, lock};
 use crate::driver::{System, find};
 use crate::launch::machine::Reading;
 use crate::launch::{Launcher as _, Used};
-use crate::results::{BuildInfo, Environment};
+use crate::results::{BuildInfo, Probed};
 use crate::stop::Stop;
 
 /// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a margin.
@@ -193,7 +193,8 @@ impl Agent {
                 "{place} has {free} MiB free, and the runs need {needed}. Make room, or name another data_dir"
             ));
         }
-        let environment = Environment::probe(directory, &self.build).map_err(text)?;
+        let probed = Probed::measure(directory, &self.build, Some(Duration::ZERO));
+        let environment = probed.map_err(text)?.environment;
         let address = (!is_generator)
             .then(|| own_address(&preparation, &environment.host))
             .transpose()?;

@@ -150,6 +150,13 @@ pub enum ResumeError {
         /// Its copy in the result directory.
         copy: PathBuf,
     },
+    /// A recording is not the one that the suite was begun with.
+    #[doc(hidden)]
+    #[error(
+        "{} has changed since the suite began, so the runs could not be compared. Put the earlier file back, or start a new suite",
+        .0.display()
+    )]
+    RecordingChanged(PathBuf),
 }
 
 fn listed(problems: &[Problem]) -> String {

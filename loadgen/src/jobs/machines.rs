@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use telegraft_cluster::local::LocalError;
 use telegraft_cluster::log::Durability;
@@ -18,7 +19,7 @@ use crate::hosts::protocol::Request;
 use crate::hosts::survey::Survey;
 use crate::hosts::{HostError, Hosts, blocking, cluster};
 use crate::launch::{Launcher, Spec, local};
-use crate::results::{BuildInfo, Environment, ResultDir, ResultsError};
+use crate::results::{BuildInfo, Environment, Probed, ResultDir, ResultsError};
 use crate::suite::HostList;
 use crate::workload::counted;
 
@@ -109,19 +110,23 @@ impl Machines {
         Ok(files)
     }
 
-    /// Describes the machine that generates the load. If that is this one, it measures the disk under `directory`.
+    /// Describes the machine that generates the load. If that is this one, it flushes and measures the disk under `directory`.
     pub(crate) async fn environment(
         &self,
         directory: &Path,
         build: &BuildInfo,
-    ) -> Result<Environment, ResultsError> {
+        job_length: Duration,
+    ) -> Result<Probed, ResultsError> {
         match self
             .survey
             .as_ref()
             .and_then(|survey| survey.generator.clone())
         {
-            Some(environment) => Ok(environment),
-            None => environment(directory, build).await,
+            Some(environment) => Ok(Probed {
+                environment,
+                fdatasync_stalls: None,
+            }),
+            None => environment(directory, build, Some(job_length)).await,
         }
     }
 
@@ -203,6 +208,13 @@ impl Machines {
             .map(|directory| directory.path().to_owned());
         let options = spec.options(&self.binary, program, data_dir);
         Ok(local::start(options, spec.extras(certs), spec.delay).await?)
+    }
+
+    /// Returns how many of so many replicas share a machine at most.
+    pub(crate) fn per_machine(&self, replicas: usize) -> usize {
+        let hosts = self.hosts.as_ref();
+        let machines = hosts.map_or(1, |hosts| hosts.roster.for_replicas().len());
+        replicas.div_ceil(machines).max(1)
     }
 
     pub(crate) fn are_hosts(&self) -> bool {

@@ -1,14 +1,17 @@
 //! The jobs `bench`, `load`, `find-max` and `stress`. `run/` has the lifecycle of one run, `machines.rs` the machines that it
-//! runs on, and `generator.rs` its way to the generator's host. This file has the result directory, and the nonce in all names.
+//! runs on, and `generator.rs` its way to the generator's host. `goals.rs` judges the results, and `recordings.rs` guards the replayed files.
+//! This file has the result directory, and the nonce in all names.
 
 pub mod bench;
 mod descriptors;
 mod error;
 pub mod find_max;
 pub mod generator;
+pub mod goals;
 pub mod load;
 mod machines;
 mod progress;
+mod recordings;
 pub mod run;
 pub mod stress;
 mod system_files;
@@ -25,7 +28,7 @@ use rand::rngs::SysRng;
 use telegraft_cluster::say;
 
 use crate::jobs::run::Scenario;
-use crate::results::{BuildInfo, Environment, ResultDir, ResultsError};
+use crate::results::{BuildInfo, Probed, ResultDir, ResultsError};
 use crate::suite::{self, Overrides, Suite, Workload};
 use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::rounded_duration_text;
@@ -67,16 +70,18 @@ pub(crate) fn new_nonce() -> Result<String, JobError> {
     Ok(format!("{nonce:08x}"))
 }
 
-/// Describes this machine, and measures the disk under `directory`.
+/// Describes this machine, and measures the disk under `directory`, as [`Probed::measure`] does.
 ///
 /// # Errors
 /// When the disk cannot be written to.
 pub(crate) async fn environment(
     directory: &Path,
     build: &BuildInfo,
-) -> Result<Environment, ResultsError> {
+    job_length: Option<Duration>,
+) -> Result<Probed, ResultsError> {
     let (directory, build) = (directory.to_owned(), build.clone());
-    let probed = tokio::task::spawn_blocking(move || Environment::probe(&directory, &build));
+    let probed =
+        tokio::task::spawn_blocking(move || Probed::measure(&directory, &build, job_length));
     probed.await.expect("the probe does not panic")
 }
 
@@ -138,8 +143,8 @@ fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: Len
 /// When the recording is wrong or too long, or the operations cannot be drawn.
 pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError> {
     let workload = &suite.workloads[0];
-    let (trace, understood) = Scenario::read_and_describe(workload)?.unzip();
-    let scenario = Scenario::new(workload.clone(), suite.seed, trace)?;
+    let (replay, understood) = Scenario::read_and_describe(workload)?.unzip();
+    let scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
     let understood = understood.unwrap_or_default();
     let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&understood))?;
     Ok(suite::explain(workload, lengths.warmup, lengths.duration) + &understood)

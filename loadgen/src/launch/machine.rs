@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use quota::Quota;
 
-/// The share of the time from which on the host disturbs a run. Reports leave such runs out, or warn about them.
+/// The share of the time from which on the host disturbs a run. Such a run counts, and reports warn about it.
 pub const MUCH_STOLEN: f64 = 0.1;
 
 /// The share of the processors' time that something took, from 0 to 1.

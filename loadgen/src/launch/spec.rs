@@ -23,6 +23,9 @@ const OVERLOAD_THREADS: usize = 4;
 pub(crate) struct Spec {
     pub(crate) system: System,
     pub(crate) replicas: usize,
+    /// The most replicas that any cluster of the job has on one machine. All its clusters get the HTTP threads that suit this
+    /// number, so that a sweep over replicas changes nothing else. Without it, each cluster gets what suits its own size.
+    pub(crate) most_per_machine: Option<usize>,
     pub(crate) durability: Durability,
     pub(crate) mailbox: Mailbox,
     pub(crate) conditions: Conditions,
@@ -47,6 +50,11 @@ impl Spec {
         program: Option<&Path>,
         data_dir: &Path,
     ) -> LocalOptions {
+        let least_threads = if self.is_overloaded {
+            OVERLOAD_THREADS
+        } else {
+            0
+        };
         let mut options = LocalOptions {
             replicas: self.replicas,
             durability: self.durability,
@@ -58,8 +66,8 @@ impl Spec {
             segment_bytes: self.segment_bytes,
             retention: self.retention,
             http_threads: self
-                .is_overloaded
-                .then(|| http_threads(self.replicas).max(OVERLOAD_THREADS)),
+                .most_per_machine
+                .map(|most| http_threads(most).max(least_threads)),
             ..LocalOptions::new(binary, data_dir)
         };
         self.system.driver().configure(&mut options, program);
@@ -77,6 +85,27 @@ impl Spec {
             byte_proxies: self.byte_proxies,
             certs: certs.filter(|_| self.tls == Tls::On),
             ..Extras::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_http_threads_follow_the_largest_cluster_and_not_this_one() {
+        for (is_overloaded, least) in [(false, 0), (true, OVERLOAD_THREADS)] {
+            for replicas in [1, 3, 5] {
+                let spec = Spec {
+                    replicas,
+                    most_per_machine: Some(5),
+                    is_overloaded,
+                    ..Spec::default()
+                };
+                let options = spec.options(Path::new(""), None, Path::new(""));
+                assert_eq!(options.http_threads, Some(http_threads(5).max(least)));
+            }
         }
     }
 }

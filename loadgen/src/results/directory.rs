@@ -140,7 +140,7 @@ impl ResultDir {
         self.write_json("environment.json", environment)
     }
 
-    pub(super) fn write_json(
+    pub(crate) fn write_json(
         &self,
         file: &str,
         value: &impl Serialize,
@@ -276,7 +276,7 @@ impl ResultDir {
         self.read_json("environment.json")
     }
 
-    pub(super) fn read_json<T: DeserializeOwned>(&self, file: &str) -> Result<T, ResultsError> {
+    pub(crate) fn read_json<T: DeserializeOwned>(&self, file: &str) -> Result<T, ResultsError> {
         let text = self.read(file)?;
         let wrong = |error: &serde_json::Error| {
             ResultsError::unreadable(file, Some(error.line() as u64), error.to_string())

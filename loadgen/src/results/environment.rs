@@ -1,29 +1,16 @@
 //! `environment.json`: the machine and the build.
 
-use std::fs::{self, File, OpenOptions};
-use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime};
-use std::{process, thread};
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+use std::{fs, thread};
 
-use rustix::fs::{FallocateFlags, fallocate, fdatasync, statfs};
+use rustix::fs::statfs;
 use serde::{Deserialize, Serialize};
 
+use super::directory::ResultDir;
+use super::disk::{self, SyncStalls, Syncs};
 use super::error::ResultsError;
 use super::{SCHEMA_VERSION, memory, utc};
-
-/// Bytes that are written before each measured fdatasync: one block of the common file systems.
-const BLOCK_BYTES: usize = 4096;
-
-/// The name of the file that is synced; the process ID follows it. A killed process leaves the file
-/// behind.
-pub(crate) const PROBE_FILE: &str = ".fdatasync-probe-";
-
-/// The number of measured syncs, so that two of them are above the 99th percentile.
-const MAX_SAMPLES: u64 = 200;
-
-/// A slow disk ends each measurement after this time.
-const MAX_SAMPLING: Duration = Duration::from_secs(1);
 
 /// The build of this program.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -108,19 +95,49 @@ pub struct Environment {
     pub profile: String,
 }
 
-impl Environment {
-    /// Describes this machine and the file system of `directory`, which must exist. The syncs take
-    /// up to two seconds, and nothing else should run meanwhile.
+/// All of `environment.json`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Probed {
+    #[serde(flatten)]
+    pub(crate) environment: Environment,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) fdatasync_stalls: Option<SyncStalls>,
+}
+
+impl ResultDir {
+    /// Writes `environment.json`.
+    pub(crate) fn write_probed(&self, probed: &Probed) -> Result<(), ResultsError> {
+        self.write_json("environment.json", probed)
+    }
+
+    /// Reads from `environment.json` how often the disk stalled before the first run; none if the file does not say it.
     ///
     /// # Errors
-    /// `directory` cannot be written to. Any other missing fact becomes `unknown`.
-    pub fn probe(directory: &Path, build: &BuildInfo) -> Result<Environment, ResultsError> {
+    /// See [`ResultDir::read_environment`].
+    pub fn read_sync_stalls(&self) -> Result<Option<SyncStalls>, ResultsError> {
+        Ok(self
+            .read_json::<Probed>("environment.json")?
+            .fdatasync_stalls)
+    }
+}
+
+impl Probed {
+    /// Describes this machine and the file system of `directory`. Before a job that takes `job_length`, it first flushes the file
+    /// system, and then watches the disk for a share of that time. Without one, it is as quick as it can be.
+    pub(crate) fn measure(
+        directory: &Path,
+        build: &BuildInfo,
+        job_length: Option<Duration>,
+    ) -> Result<Probed, ResultsError> {
         let started_at = utc::rfc3339(SystemTime::now());
-        let syncs = Syncs::measure(directory)?;
+        if job_length.is_some() {
+            disk::flush(directory);
+        }
+        let syncs = Syncs::measure(directory, job_length.unwrap_or_default())?;
         let file_system = statfs(directory)
             .map(|found| file_system_name(found.f_type))
             .map_err(|error| ResultsError::io("look at", directory)(error.into()))?;
-        Ok(Environment {
+        let environment = Environment {
             schema_version: SCHEMA_VERSION,
             started_at,
             host: host(),
@@ -139,7 +156,22 @@ impl Environment {
             git_revision: build.git_revision.clone(),
             rustc: build.rustc.clone(),
             profile: build.profile.clone(),
+        };
+        Ok(Probed {
+            environment,
+            fdatasync_stalls: Some(syncs.stalls),
         })
+    }
+}
+
+impl Environment {
+    /// Describes this machine and the file system of `directory`, which must exist. The syncs take
+    /// up to two seconds, and nothing else should run meanwhile.
+    ///
+    /// # Errors
+    /// `directory` cannot be written to. Any other missing fact becomes `unknown`.
+    pub fn probe(directory: &Path, build: &BuildInfo) -> Result<Environment, ResultsError> {
+        Ok(Probed::measure(directory, build, None)?.environment)
     }
 
     /// Lists how the machine and the build of `other` differ: `kernel: Linux 6.1 → Linux 6.12`.
@@ -177,101 +209,6 @@ impl Environment {
             compare(what, value(self), value(other));
         }
         differences
-    }
-}
-
-/// Measured syncs of a preallocated file.
-struct Syncs {
-    /// Of blocks that had no data before.
-    new_blocks: SyncTimes,
-    /// Of the same blocks, once they had.
-    old_blocks: SyncTimes,
-}
-
-impl Syncs {
-    fn measure(directory: &Path) -> Result<Syncs, ResultsError> {
-        let probe = ProbeFile::create(directory)?;
-        let failed = |error| ResultsError::io("measure fdatasync in", directory)(error);
-        probe.allocate().map_err(failed)?;
-        let mut new_blocks = probe.sync_blocks(MAX_SAMPLES, 1).map_err(failed)?;
-        let written = new_blocks.len() as u64;
-        let mut old_blocks = probe.sync_blocks(written, 2).map_err(failed)?;
-        Ok(Syncs {
-            new_blocks: SyncTimes::of(&mut new_blocks),
-            old_blocks: SyncTimes::of(&mut old_blocks),
-        })
-    }
-}
-
-impl SyncTimes {
-    /// Returns the percentiles by nearest rank. There must be at least one time.
-    fn of(times: &mut [Duration]) -> SyncTimes {
-        times.sort_unstable();
-        let at = |per_cent: usize| {
-            let rank = (times.len() * per_cent).div_ceil(100).max(1);
-            // Rounded to a tenth of a microsecond, which is all that a clock can resolve.
-            (times[rank - 1].as_secs_f64() * 1e7).round() / 10.0
-        };
-        SyncTimes {
-            samples: times.len() as u64,
-            p50_us: at(50),
-            p90_us: at(90),
-            p99_us: at(99),
-            max_us: at(100),
-        }
-    }
-}
-
-/// A file that is removed when the measurement ends.
-struct ProbeFile {
-    path: PathBuf,
-    file: File,
-}
-
-impl ProbeFile {
-    fn create(directory: &Path) -> Result<Self, ResultsError> {
-        let path = directory.join(format!("{PROBE_FILE}{}", process::id()));
-        let file = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .open(&path)
-            .map_err(ResultsError::io("make", &path))?;
-        Ok(ProbeFile { path, file })
-    }
-
-    fn allocate(&self) -> std::io::Result<()> {
-        let bytes = MAX_SAMPLES * BLOCK_BYTES as u64;
-        if fallocate(&self.file, FallocateFlags::empty(), 0, bytes).is_err() {
-            // This file system has no fallocate.
-            let zeros = vec![0; BLOCK_BYTES * usize::try_from(MAX_SAMPLES).unwrap_or(0)];
-            self.file.write_all_at(&zeros, 0)?;
-        }
-        self.file.sync_all()
-    }
-
-    /// Writes and syncs the first blocks, one after the other, and returns the time of each. They hold no zeros, because
-    /// a disk may skip a block of zeros.
-    fn sync_blocks(&self, blocks: u64, byte: u8) -> std::io::Result<Vec<Duration>> {
-        let began = Instant::now();
-        let mut times = Vec::new();
-        for block in 0..blocks {
-            let one = Instant::now();
-            self.file
-                .write_all_at(&[byte; BLOCK_BYTES], block * BLOCK_BYTES as u64)?;
-            fdatasync(&self.file)?;
-            times.push(one.elapsed());
-            if began.elapsed() >= MAX_SAMPLING {
-                break;
-            }
-        }
-        Ok(times)
-    }
-}
-
-impl Drop for ProbeFile {
-    fn drop(&mut self) {
-        // A file that stays is small and harmless.
-        let _ = fs::remove_file(&self.path);
     }
 }
 

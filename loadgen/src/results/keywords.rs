@@ -229,7 +229,7 @@ pub enum RunVerdict {
     /// Operations started late although connections were free.
     #[strum(serialize = "invalid:schedule-missed")]
     ScheduleMissed,
-    /// The throughput or the response times changed during the run.
+    /// The throughput or the response times changed during the run. Only earlier versions wrote this.
     #[strum(serialize = "invalid:not-steady")]
     NotSteady,
     /// The run counts.

@@ -9,13 +9,14 @@
 //! | `table.rs`, `read.rs` | writing and reading the CSV files |
 //! | `hlog/` | the histogram logs |
 //! | `latencies.rs` | histograms in little memory |
-//! | `environment.rs`, `later.rs`, `memory.rs` | the machine and the build |
+//! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs` | the machine and the build |
 //! | `resume.rs` | an interrupted suite's directory |
 //! | `lock.rs` | one writer per directory |
 //! | `error.rs` | errors |
 //! | `utc.rs` | times as text |
 
 mod directory;
+mod disk;
 mod environment;
 mod error;
 mod hlog;
@@ -32,7 +33,9 @@ mod table;
 pub mod utc;
 
 pub use directory::ResultDir;
-pub(crate) use environment::PROBE_FILE;
+pub(crate) use disk::PROBE_FILE;
+pub use disk::SyncStalls;
+pub(crate) use environment::Probed;
 pub use environment::{BuildInfo, Environment, SyncTimes};
 pub use error::{Problem, Reason, ResultsError};
 pub use hlog::{

@@ -28,5 +28,6 @@ pub use model::{
 };
 pub use names::UnknownName;
 pub(crate) use names::nearest;
+pub(crate) use scenario::Replay;
 pub use scenario::{Names, Scenario, ScenarioError};
 pub(crate) use text::{counted, printable};

@@ -21,7 +21,17 @@ pub struct Scenario {
     workload: Workload,
     people: Arc<People>,
     trace: Option<Arc<Trace>>,
+    /// See [`Replay::span`]; zero if it is not known.
+    span: Duration,
     kinds: Vec<Kind>,
+}
+
+/// A recording as a workload replays it. Several runs share it.
+#[derive(Clone, Debug)]
+pub(crate) struct Replay {
+    pub(crate) trace: Arc<Trace>,
+    /// The time that its operations stand for. It may end long after the last one is due.
+    span: Duration,
 }
 
 /// Why the operations of a workload cannot be determined.
@@ -81,13 +91,13 @@ impl Scenario {
     /// # Errors
     /// What is wrong with the recording, and in which line.
     pub fn read_trace(workload: &Workload) -> Result<Option<Arc<Trace>>, ScenarioError> {
-        Ok(Scenario::read_and_describe(workload)?.map(|(trace, _)| trace))
+        Ok(Scenario::read_and_describe(workload)?.map(|(replay, _)| replay.trace))
     }
 
     /// Does the same as [`Scenario::read_trace`], and describes how the file was understood.
     pub(crate) fn read_and_describe(
         workload: &Workload,
-    ) -> Result<Option<(Arc<Trace>, String)>, ScenarioError> {
+    ) -> Result<Option<(Replay, String)>, ScenarioError> {
         let Arrival::Trace { file, .. } = &workload.arrival else {
             return Ok(None);
         };
@@ -97,7 +107,21 @@ impl Scenario {
             say!("warning: {}: {warning}", file.display());
         }
         let text = understood.describe(&trace);
-        Ok(Some((Arc::new(trace), text)))
+        let (trace, span) = (Arc::new(trace), understood.span());
+        Ok(Some((Replay { trace, span }, text)))
+    }
+
+    /// Does the same as [`Scenario::new`], for a recording whose span is known.
+    pub(crate) fn of(
+        workload: Workload,
+        seed: u64,
+        replay: Option<Replay>,
+    ) -> Result<Self, ScenarioError> {
+        let (trace, span) = replay.map(|replay| (replay.trace, replay.span)).unzip();
+        Ok(Scenario {
+            span: span.unwrap_or_default(),
+            ..Scenario::new(workload, seed, trace)?
+        })
     }
 
     /// Draws the population of `workload` with `seed`, or takes it from the recording `trace`.
@@ -134,6 +158,7 @@ impl Scenario {
             workload,
             people: Arc::new(people),
             trace,
+            span: Duration::ZERO,
             kinds,
         })
     }
@@ -174,14 +199,18 @@ impl Scenario {
         Names(self.trace.clone())
     }
 
-    /// Returns the time until just after the last operation of the recording; none without a recording.
+    /// Returns how long the replay takes, which is at least until just after its last operation; none without a recording.
     pub fn length(&self) -> Option<Duration> {
         let Arrival::Trace { speed, .. } = &self.workload.arrival else {
             return None;
         };
         let last = self.trace.as_ref()?.steps.last()?;
         let length = Duration::from_nanos(last.due_ns).div_f64(*speed);
-        Some(length + Duration::from_millis(1))
+        Some(
+            self.span
+                .div_f64(*speed)
+                .max(length + Duration::from_millis(1)),
+        )
     }
 
     /// Returns all operations that are due in a run of an open workload.
@@ -278,5 +307,46 @@ impl Scenario {
             }
             _ => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::suite::{Overrides, load_workload};
+
+    /// Returns the milliseconds that a replay of messages at these times of a day takes.
+    fn length_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("chat.csv");
+        let rows: Vec<String> = times
+            .iter()
+            .map(|time| format!("2026-03-01 {time},ada,a,hi\n"))
+            .collect();
+        std::fs::write(&path, format!("time,user,room,text\n{}", rows.concat())).unwrap();
+        let overrides = Overrides {
+            trace: Some(path),
+            busiest: busiest_s.map(Duration::from_secs),
+            ..Overrides::default()
+        };
+        let workload = load_workload("chat", &overrides).unwrap();
+        let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unzip();
+        Scenario::of(workload, 1, replay)
+            .unwrap()
+            .length()
+            .unwrap()
+            .as_millis()
+    }
+
+    #[test]
+    fn a_replay_takes_the_time_that_its_operations_stand_for() {
+        let minutes = ["12:00", "12:05", "12:05", "12:09"];
+        assert_eq!(length_ms(&minutes, Some(60)), 60_000);
+        assert_eq!(length_ms(&minutes, Some(10)), 60_000);
+        assert_eq!(length_ms(&minutes, None), 600_000);
+        assert_eq!(length_ms(&["12:00:01", "12:00:01"], None), 1_000);
+        let fine = ["12:00:00", "12:05:00.1", "12:05:00.5"];
+        assert_eq!(length_ms(&fine, Some(60)), 60_000);
+        assert_eq!(length_ms(&fine, Some(3_600)), 300_501);
     }
 }

@@ -137,6 +137,19 @@ async fn an_open_operation_at_the_end_is_unfinished_and_its_message_unknown() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_operation_that_waits_from_the_warm_up_on_is_counted() {
+    let server = Scripted::start(|_| Reply::Hang).await;
+    let scenario = scenario(sends());
+    let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
+    let mut loadable = Loadable::new(&scenario, 7, Duration::from_secs(3_600));
+    loadable.warmup = Duration::from_millis(200);
+    loadable.stop_after_a_second = true;
+    let (_, seconds) = loadable.run(clients).await;
+    let [send, ..] = total(&seconds);
+    assert_eq!((send.ok, send.unfinished), (0, 1));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failures_are_counted_by_reason() {
     let mut turn = 0_u64;
     let server = Scripted::start(move |seen| {

@@ -4,8 +4,6 @@
 use std::fs;
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use telegraft_cluster::local::{LinkFault, Links, LocalError};
@@ -16,19 +14,16 @@ use telegraft_cluster::testbed::conditions::Network;
 use crate::check::audit;
 use crate::driver::{Endpoint, Installed, Promise};
 use crate::engine::world::Checks;
-use crate::jobs::run::{Audited, Done, Run, Scenario, Site, Steps, summary};
+use crate::jobs::run::{Done, Run, Scenario, ScenarioError, Site, Steps, summary};
 use crate::jobs::{JobError, Lengths, Progress, Workplace};
 use crate::launch::{Launcher, Spec};
 use crate::results::{DelayBy, LogStorage, ReplicaMailbox};
 use crate::suite::{Conditions, FaultAction, System, Tls, Workload};
+use crate::workload::Replay;
 use crate::workload::plan::Share;
 
-/// A disturbed run that is shorter than this is not made again. The host disturbs for longer than that, and a suite of such
-/// runs has enough trials to do without some.
-const SHORTEST_REPEATED: Duration = Duration::from_secs(2);
-
-/// After so many repeats that the host has disturbed too, no further run is repeated. They would only make the suite longer.
-const MAX_REPEATS_IN_VAIN: usize = 5;
+/// The summary of a shorter run is shown only in passing, because a suite has hundreds of them.
+const SHORTEST_LISTED: Duration = Duration::from_secs(2);
 
 /// Makes runs on fresh clusters. It has what all runs of a job share.
 #[derive(Debug)]
@@ -43,8 +38,6 @@ pub(crate) struct Bench {
     pub(crate) installed: Vec<Installed>,
     /// Whether each run finds out if its system syncs a write before it acknowledges it.
     pub(crate) checks_syncs: bool,
-    /// The runs so far that were made once more, and were disturbed again.
-    pub(crate) repeats_in_vain: AtomicUsize,
 }
 
 /// A run that is still to be made.
@@ -57,12 +50,14 @@ pub(crate) struct Planned {
     pub(crate) system: System,
     /// The number of replicas; 0 for the null system.
     pub(crate) replicas: usize,
+    /// The size of the job's largest cluster.
+    pub(crate) most_replicas: usize,
     pub(crate) durability: Durability,
     pub(crate) mailbox: Mailbox,
     pub(crate) conditions: Conditions,
     pub(crate) tls: Tls,
     pub(crate) workload: Workload,
-    pub(crate) trace: SharedTrace,
+    pub(crate) replay: Option<Replay>,
     pub(crate) lengths: Lengths,
     pub(crate) trial: u32,
     pub(crate) seed: u64,
@@ -72,6 +67,11 @@ pub(crate) struct Planned {
 }
 
 impl Planned {
+    /// Draws the run's population, or takes it from the recording.
+    pub(super) fn scenario(&self) -> Result<Scenario, ScenarioError> {
+        Scenario::of(self.workload.clone(), self.seed, self.replay.clone())
+    }
+
     /// Returns what delays the messages between the replicas.
     pub(super) fn delay_by(&self) -> Option<DelayBy> {
         let is_delayed = self.replicas > 1 && self.conditions.cluster.network != Network::default();
@@ -81,26 +81,6 @@ impl Planned {
             DelayBy::Replicas
         })
     }
-}
-
-/// The recording that a workload replays. Several runs share it.
-pub(crate) type SharedTrace = Option<Arc<crate::workload::trace::Trace>>;
-
-/// Whether a run may be made once more.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Attempt {
-    First,
-    Last,
-}
-
-/// What came of an attempt to make a run.
-enum Made {
-    /// Its results are written.
-    Done(Box<Done>),
-    /// The user ended it before the load.
-    Interrupted,
-    /// The host took much of the machine's time. Nothing is written.
-    Disturbed,
 }
 
 impl Bench {
@@ -141,8 +121,7 @@ impl Bench {
         }
     }
 
-    /// Makes a run. If the host of this virtual machine took much of a long run's time, it is made once more, and that
-    /// one counts. Returns `None` if it was interrupted before the load.
+    /// Makes a run. Returns `None` if it was interrupted before the load.
     ///
     /// # Errors
     /// [`JobError::Run`] if this run failed, and another error if all others would fail, too.
@@ -151,30 +130,7 @@ impl Bench {
         planned: &Planned,
         progress: &mut Progress,
     ) -> Result<Option<Done>, JobError> {
-        match self.attempt(planned, progress, Attempt::First).await? {
-            Made::Done(done) => Ok(Some(*done)),
-            Made::Interrupted => Ok(None),
-            Made::Disturbed => match self.attempt(planned, progress, Attempt::Last).await? {
-                Made::Done(done) => {
-                    let is_in_vain = done.measured.disturbance().is_some();
-                    self.repeats_in_vain
-                        .fetch_add(usize::from(is_in_vain), Ordering::Relaxed);
-                    Ok(Some(*done))
-                }
-                Made::Interrupted | Made::Disturbed => Ok(None),
-            },
-        }
-    }
-
-    async fn attempt(
-        &self,
-        planned: &Planned,
-        progress: &mut Progress,
-        attempt: Attempt,
-    ) -> Result<Made, JobError> {
-        let trace = planned.trace.clone();
-        let scenario = Scenario::new(planned.workload.clone(), planned.seed, trace);
-        let scenario = scenario.map_err(JobError::in_run(&planned.id))?;
+        let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         let mut run = self.describe(planned, &scenario);
         let data_dir = self.place.data_dir.join(&run.id);
         progress.stage("starting the cluster");
@@ -186,7 +142,7 @@ impl Bench {
         else {
             // Dropping the future has ended the processes that it had started.
             let _ = fs::remove_dir_all(&data_dir);
-            return Ok(Made::Interrupted);
+            return Ok(None);
         };
         let mut cluster = started.map_err(JobError::in_run(&run.id))?;
         run.hosts = cluster.hosts();
@@ -216,21 +172,8 @@ impl Bench {
         let stopped = cluster.kill_all().await;
         let Some(mut audited) = audited.map_err(JobError::in_run(&run.id))? else {
             let _ = fs::remove_dir_all(&data_dir);
-            return Ok(Made::Interrupted);
+            return Ok(None);
         };
-        if attempt == Attempt::First
-            && run.duration >= SHORTEST_REPEATED
-            && self.repeats_in_vain.load(Ordering::Relaxed) < MAX_REPEATS_IN_VAIN
-            && let Some(stolen) = self.disturbance(&audited)
-        {
-            progress.done(&format!(
-                "{}: the host took {:.0} % of the processors' time, so this run is made once more",
-                run.id,
-                stolen * 100.0
-            ));
-            let _ = fs::remove_dir_all(&data_dir);
-            return Ok(Made::Disturbed);
-        }
         let installed = self.installed(run.system);
         audited.measured.system_version = installed.map(|installed| installed.version.clone());
         // Write the results first, so that no later failure loses them.
@@ -261,22 +204,12 @@ impl Bench {
         }
         self.place.hand_over()?;
         let summary = summary(&run, &done.measured, &done.facts, &done.judgement);
-        if run.duration >= SHORTEST_REPEATED || done.judgement.flaw.is_some() {
+        if run.duration >= SHORTEST_LISTED || done.judgement.flaw.is_some() {
             progress.done(&summary);
         } else {
             progress.done_in_passing(&summary);
         }
-        Ok(Made::Done(Box::new(done)))
-    }
-
-    /// Returns the share of the processors' time that the host took, if it was much. `None` also if the audit found
-    /// something, which must not be lost, or if the user has ended or recorded the run.
-    fn disturbance(&self, audited: &Audited) -> Option<f64> {
-        let may_repeat = self.record.is_none() && !self.place.stop.is_stopped();
-        audited
-            .measured
-            .disturbance()
-            .filter(|_| is_fine(&audited.facts.audit) && may_repeat)
+        Ok(Some(done))
     }
 
     /// Starts the run's cluster.
@@ -288,6 +221,7 @@ impl Bench {
         let mut spec = Spec {
             system: planned.system,
             replicas: planned.replicas.max(1),
+            most_per_machine: Some(self.place.machines.per_machine(planned.most_replicas)),
             durability: planned.durability,
             mailbox: planned.mailbox,
             conditions: planned.conditions.cluster,

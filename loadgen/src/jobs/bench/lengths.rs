@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::fresh::Planned;
-use crate::jobs::run::Scenario;
 use crate::jobs::{JobError, lengths, warn_if_cut_off};
 use crate::suite::{Overrides, Suite};
 use crate::workload::bounds::MAX_DURATION;
@@ -22,11 +21,11 @@ pub(super) fn fit(
         if !known.insert(&run.workload.name) {
             continue;
         }
-        let Some(trace) = run.trace.clone() else {
+        if run.replay.is_none() {
             warn_if_cut_off(&run.workload, None, run.lengths);
             continue;
-        };
-        let scenario = Scenario::new(run.workload.clone(), run.seed, Some(trace))?;
+        }
+        let scenario = run.scenario()?;
         if overrides.trace.is_some() {
             let lengths = lengths(&scenario, overrides, suite)?;
             (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);

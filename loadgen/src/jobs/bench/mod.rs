@@ -1,12 +1,12 @@
 //! The job `bench`: makes all runs of a suite, each on a fresh cluster.
 
 pub(crate) mod fresh;
+mod judge;
 mod leftovers;
 mod lengths;
 mod plan;
 mod programs;
 mod resume;
-mod slos;
 mod stress;
 mod work;
 
@@ -27,9 +27,10 @@ pub(super) use work::Work;
 use crate::driver::{Programs, Promise};
 use crate::engine::Stop;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
+use crate::jobs::goals::Standing;
 use crate::jobs::stress::Work as StressWork;
 use crate::jobs::{
-    JobError, Machines, ResumeError, Workplace, create_data_dir, new_nonce, result_dir,
+    JobError, Machines, ResumeError, Workplace, create_data_dir, new_nonce, recordings, result_dir,
     system_files,
 };
 use crate::results::{BuildInfo, ResultDir};
@@ -71,15 +72,17 @@ pub struct Outcome {
     pub directory: PathBuf,
     /// The number of runs whose results were written.
     pub runs: usize,
-    /// The runs among them whose audit found an acknowledged message lost, altered or duplicated, or
+    /// The runs, those from before a resume too, whose audit found an acknowledged message lost, altered or duplicated, or
     /// replicas that differ: exit code 3.
     pub violated: usize,
-    /// The runs among them that could not be audited: exit code 1.
+    /// The runs, those from before a resume too, that could not be audited: exit code 1.
     pub not_audited: usize,
     /// The number of runs that failed, or whose replicas did not end cleanly. The notes say why.
     pub failed: usize,
-    /// The number of configurations whose trials missed an SLO of their workload: exit code 99.
-    pub slo_missed: usize,
+    /// Whether the stress run from before a resume has failed: exit code 1.
+    pub has_failed_before: bool,
+    /// How all runs, those from before a resume too, stand with their goals.
+    pub standing: Standing,
     /// The number of runs that had been finished before a resumed suite went on.
     pub resumed: usize,
     /// The systems whose programs this machine lacks. Their runs are missing.
@@ -235,6 +238,12 @@ async fn run_all(
         suite.use_tls_by_default();
     }
     let mut runs = plan(&suite)?;
+    recordings::check_record(job.record.as_deref(), runs.iter().map(|run| &run.workload))?;
+    let replayed =
+        recordings::Replayed::of(runs.iter().map(|run| (&run.workload, run.replay.as_ref())));
+    if let Some(directory) = &job.resume {
+        replayed.check(directory).map_err(not_resumed(directory))?;
+    }
     let mut stress = stress::plan(&suite, job.hosts.as_ref(), job.quiet)?;
     check_tls(&job, &runs)?;
     lengths::fit(&mut suite, &mut runs, &job.overrides, has_duration)?;
@@ -264,12 +273,14 @@ async fn run_all(
     } = prepare(&job, &suite, &ids(&runs, stress.as_ref()))?;
     let (directory, resumed) = (results.path().to_owned(), finished.len());
     let Some(data_dir) = data_dir else {
-        return Ok(Outcome {
+        let outcome = Outcome {
             directory,
             resumed,
             ..Outcome::default()
-        });
+        };
+        return Ok(judge::all(outcome, &results, &suite, &runs, &finished)?);
     };
+    let all_runs = runs.clone();
     runs.retain(|run| !finished.contains(&run.id));
     stress.take_if(|work| finished.contains(&work.run_id));
     let (machines, Found { installed, missing }) = match known {
@@ -280,16 +291,18 @@ async fn run_all(
         return Err(not_resumed(&directory)(ResumeError::OtherTestbed(why)));
     }
     runs.retain(|run| !missing.contains(&run.system));
-    let environment = machines.environment(&data_dir, &job.build).await?;
+    let length = runs.iter().map(|run| run.lengths.duration).sum();
+    let probed = machines.environment(&data_dir, &job.build, length).await?;
     let ids = ids(&runs, stress.as_ref());
     if job.resume.is_some() {
-        resume::record_environment(&results, &environment, &ids, &finished)?;
+        resume::record_environment(&results, &probed, &ids, &finished)?;
     } else {
         system_files::copy(&suite.systems, &results)?;
+        replayed.write(&results)?;
         results.write_suite(&suite::resolved_text(&suite, &nonce))?;
-        results.write_environment(&environment)?;
+        results.write_probed(&probed)?;
     }
-    let is_in_memory = machines.record(&results, &environment)?;
+    let is_in_memory = machines.record(&results, &probed.environment)?;
     results.begin()?;
     let sweeps = suite.sweeps();
     if !job.quiet && !sweeps.is_empty() {
@@ -328,13 +341,20 @@ async fn run_all(
     };
     // A host that is lost after the last run has cost nothing.
     let lost_host = lost_host.filter(|_| outcome.interrupted);
-    Ok(Outcome {
+    let outcome = Outcome {
         directory,
         resumed,
         missing,
         lost_host,
         ..outcome
-    })
+    };
+    Ok(judge::all(
+        outcome,
+        &place.results,
+        &suite,
+        &all_runs,
+        &finished,
+    )?)
 }
 
 fn ids(runs: &[Planned], stress: Option<&StressWork>) -> BTreeSet<String> {

@@ -1,11 +1,12 @@
 //! The runs of a suite, in order.
 
-use super::fresh::{Planned, SharedTrace};
+use super::fresh::Planned;
 use crate::driver::Promise;
 use crate::jobs::run::Scenario;
 use crate::jobs::{JobError, Lengths};
 use crate::results::DelayBy;
 use crate::suite::{Suite, SuiteError, Targets, Workload, in_turn};
+use crate::workload::Replay;
 
 /// Returns the runs of a suite. Each trial runs all configurations before the next trial begins, so
 /// that slow changes of the machine affect all systems alike.
@@ -25,6 +26,10 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
         .iter()
         .filter(|each| each.replicas > 1 && !each.system.promises().has(Promise::Conditions));
     let needs_proxies: Vec<_> = needs_proxies.collect();
+    let most_replicas = configurations
+        .iter()
+        .map(|each| each.replicas)
+        .fold(1, usize::max);
     let mut runs = Vec::new();
     for (trial, configuration) in in_turn(&configurations) {
         runs.push(Planned {
@@ -32,12 +37,13 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
             configuration: configuration.name.clone(),
             system: configuration.system,
             replicas: configuration.replicas,
+            most_replicas,
             durability: configuration.durability,
             mailbox: configuration.mailbox,
             conditions: configuration.conditions,
             tls: configuration.tls,
             workload: configuration.workload.clone(),
-            trace: traces.read(&configuration.workload)?,
+            replay: traces.read(&configuration.workload)?,
             lengths: Lengths {
                 warmup: configuration.warmup,
                 duration: configuration.duration,
@@ -73,24 +79,24 @@ fn check_forwarding(runs: &[Planned]) -> Result<(), SuiteError> {
 /// The recordings that were read, so that each is read once.
 #[derive(Default)]
 struct Traces<'a> {
-    read: Vec<(&'a Workload, SharedTrace)>,
+    read: Vec<(&'a Workload, Replay)>,
     understood: String,
 }
 
 impl<'a> Traces<'a> {
-    fn read(&mut self, workload: &'a Workload) -> Result<SharedTrace, JobError> {
+    fn read(&mut self, workload: &'a Workload) -> Result<Option<Replay>, JobError> {
         let known = self.read.iter().find(|(other, _)| {
             other.arrival == workload.arrival && other.selection == workload.selection
         });
-        if let Some((_, trace)) = known {
-            return Ok(trace.clone());
+        if let Some((_, replay)) = known {
+            return Ok(Some(replay.clone()));
         }
-        let Some((trace, understood)) = Scenario::read_and_describe(workload)? else {
+        let Some((replay, understood)) = Scenario::read_and_describe(workload)? else {
             return Ok(None);
         };
         self.understood += &understood;
-        self.read.push((workload, Some(trace.clone())));
-        Ok(Some(trace))
+        self.read.push((workload, replay.clone()));
+        Ok(Some(replay))
     }
 }
 
@@ -194,12 +200,9 @@ replicas = [5]
             record: None,
             installed: Vec::new(),
             checks_syncs: false,
-            repeats_in_vain: 0.into(),
         };
         let hashed = runs.into_iter().map(|planned| {
-            let trace = planned.trace.clone();
-            let scenario = Scenario::new(planned.workload.clone(), planned.seed, trace);
-            let scenario = scenario.expect("it can be drawn");
+            let scenario = planned.scenario().expect("it can be drawn");
             let hash = config_hash(&bench.describe(&planned, &scenario), &scenario);
             (planned.id, hash)
         });
@@ -219,6 +222,14 @@ replicas = [5]
         for (id, hash) in &alone {
             assert_eq!(beside[id] != *hash, id.contains("10ms"), "{id}");
         }
+    }
+
+    #[test]
+    fn every_run_knows_the_largest_cluster_of_its_suite() {
+        let suite = suite::load("default", &Overrides::default()).expect("right");
+        let runs = plan(&suite).expect("no recording");
+        assert!(runs.iter().any(|run| run.replicas == 1));
+        assert!(runs.iter().all(|run| run.most_replicas == 5));
     }
 
     #[test]

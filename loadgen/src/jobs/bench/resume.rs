@@ -8,7 +8,7 @@ use telegraft_cluster::say;
 use super::leftovers::Leftovers;
 use super::{Prepared, SUITE_FILE};
 use crate::jobs::{ResumeError, system_files};
-use crate::results::{Environment, LaterEnvironment, Recorded, ResultDir, ResultsError};
+use crate::results::{LaterEnvironment, Probed, Recorded, ResultDir, ResultsError};
 use crate::suite::{Overrides, System};
 use crate::workload::printable;
 
@@ -82,7 +82,7 @@ pub(super) fn prepare(
 /// from those of the finished runs.
 pub(super) fn record_environment(
     results: &ResultDir,
-    now: &Environment,
+    probed: &Probed,
     missing: &BTreeSet<String>,
     finished: &BTreeSet<String>,
 ) -> Result<(), ResultsError> {
@@ -91,8 +91,9 @@ pub(super) fn record_environment(
         let _ = std::fs::remove_file(results.path().join("hosts.json"));
     }
     if finished.is_empty() && !results.path().join("environment.json").exists() {
-        return results.write_environment(now);
+        return results.write_probed(probed);
     }
+    let now = &probed.environment;
     let before = results.read_environment().and_then(|first| {
         let later = results.read_later_environments()?.pop();
         Ok(later.map_or(first, |later| later.environment))

@@ -8,7 +8,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::fresh::{Bench, Planned};
-use super::slos::{Slos, Trial};
 use super::{Outcome, plan};
 use crate::check::audit;
 use crate::driver::Installed;
@@ -85,7 +84,7 @@ impl Work {
         });
         let lengths: Vec<Lengths> = runs.iter().map(|run| run.lengths).chain(stressed).collect();
         let mut progress = Progress::new(place.quiet, self.resumed, Some(&lengths));
-        let (mut outcome, mut slos) = (Outcome::default(), Slos::default());
+        let mut outcome = Outcome::default();
         let bench = Bench {
             place: place.clone(),
             suite_name: suite.name.clone(),
@@ -95,18 +94,11 @@ impl Work {
                 || suite.systems.iter().any(|it| it.file().is_some()),
             record: self.record,
             installed: self.installed,
-            repeats_in_vain: 0.into(),
         };
         for run in runs {
             progress.begin(&run.id, run.lengths);
             match bench.run(run, &mut progress).await {
-                Ok(Some(done)) => {
-                    // SLOs are only for whole runs.
-                    if !place.stop.is_stopped() {
-                        slos.add(&run.configuration, &run.workload, &trial(run, &done));
-                    }
-                    outcome.add(done);
-                }
+                Ok(Some(done)) => outcome.add(done),
                 Ok(None) => outcome.interrupted = true,
                 // The job names the host.
                 Err(JobError::Run { .. }) if place.machines.lost().is_some() => {}
@@ -131,22 +123,7 @@ impl Work {
         if let Some((work, _)) = last {
             super::stress::carry_out(*work, place, &mut outcome).await?;
         }
-        for notes in slos.missed() {
-            outcome.slo_missed += 1;
-            outcome.notes.extend(notes);
-        }
         Ok(outcome)
-    }
-}
-
-fn trial<'a>(run: &'a Planned, done: &'a Done) -> Trial<'a> {
-    Trial {
-        id: &run.id,
-        counts: &done.measured.collected.total,
-        seen: &done.measured.seen,
-        length: done.measured.window.length(),
-        is_disturbed: done.measured.disturbance().is_some(),
-        misses: &done.judgement.misses,
     }
 }
 

@@ -34,6 +34,8 @@ pub const DURATION: Duration = Duration::from_secs(5);
 pub const WARMUP: Duration = Duration::from_secs(1);
 /// The default rate of the first probe if the workload has none, in operations a second.
 pub const START_PER_S: f64 = 500.0;
+/// About so many probes make one search.
+const USUAL_PROBES: u32 = 10;
 /// How long open operations may take after a probe's window. A probe above the highest rate always has
 /// a backlog. One that takes longer than this has missed the SLO already, so there is no reason to
 /// wait for it.
@@ -212,9 +214,10 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     system_files::copy(&suite.systems, &results)?;
     results.write_suite(&suite::resolved_text(&suite, &nonce))?;
     let data_dir = create_data_dir(&results)?;
-    let environment = machines.environment(&data_dir, &job.build).await?;
-    results.write_environment(&environment)?;
-    let is_in_memory = machines.record(&results, &environment)?;
+    let length = suite.duration * USUAL_PROBES;
+    let probed = machines.environment(&data_dir, &job.build, length).await?;
+    results.write_probed(&probed)?;
+    let is_in_memory = machines.record(&results, &probed.environment)?;
     let place = Workplace {
         machines,
         results,
@@ -270,7 +273,6 @@ impl Work {
             record: None,
             installed: Vec::new(),
             checks_syncs: false,
-            repeats_in_vain: 0.into(),
         };
         self.search(suite, On::Fresh(Box::new(bench)), place).await
     }

@@ -84,12 +84,13 @@ impl Prober {
             },
             system: self.system,
             replicas: self.replicas,
+            most_replicas: self.replicas,
             durability: self.suite.durability,
             mailbox: self.suite.mailbox,
             conditions: self.suite.conditions,
             tls: self.suite.sweep.tls().unwrap_or_default(),
             workload,
-            trace: None,
+            replay: None,
             is_compared: !self.system.promises().has(Promise::Conditions),
             trial: number,
             // Each probe has its own seed, so that the result does not depend on one plan.
@@ -166,8 +167,6 @@ fn judge(rate: f64, done: &Done) -> Probe {
     let counts = all(&done.measured.collected.total);
     let seconds = done.measured.window.length().as_secs_f64().max(1e-3);
     let at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
-    // A run may be invalid for other reasons, too, which say nothing about its rate: a short run is
-    // not steady, for example.
     let (kept_up, wrong) = match judgement.flaw {
         Some(Flaw::GeneratorSaturated | Flaw::ScheduleMissed | Flaw::NothingDue) => (false, false),
         Some(Flaw::Errors | Flaw::AuditFailed | Flaw::NotAudited) => (true, true),
@@ -182,6 +181,10 @@ fn judge(rate: f64, done: &Done) -> Probe {
     let misses = judgement.misses.iter();
     let misses = misses.filter(|miss| !absent.contains(&miss.operation.as_str()));
     let mut why: Vec<String> = misses.map(Miss::to_string).collect();
+    // A longer probe would miss any bound on response times.
+    if done.unsteady == Some(Flaw::QueueGrew) {
+        why.push(judgement.steady.to_string());
+    }
     let meets = why.is_empty() && !wrong && counts.due() > 0;
     if wrong || !kept_up {
         why.insert(0, judgement.reason.clone());
@@ -207,5 +210,110 @@ fn decision_text(probe: &Probe) -> String {
         (true, true) => format!("  {rate}/s meets the SLO"),
         (true, false) => format!("  {rate}/s misses the SLO: {why}"),
         (false, _) => format!("  {rate}/s says nothing: {why}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, SystemTime};
+
+    use tokio::time::Instant;
+
+    use super::*;
+    use crate::engine::collect::Collected;
+    use crate::engine::recorder::{ByKind, Counts, Timing, Writes};
+    use crate::engine::world::Checks;
+    use crate::jobs::run::{Audited, ClusterFacts, Measured, Site};
+    use crate::results::{LogStorage, ReplicaMailbox};
+    use crate::scrape::Scraped;
+    use crate::suite::{Overrides, Tls, load_workload};
+    use crate::workload::plan::Share;
+
+    /// Concludes half a minute of `chat` within its goals, with the successes and the median of each second.
+    fn concluded(ok: fn(u64) -> u64, p50_us: fn(u64) -> u64) -> Done {
+        let workload = load_workload("chat", &Overrides::default()).unwrap();
+        let scenario = Scenario::new(workload, 1, None).unwrap();
+        let run = Run {
+            id: "chat-p01".to_owned(),
+            suite: "chat".to_owned(),
+            system: System::Telegraft,
+            replicas: 1,
+            durability: LogStorage::Unknown,
+            mailbox: ReplicaMailbox::Unknown,
+            cluster_conditions: None,
+            delay_by: None,
+            client_rtt: Duration::ZERO,
+            tls: Tls::Off,
+            hosts: Vec::new(),
+            clock_offset_s: None,
+            trial: 1,
+            seed: 1,
+            warmup: Duration::ZERO,
+            duration: Duration::from_secs(30),
+            drain: DRAIN,
+            nonce: String::new(),
+            share: Share::WHOLE,
+            checks: Checks::Shape,
+        };
+        let mut total = Box::<ByKind>::default();
+        for kind in scenario.kinds() {
+            total[kind.index()].ok = 100;
+            total[kind.index()].response.record_n(1_000, 100).unwrap();
+        }
+        let measured = Measured {
+            clients: Vec::new(),
+            collected: Collected {
+                total,
+                rows: Vec::new(),
+                ok: (0..30).map(ok).collect(),
+                p50_us: (0..30).map(p50_us).collect(),
+            },
+            seen: Counts::default(),
+            writes: Writes::default(),
+            timing: Timing::default(),
+            window: run.window(Instant::now()),
+            began: SystemTime::now(),
+            generator_cpu_s: 0.0,
+            machine: None,
+            busiest_host: None,
+            scraped: Scraped::default(),
+            flushes_per_write: None,
+            system_version: None,
+            notes: Vec::new(),
+        };
+        let facts = ClusterFacts {
+            cluster_cpu_s: 0.0,
+            events: Vec::new(),
+            faults: Vec::new(),
+            audit: audit::Verdict::Skipped,
+        };
+        let directory = tempfile::tempdir().unwrap();
+        let site = Site {
+            endpoints: &[],
+            scraped: false,
+            results: &ResultDir::create_at(directory.path()).unwrap(),
+            stop: &Stop::default(),
+        };
+        run.conclude(&scenario, &site, Audited { measured, facts })
+            .unwrap()
+    }
+
+    #[test]
+    fn an_unsteady_run_counts_with_a_warning_and_a_growing_queue_is_a_miss() {
+        let steady = concluded(|_| 400, |_| 1_000);
+        assert!(steady.notes.is_empty() && judge(400.0, &steady).meets);
+        let slowing = concluded(|second| 400 - 8 * second, |_| 1_000);
+        let growing = concluded(|_| 400, |second| 1_000 + 500 * second);
+        for done in [&slowing, &growing] {
+            assert_eq!(done.judgement.flaw, None);
+            let finding = format!("counts, but was not steady: {}", done.judgement.steady);
+            assert!(done.notes[0].contains(&finding), "{:?}", done.notes);
+        }
+        assert!(judge(400.0, &slowing).meets);
+        let probe = judge(400.0, &growing);
+        assert!(
+            probe.valid && !probe.meets && probe.why.contains("grows"),
+            "{probe:?}"
+        );
     }
 }

@@ -17,6 +17,8 @@ use crate::driver::Promise;
 use crate::driver::telegraft::target::TargetCluster;
 use crate::engine::Stop;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
+use crate::jobs::goals::{self, Configuration, Standing};
+use crate::jobs::recordings::check_record;
 use crate::jobs::run::{Judgement, Run, RunError, Scenario, Steps};
 use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_dir};
 use crate::results::BuildInfo;
@@ -135,25 +137,36 @@ pub async fn run(
     job: Job,
     interrupt: impl Future<Output = ()> + Send,
 ) -> Result<Outcome, JobError> {
+    Ok(run_and_judge(job, interrupt).await?.0)
+}
+
+/// Does the same as [`run`], and says how the run stands with its goals.
+///
+/// # Errors
+/// See [`run`].
+pub async fn run_and_judge(
+    job: Job,
+    interrupt: impl Future<Output = ()> + Send,
+) -> Result<(Outcome, Standing), JobError> {
     let stop = Stop::default();
     stop.on(interrupt, boxed(job, stop.clone())).await
 }
 
 /// Boxes the load, so that this crate compiles it and not each caller of [`run`].
-fn boxed(job: Job, stop: Stop) -> BoxFuture<'static, Result<Outcome, JobError>> {
+fn boxed(job: Job, stop: Stop) -> BoxFuture<'static, Result<(Outcome, Standing), JobError>> {
     Box::pin(load(job, stop))
 }
 
-async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
+async fn load(job: Job, stop: Stop) -> Result<(Outcome, Standing), JobError> {
     let mut suite = single_run_suite(&job.workload, &job.overrides)?;
     let workload = suite.workloads[0].clone();
     if !workload.faults.is_empty() {
         return Err(JobError::Faults(workload.name));
     }
     check_seen(&workload, job.system, job.share, suite.duration)?;
-    let trace = Scenario::read_trace(&workload).map_err(JobError::Scenario)?;
-    let mut scenario =
-        Scenario::new(workload.clone(), suite.seed, trace).map_err(JobError::Scenario)?;
+    check_record(job.record.as_deref(), [&workload])?;
+    let (replay, _) = Scenario::read_and_describe(&workload)?.unzip();
+    let mut scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
     let lengths = lengths(&scenario, &job.overrides, &suite)?;
     (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
     let id = format!("load-{}-t1", workload.name);
@@ -184,9 +197,11 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         shared_nonce(&workload, suite.seed, job.start_at)
     };
     let results = result_dir(job.out.as_deref(), &result_name(&suite, job.share))?;
-    let environment = environment(results.path(), &job.build).await?;
+    // A flush may take seconds, and `--start-at` does not wait.
+    let job_length = start_at.is_none().then_some(lengths.duration);
+    let probed = environment(results.path(), &job.build, job_length).await?;
     results.write_suite(&suite::resolved_text(&suite, &nonce))?;
-    results.write_environment(&environment)?;
+    results.write_probed(&probed)?;
 
     let run = Run {
         share: job.share,
@@ -211,15 +226,20 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         interrupted: stop.is_stopped(),
         notes: Vec::new(),
     };
+    let mut standing = Standing::Passed;
     if let Some(done) = done.map_err(JobError::in_run(&id))? {
         outcome.notes.extend(done.notes);
-        let misses = done.judgement.misses.iter();
-        let misses = misses.map(|miss| format!("SLO missed: {miss}"));
-        outcome.notes.extend(misses);
+        let configuration = Configuration {
+            name: &id,
+            workload: &workload,
+            runs: vec![&id],
+            tolerates_stalls: false,
+        };
+        standing = goals::judge(&results, &[configuration], &mut outcome.notes)?;
         outcome.audit = Some(done.facts.audit);
         outcome.judgement = Some(done.judgement);
     }
-    Ok(outcome)
+    Ok((outcome, standing))
 }
 
 /// Returns when the cluster's clock shows `at`, so that all shards begin together. This machine's clock is `offset_s` ahead.

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::summary::caveat;
+use super::summary::{caveat, unsteady_warning};
+use super::verdict::steadiness;
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Scenario, Site};
 use crate::check::{audit, flushes};
 use crate::driver::Endpoint;
@@ -205,7 +206,7 @@ impl Run {
         Ok(self.audit(measured, &site).await)
     }
 
-    /// Judges the run, and writes its results. The notes say why it does not count, if it does not.
+    /// Judges the run, and writes its results. The notes say if it does not count, or was not steady.
     pub(crate) fn conclude(
         &self,
         scenario: &Scenario,
@@ -213,10 +214,12 @@ impl Run {
         Audited { measured, facts }: Audited,
     ) -> Result<Done, ResultsError> {
         let judgement = self.write(scenario, site, &measured, &facts)?;
+        let (_, unsteady) = steadiness(scenario.workload(), &facts, &measured);
+        let note = caveat(self, scenario, &measured, &judgement)
+            .or_else(|| Some(unsteady_warning(self, scenario, &judgement, unsteady?)));
         Ok(Done {
-            notes: caveat(self, scenario, &measured, &judgement)
-                .into_iter()
-                .collect(),
+            notes: note.into_iter().collect(),
+            unsteady,
             measured,
             facts,
             judgement,

@@ -22,7 +22,9 @@ use std::thread;
 use std::time::{Duration, SystemTime};
 
 pub use error::RunError;
-pub(crate) use lifecycle::{Audited, Steps};
+#[cfg(test)]
+pub(crate) use lifecycle::Audited;
+pub(crate) use lifecycle::Steps;
 #[cfg(test)]
 pub(crate) use rows::config_hash;
 pub use summary::latency_text;
@@ -32,7 +34,7 @@ use telegraft_cluster::testbed::conditions::Conditions;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 pub use verdict::{Flaw, Judgement, judge};
-pub(crate) use verdict::{all, misses};
+pub(crate) use verdict::{all, misses, too_many_errors};
 
 use crate::check::audit::{self, Expected, audit};
 use crate::driver::{Endpoint, Promise, Scene, SetUpError};
@@ -136,11 +138,6 @@ pub struct Measured {
 }
 
 impl Measured {
-    /// Returns the share of the processors' time that the host of this virtual machine took, if it was much.
-    pub(crate) fn disturbance(&self) -> Option<f64> {
-        Some(self.machine?.stolen).filter(|stolen| *stolen > MUCH_STOLEN)
-    }
-
     /// Takes the processors of a host into account.
     fn add_host(&mut self, name: String, used: MachineUse) {
         let machine = self.machine.get_or_insert(MachineUse {
@@ -181,6 +178,8 @@ pub struct Done {
     pub facts: ClusterFacts,
     /// Whether the run counts.
     pub judgement: Judgement,
+    /// How the run was not steady, if it was not. It counts all the same.
+    pub unsteady: Option<Flaw>,
     /// Whether all replicas stopped as requested. Always true for a cluster that this run did not start.
     pub stopped: bool,
     /// Notes for the user.

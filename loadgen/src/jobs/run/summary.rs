@@ -53,17 +53,35 @@ pub(super) fn caveat(
     judgement: &Judgement,
 ) -> Option<String> {
     let flaw = judgement.flaw?;
-    let measured = match flaw {
-        Flaw::NothingDue => String::new(),
-        _ => format!(" It measured {}.", numbers(measured)),
+    let (what, measured) = match flaw {
+        Flaw::NothingDue => ("measured nothing", String::new()),
+        _ => (
+            "does not count",
+            format!(" It measured {}.", numbers(measured)),
+        ),
     };
     Some(format!(
-        "⚠ {} does not count ({}): {}.{measured} {}",
+        "⚠ {} {what} ({}): {}.{measured} {}",
         run.id,
         flaw.verdict().reason().unwrap_or_default(),
         judgement.reason,
         flaw.advice(scenario.workload())
     ))
+}
+
+/// Warns about a run that counts, but was not steady.
+pub(super) fn unsteady_warning(
+    run: &Run,
+    scenario: &Scenario,
+    judgement: &Judgement,
+    unsteady: Flaw,
+) -> String {
+    format!(
+        "warning: {} counts, but was not steady: {}. {}",
+        run.id,
+        judgement.steady,
+        unsteady.advice(scenario.workload())
+    )
 }
 
 fn numbers(measured: &Measured) -> String {

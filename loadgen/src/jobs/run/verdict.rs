@@ -33,7 +33,7 @@ const MUCH_STOLEN: f64 = 0.02;
 /// run.
 const GROWS: f64 = 1.0;
 
-/// Why a run does not count.
+/// Why a run does not count. The last two are only warnings, and [`Judgement::flaw`] never has them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
     /// The audit found something.
@@ -66,11 +66,11 @@ impl Flaw {
             Flaw::GeneratorSaturated => RunVerdict::GeneratorSaturated,
             Flaw::Errors => RunVerdict::Errors,
             Flaw::ScheduleMissed => RunVerdict::ScheduleMissed,
-            Flaw::NotSteady | Flaw::QueueGrew => RunVerdict::NotSteady,
+            Flaw::NotSteady | Flaw::QueueGrew => RunVerdict::Valid,
         }
     }
 
-    /// Says what to change so that the next run of the workload counts.
+    /// Says what to change so that the next run of the workload does not have this flaw.
     pub fn advice(self, workload: &Workload) -> &'static str {
         match (self, &workload.arrival) {
             (Flaw::AuditFailed, _) => {
@@ -148,19 +148,7 @@ pub fn judge(
 ) -> Judgement {
     let workload = scenario.workload();
     let all = all(&measured.collected.total);
-    let steadiness = steadiness(workload, facts, measured);
-    let grows = match &steadiness {
-        Ok(Steadiness::Steady) => queue_grows(workload, measured),
-        _ => None,
-    };
-    let (steady, unsteady) = match (&steadiness, &grows) {
-        (_, Some(grows)) => (grows.clone(), Some(Flaw::QueueGrew)),
-        (Ok(fine @ (Steadiness::Steady | Steadiness::NotJudged { .. })), _) => {
-            (fine.to_string(), None)
-        }
-        (Ok(unsteady), _) => (unsteady.to_string(), Some(Flaw::NotSteady)),
-        (Err(why), _) => (format!("not judged: {why}"), None),
-    };
+    let (steady, _) = steadiness(workload, facts, measured);
     let flaw = if matches!(facts.audit, audit::Verdict::Violated(_)) {
         Some((Flaw::AuditFailed, facts.audit.text()))
     } else if stop.is_stopped() {
@@ -179,7 +167,6 @@ pub fn judge(
                 let reason = late(measured, &all).filter(|_| !workload.overload)?;
                 Some((Flaw::ScheduleMissed, reason + &stolen(measured)))
             })
-            .or_else(|| unsteady.map(|flaw| (flaw, steady.clone())))
     };
     // SLOs are only for whole runs.
     let whole = !stop.is_stopped();
@@ -216,8 +203,7 @@ fn nothing_due(scenario: &Scenario, run: &Run) -> String {
     let [warmup, duration] = [run.warmup, run.duration].map(seconds);
     match &scenario.workload().arrival {
         Arrival::Closed { .. } => format!(
-            "no client began an operation in the {duration} that counted: each was thinking, or \
-             waited for an answer from before"
+            "no client had an operation open in the {duration} that counted: each was thinking"
         ),
         Arrival::Open { .. } => {
             let offered = scenario.offered_per_s(run.warmup, run.duration);
@@ -265,8 +251,31 @@ pub(crate) fn misses(
     misses
 }
 
+/// Returns the text for the column `steady`, and how the run was not steady.
+pub(super) fn steadiness(
+    workload: &Workload,
+    facts: &ClusterFacts,
+    measured: &Measured,
+) -> (String, Option<Flaw>) {
+    let throughput = match throughput_steadiness(workload, facts, measured) {
+        Ok(throughput) => throughput,
+        Err(why) => return (format!("not judged: {why}"), None),
+    };
+    if let Some(grows) = queue_grows(workload, measured) {
+        return (grows, Some(Flaw::QueueGrew));
+    }
+    let is_fine = matches!(
+        throughput,
+        Steadiness::Steady | Steadiness::NotJudged { .. }
+    );
+    (
+        throughput.to_string(),
+        (!is_fine).then_some(Flaw::NotSteady),
+    )
+}
+
 /// Returns whether the throughput was steady, or why that is not judged.
-fn steadiness(
+fn throughput_steadiness(
     workload: &Workload,
     facts: &ClusterFacts,
     measured: &Measured,
@@ -315,7 +324,8 @@ fn queue_grows(workload: &Workload, measured: &Measured) -> Option<String> {
     }
 }
 
-fn too_many_errors(workload: &Workload, all: &Counts) -> Option<String> {
+/// Says how many operations did not succeed, if these are more than the workload allows. Some must have been due.
+pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<String> {
     if all.ok == 0 {
         return Some("nothing succeeded".to_owned());
     }

@@ -68,12 +68,12 @@ impl Work {
 
 /// Describes the machines, and makes the run on that of the generator.
 pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<Outcome, StressError> {
-    let environment = place
+    let probed = place
         .machines
-        .environment(&place.data_dir, &plan.job.build)
+        .environment(&place.data_dir, &plan.job.build, plan.job.duration)
         .await?;
-    place.results.write_environment(&environment)?;
-    place.is_in_memory = place.machines.record(&place.results, &environment)?;
+    place.results.write_probed(&probed)?;
+    place.is_in_memory = place.machines.record(&place.results, &probed.environment)?;
     if place.machines.are_hosts() {
         let _ = fs::remove_dir(&place.data_dir);
     }

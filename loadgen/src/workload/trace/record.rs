@@ -170,9 +170,11 @@ impl Recording {
         if steps > self.limits.steps {
             return Err(RecordError::TooMany { path });
         }
-        let mut unfinished = Unfinished::create(&path)?;
+        // The rename would replace a symbolic link, and not its file.
+        let target = fs::canonicalize(&path).unwrap_or_else(|_| path.clone());
+        let mut unfinished = Unfinished::create(&target)?;
         merge::write(spools, &unfinished.file, &unfinished.path, user, room)?;
-        let bytes = unfinished.rename_to(&path)?;
+        let bytes = unfinished.rename_to(&target)?;
         Ok(RecordingSummary { path, steps, bytes })
     }
 }
@@ -280,9 +282,9 @@ struct Unfinished {
 impl Unfinished {
     fn create(target: &Path) -> Result<Unfinished, RecordError> {
         let mut path = target.as_os_str().to_owned();
-        path.push(".new");
+        path.push(format!(".new-{}", std::process::id()));
         let path = PathBuf::from(path);
-        let file = File::create(&path).map_err(RecordError::io("write", &path))?;
+        let file = File::create_new(&path).map_err(RecordError::io("write", &path))?;
         Ok(Unfinished {
             path,
             file,

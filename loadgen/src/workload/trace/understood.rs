@@ -13,7 +13,8 @@ use crate::workload::body::MIN_BYTES;
 use crate::workload::counted;
 use crate::workload::units::{duration_text, rounded_duration_text};
 
-const MINUTE_NS: u64 = 60_000_000_000;
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_secs(60);
 
 /// How a file was read.
 #[derive(Debug)]
@@ -30,8 +31,12 @@ pub(crate) struct Understood {
     /// Whether the file is a recording whose last line has no line break.
     pub(super) may_be_cut_off: bool,
     clock: Clock,
-    /// Whether no time has seconds.
-    whole_minutes: bool,
+    /// A minute or a second if all times are whole ones, and otherwise zero.
+    tick: Duration,
+    /// Whether two operations have the same time.
+    has_ties: bool,
+    /// See [`Understood::span`].
+    span: Duration,
     /// Warnings about different names that may be spellings of one.
     alike: Vec<String>,
     /// Sentences on what the file has, and on the part that is replayed.
@@ -71,7 +76,9 @@ impl Understood {
             lowered: 0,
             may_be_cut_off: false,
             clock: Clock::Offset,
-            whole_minutes: false,
+            tick: Duration::ZERO,
+            has_ties: false,
+            span: Duration::ZERO,
             alike: Vec::new(),
             contents: Vec::new(),
         }
@@ -80,8 +87,18 @@ impl Understood {
     /// Notes what the file has. The steps are in order, and still have their times on `clock`.
     pub(super) fn note_whole_file(&mut self, trace: &Trace, clock: Clock) {
         self.clock = clock;
-        let mut times = trace.steps.iter().map(|step| step.due_ns);
-        self.whole_minutes = clock != Clock::Offset && times.all(|ns| ns.is_multiple_of(MINUTE_NS));
+        let times = || trace.steps.iter().map(|step| step.due_ns);
+        let divides_all =
+            |tick: &Duration| times().all(|ns| u128::from(ns).is_multiple_of(tick.as_nanos()));
+        if clock != Clock::Offset {
+            self.tick = [MINUTE, SECOND]
+                .into_iter()
+                .find(divides_all)
+                .unwrap_or_default();
+        }
+        self.has_ties = times().zip(times().skip(1)).any(|(one, next)| one == next);
+        let (first, last) = (trace.steps[0], trace.steps[trace.steps.len() - 1]);
+        self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.tick;
         if !self.layout.is_recording {
             self.alike.extend(alike(Meaning::User, &trace.users));
             self.alike.extend(alike(Meaning::Room, &trace.rooms));
@@ -91,11 +108,24 @@ impl Understood {
 
     /// Notes what the busiest stretch has.
     pub(super) fn note_stretch(&mut self, trace: &Trace, length: Duration) {
+        // With coarse times, a stretch has all operations of each tick that it touches.
+        let ticks = length
+            .as_nanos()
+            .checked_next_multiple_of(self.tick.as_nanos());
+        self.span = self
+            .span
+            .min(ticks.map_or(length, Duration::from_nanos_u128));
         let length = duration_text(length);
         self.note(
             &format!("Only its busiest stretch of {length} is replayed. That"),
             trace,
         );
+    }
+
+    /// The time that the replayed operations stand for: the busiest stretch, or the whole file if that is shorter. A time in
+    /// whole minutes stands for all of its minute.
+    pub(crate) fn span(&self) -> Duration {
+        self.span
     }
 
     fn note(&mut self, subject: &str, trace: &Trace) {
@@ -187,10 +217,15 @@ impl Understood {
                 "shortened {lowered} to the limit of {MAX_SEND_BYTES} bytes"
             ));
         }
-        if self.whole_minutes {
-            let warning =
-                "the times are whole minutes, so all operations of a minute are due at once";
-            warnings.push(warning.to_owned());
+        let coarse = match self.tick {
+            MINUTE => Some("minute"),
+            SECOND if self.has_ties => Some("second"),
+            _ => None,
+        };
+        if let Some(unit) = coarse {
+            warnings.push(format!(
+                "the times are whole {unit}s, so all operations of a {unit} are due at once"
+            ));
         }
         if self.may_be_cut_off {
             warnings.push(Cause::NoLineBreak.to_string());

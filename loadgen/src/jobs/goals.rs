@@ -1,0 +1,337 @@
+//! Judges the runs in a result directory by their goals (SLOs).
+//!
+//! The trials of a configuration that count are judged together. A trial that does not count never misses a goal, but a check
+//! must not pass because such a trial was left out.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::run::{all, misses, too_many_errors};
+use crate::check::slo::Miss;
+use crate::engine::recorder::{self, ByKind, Counts};
+use crate::results::{Operation, ResultDir, ResultsError, RunRow, RunVerdict, SEEN};
+use crate::suite::{Slo, Workload};
+
+/// How runs stand with their goals. The worst comes last.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Standing {
+    /// All goals are met, or there are none.
+    #[default]
+    Passed,
+    /// A goal would be missed with the runs that do not count, and the others cannot speak for them.
+    Unjudged,
+    /// The runs that count miss a goal.
+    Missed,
+    /// No run of a system counts, and its operations failed.
+    NothingCounts,
+}
+
+/// The trials that are judged together.
+pub(crate) struct Configuration<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) workload: &'a Workload,
+    /// The ids of its runs. Some may have no results.
+    pub(crate) runs: Vec<&'a str>,
+    /// Whether a bound on a percentile decides only if the median exceeds it too. The default suite must pass on a noisy machine,
+    /// and one stall of the disk is more than 1 % of its few seconds.
+    pub(crate) tolerates_stalls: bool,
+}
+
+/// Judges the configurations, and adds the reasons to `notes`. Interrupted runs are ignored.
+pub(crate) fn judge(
+    results: &ResultDir,
+    configurations: &[Configuration<'_>],
+    notes: &mut Vec<String>,
+) -> Result<Standing, ResultsError> {
+    let mut rows: BTreeMap<String, Vec<RunRow>> = BTreeMap::new();
+    results.for_each(|_, row: RunRow| {
+        if row.verdict != RunVerdict::Interrupted {
+            rows.entry(row.run_id.clone()).or_default().push(row);
+        }
+    })?;
+    let mut standing = Standing::Passed;
+    let mut systems: BTreeMap<&str, SystemRuns> = BTreeMap::new();
+    for configuration in configurations {
+        let workload = configuration.workload;
+        let (mut counted, mut left_out) = (Pool::default(), Pool::default());
+        for rows in configuration.runs.iter().filter_map(|id| rows.get(*id)) {
+            let trial = Pool::read(results, rows, workload)?;
+            let system = systems.entry(rows[0].system.as_str()).or_default();
+            if rows[0].counts() {
+                system.counted += 1;
+                counted.add(&trial);
+            } else {
+                // The verdict may name a saturated generator instead.
+                let all = all(&trial.total);
+                system.failed +=
+                    usize::from(all.due() > 0 && too_many_errors(workload, &all).is_some());
+                left_out.add(&trial);
+            }
+        }
+        standing = standing.max(configuration.judge(&counted, &left_out, notes));
+    }
+    for (system, runs) in systems {
+        if runs.counted == 0 && runs.failed > 0 {
+            notes.push(format!(
+                "No run of {system} counts: too many operations failed."
+            ));
+            standing = Standing::NothingCounts;
+        }
+    }
+    Ok(standing)
+}
+
+/// The number of a system's runs that count, and of the others in which too many operations failed.
+#[derive(Default)]
+struct SystemRuns {
+    counted: usize,
+    failed: usize,
+}
+
+/// The operations of some trials together.
+#[derive(Clone, Default)]
+struct Pool {
+    trials: usize,
+    total: ByKind,
+    seen: Counts,
+    length: Duration,
+}
+
+impl Pool {
+    /// Reads the trial that has these rows. Its response times are read only if the workload has goals.
+    fn read(
+        results: &ResultDir,
+        rows: &[RunRow],
+        workload: &Workload,
+    ) -> Result<Pool, ResultsError> {
+        let hlog = (!workload.slo.is_empty()).then(|| results.read_total_hlog(&rows[0].run_id));
+        let hlog = hlog.transpose()?;
+        let mut pool = Pool {
+            trials: 1,
+            length: Duration::try_from_secs_f64(rows[0].duration_s).unwrap_or_default(),
+            ..Pool::default()
+        };
+        for row in rows {
+            let counts = match row.op.known() {
+                Some(Operation::Kind(kind)) => &mut pool.total[kind.index()],
+                None if row.op.as_str() == SEEN => &mut pool.seen,
+                _ => continue,
+            };
+            (counts.ok, counts.failed) = (row.ok, row.failed);
+            (counts.unknown, counts.unfinished) = (row.unknown, row.unfinished);
+            if let Some(response) = hlog.as_ref().and_then(|hlog| hlog.merged(row.op.as_str())) {
+                counts.response = response;
+            }
+        }
+        Ok(pool)
+    }
+
+    fn add(&mut self, other: &Pool) {
+        self.trials += other.trials;
+        recorder::add(&mut self.total, &other.total);
+        self.seen.add(&other.seen);
+        self.length = self.length.saturating_add(other.length);
+    }
+
+    fn misses(&self, workload: &Workload) -> Vec<Miss> {
+        if self.trials == 0 {
+            return Vec::new();
+        }
+        misses(workload, &self.total, &self.seen, self.length)
+    }
+}
+
+impl Configuration<'_> {
+    fn judge(&self, counted: &Pool, left_out: &Pool, notes: &mut Vec<String>) -> Standing {
+        let name = self.name;
+        let together = match counted.trials {
+            1 => String::new(),
+            count => format!(" ({count} trials together)"),
+        };
+        let misses = counted.misses(self.workload);
+        notes.extend(
+            misses
+                .iter()
+                .map(|miss| format!("{name}: SLO missed: {miss}{together}")),
+        );
+        let deciding = self.deciding_goals();
+        if !counted.misses(&deciding).is_empty() {
+            return Standing::Missed;
+        }
+        if !misses.is_empty() {
+            notes.push(format!(
+                "{name}: the median is within that bound, so stalls of this machine may be the cause, and the default suite does \
+                 not fail for it. `telegraft bench {}` checks the goals strictly.",
+                self.workload.name
+            ));
+        }
+        // A late generator says nothing about the cluster, so other trials can speak for it. Failed operations do.
+        if counted.trials > 0 && all(&left_out.total).missed() == 0 {
+            return Standing::Passed;
+        }
+        let mut every = counted.clone();
+        every.add(left_out);
+        let misses = every.misses(&deciding);
+        let note = |miss| {
+            format!(
+                "{name}: SLO not judged, because runs do not count. With them it would be missed: {miss}"
+            )
+        };
+        notes.extend(misses.iter().map(note));
+        if misses.is_empty() {
+            Standing::Passed
+        } else {
+            Standing::Unjudged
+        }
+    }
+
+    /// Returns the workload with the goals that decide the standing.
+    fn deciding_goals(&self) -> Workload {
+        let mut workload = self.workload.clone();
+        for slo in workload.slo.values_mut().filter(|_| self.tolerates_stalls) {
+            let bounds = [
+                slo.response_p50,
+                slo.response_p90,
+                slo.response_p95,
+                slo.response_p99,
+                slo.response_p999,
+                slo.response_max,
+            ];
+            *slo = Slo {
+                response_p50: bounds.into_iter().flatten().min(),
+                failed: slo.failed,
+                ok_per_s: slo.ok_per_s,
+                ..Slo::default()
+            };
+        }
+        workload
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+    use crate::results::RunVerdict::{Errors, GeneratorSaturated, Interrupted, NotSteady, Valid};
+    use crate::suite::{Overrides, load_workload};
+    use crate::workload::plan::Kind;
+
+    /// A verdict, and how many of 1,000 sends take a second and how many fail. The others take a millisecond.
+    type Trial = (RunVerdict, u64, u64);
+
+    /// Writes the trials and judges them. `chat` allows a p99 of 100 ms, and `send-only` has no goals.
+    fn judged(workload: &str, tolerates_stalls: bool, trials: &[Trial]) -> (Standing, String) {
+        let mut workload = load_workload(workload, &Overrides::default()).unwrap();
+        workload.slo.remove("inbox");
+        let directory = tempfile::tempdir().unwrap();
+        let results = ResultDir::create_at(directory.path()).unwrap();
+        let ids: Vec<String> = (1..=trials.len()).map(|nth| format!("t{nth}")).collect();
+        for (id, &(verdict, slow, failed)) in ids.iter().zip(trials) {
+            let mut sends = Counts {
+                ok: 1_000 - failed,
+                failed,
+                ..Counts::default()
+            };
+            sends.response.record_n(1_000, sends.ok - slow).unwrap();
+            sends.response.record_n(1_000_000, slow).unwrap();
+            let mut log = results.create_total_hlog(id, SystemTime::now()).unwrap();
+            log.write(
+                "send",
+                Duration::ZERO,
+                Duration::from_secs(1),
+                &sends.response,
+            )
+            .unwrap();
+            log.finish().unwrap();
+            let rows = [Operation::Kind(Kind::Send), Operation::All].map(|op| RunRow {
+                run_id: id.clone(),
+                system: "telegraft".into(),
+                verdict: verdict.into(),
+                machine_stolen: Some(0.5),
+                ..sends.run_row(op, 1.0)
+            });
+            results.append_run(&rows).unwrap();
+        }
+        let configuration = Configuration {
+            name: "mine",
+            workload: &workload,
+            runs: ids.iter().map(String::as_str).collect(),
+            tolerates_stalls,
+        };
+        let mut notes = Vec::new();
+        let standing = judge(&results, &[configuration], &mut notes).unwrap();
+        (standing, notes.join("\n"))
+    }
+
+    fn standing(trials: &[Trial]) -> Standing {
+        judged("chat", false, trials).0
+    }
+
+    #[test]
+    fn all_trials_that_count_are_judged_together() {
+        assert_eq!(standing(&[(Valid, 15, 0), (Valid, 0, 0)]), Standing::Passed);
+        let (standing, notes) = judged("chat", false, &[(NotSteady, 40, 0), (Valid, 0, 0)]);
+        assert_eq!(standing, Standing::Missed);
+        assert!(
+            notes.starts_with("mine: SLO missed: send: response_p99"),
+            "{notes}"
+        );
+        assert!(notes.ends_with("(2 trials together)"), "{notes}");
+    }
+
+    #[test]
+    fn a_trial_that_does_not_count_misses_no_goal() {
+        assert_eq!(
+            standing(&[(GeneratorSaturated, 500, 0), (Valid, 0, 0)]),
+            Standing::Passed
+        );
+        assert_eq!(standing(&[(Interrupted, 500, 500)]), Standing::Passed);
+    }
+
+    #[test]
+    fn no_check_passes_because_a_trial_is_left_out() {
+        assert_eq!(
+            standing(&[(Errors, 0, 500), (Valid, 0, 0)]),
+            Standing::Unjudged
+        );
+        assert_eq!(
+            standing(&[(GeneratorSaturated, 500, 0)]),
+            Standing::Unjudged
+        );
+        assert_eq!(standing(&[(GeneratorSaturated, 0, 0)]), Standing::Passed);
+        assert_eq!(
+            standing(&[(Errors, 0, 500), (Valid, 50, 0)]),
+            Standing::Missed
+        );
+    }
+
+    #[test]
+    fn a_system_fails_if_no_run_counts_because_operations_failed() {
+        let standing = |trials: &[Trial]| judged("send-only", false, trials).0;
+        assert_eq!(standing(&[(Errors, 0, 500)]), Standing::NothingCounts);
+        assert_eq!(
+            standing(&[(GeneratorSaturated, 0, 500)]),
+            Standing::NothingCounts
+        );
+        assert_eq!(standing(&[(GeneratorSaturated, 0, 0)]), Standing::Passed);
+        assert_eq!(
+            standing(&[(Errors, 0, 500), (Valid, 0, 0)]),
+            Standing::Passed
+        );
+    }
+
+    #[test]
+    fn tolerated_stalls_are_reported_and_a_slow_cluster_still_fails() {
+        let (standing, notes) = judged("chat", true, &[(Valid, 120, 0); 3]);
+        assert_eq!(standing, Standing::Passed);
+        assert!(
+            notes.contains("SLO missed") && notes.contains("bench chat"),
+            "{notes}"
+        );
+        assert_eq!(judged("chat", true, &[(Valid, 600, 0)]).0, Standing::Missed);
+        assert_eq!(judged("chat", true, &[(Valid, 0, 5)]).0, Standing::Missed);
+    }
+}

@@ -1,0 +1,106 @@
+//! Guards the recordings of a job: `--record` must destroy nothing, and a resumed suite must replay the same files.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use telegraft_cluster::say;
+
+use super::ResumeError;
+use crate::results::{ResultDir, ResultsError};
+use crate::suite::{Arrival, SuiteError, Workload};
+use crate::workload::Replay;
+
+/// The file in a result directory that has the hashes of the replayed files.
+const FILE: &str = "recordings.json";
+
+fn replayed_file(workload: &Workload) -> Option<&Path> {
+    match &workload.arrival {
+        Arrival::Trace { file, .. } => Some(file),
+        _ => None,
+    }
+}
+
+/// Refuses to record over a file that one of the workloads replays, and over anything but a regular file.
+pub(super) fn check_record<'a>(
+    record: Option<&Path>,
+    workloads: impl IntoIterator<Item = &'a Workload>,
+) -> Result<(), SuiteError> {
+    let Some((record, Ok(existing))) = record.map(|path| (path, fs::metadata(path))) else {
+        return Ok(());
+    };
+    let is_same = |file: &&Path| {
+        fs::metadata(file).is_ok_and(|it| (it.dev(), it.ino()) == (existing.dev(), existing.ino()))
+    };
+    let why = match workloads
+        .into_iter()
+        .filter_map(replayed_file)
+        .find(is_same)
+    {
+        Some(file) => format!("{}, which this run replays", file.display()),
+        None if existing.is_file() => return Ok(()),
+        None => "something that is not a regular file".to_owned(),
+    };
+    Err(SuiteError::Override(format!(
+        "--record {} would replace {why}: name another file",
+        record.display()
+    )))
+}
+
+/// The files that a suite replays.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Replayed(Vec<HashedFile>);
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+struct HashedFile {
+    file: String,
+    xxh3: String,
+}
+
+impl Replayed {
+    pub(super) fn of<'a>(runs: impl Iterator<Item = (&'a Workload, Option<&'a Replay>)>) -> Self {
+        let mut files = Vec::new();
+        for (file, replay) in
+            runs.filter_map(|(workload, replay)| replayed_file(workload).zip(replay))
+        {
+            let hashed = HashedFile {
+                file: file.display().to_string(),
+                xxh3: format!("{:016x}", replay.trace.hash),
+            };
+            if !files.contains(&hashed) {
+                files.push(hashed);
+            }
+        }
+        Replayed(files)
+    }
+
+    /// Writes the hashes, if there are any.
+    pub(super) fn write(&self, results: &ResultDir) -> Result<(), ResultsError> {
+        if self.0.is_empty() {
+            return Ok(());
+        }
+        results.write_json(FILE, self)
+    }
+
+    /// Checks that the suite in `directory` was begun with the same contents. The files may have moved.
+    pub(super) fn check(&self, directory: &Path) -> Result<(), ResumeError> {
+        if fs::metadata(directory.join(FILE))
+            .is_err_and(|error| error.kind() == ErrorKind::NotFound)
+        {
+            for HashedFile { file, .. } in &self.0 {
+                say!(
+                    "warning: the results do not say whether {file} has changed since the suite began"
+                );
+            }
+            return Ok(());
+        }
+        let Replayed(before) = ResultDir::open(directory)?.read_json(FILE)?;
+        let is_new = |now: &&HashedFile| before.iter().all(|it| it.xxh3 != now.xxh3);
+        match self.0.iter().find(is_new) {
+            Some(changed) => Err(ResumeError::RecordingChanged(PathBuf::from(&changed.file))),
+            None => Ok(()),
+        }
+    }
+}
