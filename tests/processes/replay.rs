@@ -263,7 +263,7 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
         "--busiest",
         "10m",
         "--speed",
-        "1200",
+        "1000",
         "--systems",
         "telegraft",
         "--trials",
@@ -288,7 +288,7 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
     let [first, second] =
         [1, 2].map(|trial| results.row(&format!("telegraft-1-export-t{trial}"), "all"));
     assert_eq!((first.ok, first.message_bytes), (3, 699), "{first:?}");
-    assert!((first.ok_per_s - 6.0).abs() < 1e-6, "{first:?}");
+    assert!((first.ok_per_s - 5.0).abs() < 1e-6, "{first:?}");
     assert_eq!((second.ok, &second.config_hash), (3, &first.config_hash));
 }
 
