@@ -7,13 +7,15 @@ use std::process::Command;
 
 /// The program's sources. If one of them changes, the revision may become "dirty". Tests are not among them, so
 /// that a changed test does not build the program again.
-const SOURCES: [&str; 13] = [
+const SOURCES: [&str; 15] = [
     "Cargo.lock",
     "Cargo.toml",
     "analysis/Cargo.toml",
     "analysis/src",
     "build.rs",
     "cluster/Cargo.toml",
+    "cluster/raft/Cargo.toml",
+    "cluster/raft/src",
     "cluster/src",
     "history/Cargo.toml",
     "history/src",

@@ -50,18 +50,17 @@
 pub mod chat;
 #[doc(hidden)]
 pub mod client;
-pub mod codec;
 pub mod descriptors;
 pub mod env;
 pub mod http;
 pub mod log;
 pub mod node;
-pub mod raft;
 pub mod stderr;
 pub mod testbed;
-pub mod time;
 #[doc(hidden)]
 pub mod tls;
 mod usage;
 
+#[doc(inline)]
+pub use telegraft_raft::{self as raft, codec, time};
 pub use testbed::local;

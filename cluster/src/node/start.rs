@@ -29,7 +29,7 @@ use crate::env::{Disk, Env, Listener};
 use crate::log::{
     Ballast, DirectoryLock, Identity, KnownPeers, Log, LogOptions, Lost, Notice, Refill,
 };
-use crate::raft::{Config, NodeId, Raft, Restored, Role, SparePace};
+use crate::raft::{Config, NodeId, Options, Raft, Restored, Role, SparePace};
 
 /// How long a follower waits for its leader before it starts an election, at least. A failover may take
 /// two seconds, even if the first election is split. A busy machine delays messages by far less than
@@ -242,12 +242,7 @@ pub(super) async fn start_as(
     // ⚠ A node may start again in the same environment. It must not repeat the numbers of its questions to the leader.
     let seed = seeds.random::<u64>() ^ now.as_nanos();
     let config = raft_config(id, settings.limits.raft_tail_bytes);
-    let mut core = Raft::new(config, restored, seed, now);
-    core.pace_spare_followers(SPARE_PACE);
-    core.announce_commits_after(ANNOUNCE_DELAY);
-    if leads_first {
-        core.hasten_first_election(FIRST_ELECTION_INTERVAL);
-    }
+    let mut core = Raft::with_options(config, raft_options(leads_first), restored, seed, now);
     if let Some(to) = refill {
         tracing::warn!(
             "this replica's data directory is an older copy: it does not vote until it has entry {}",
@@ -297,6 +292,17 @@ fn raft_config(id: NodeId, tail_bytes: usize) -> Config {
         max_open_bytes: MAX_OPEN_BYTES,
         tail_bytes,
         max_pending_reads: MAX_PENDING_READS,
+    }
+}
+
+fn raft_options(leads_first: bool) -> Options {
+    let options = Options::default()
+        .pace_spare_followers(SPARE_PACE)
+        .announce_commits_after(ANNOUNCE_DELAY);
+    if leads_first {
+        options.hasten_first_election(FIRST_ELECTION_INTERVAL)
+    } else {
+        options
     }
 }
 

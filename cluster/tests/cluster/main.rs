@@ -8,7 +8,6 @@
 mod chat_log;
 mod chat_sessions;
 mod client;
-mod front_page;
 mod http_forwarding;
 mod http_hostile;
 mod http_null;
@@ -28,8 +27,6 @@ mod log_space;
 mod log_support;
 mod log_versions;
 mod node_sim;
-mod raft_schedules;
-mod raft_scripts;
 mod reference;
 mod sim_world;
 mod socket_requests;

@@ -65,7 +65,7 @@ fn a_copy_changes_only_with_the_sources() {
     };
     assert!(update() > 1000, "the first copy writes all files");
     let members =
-        fs::read_to_string(copy.join("cluster/src/raft/members.rs")).expect("a source file");
+        fs::read_to_string(copy.join("cluster/raft/src/members.rs")).expect("a source file");
     assert!(members.contains("quorum-one-short"), "the copy has the bug");
 
     assert_eq!(update(), 0, "nothing has changed");

@@ -3,7 +3,7 @@
 //! A checkpoint stands for the entries that it replaces. So the model keeps these entries, and the rules still see
 //! whole logs. The core does not get them again.
 
-use telegraft_cluster::raft::{Entry, Fingerprint};
+use telegraft_raft::{Entry, Fingerprint};
 
 use crate::explorer::Explorer;
 use crate::names::identity;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use telegraft_cluster::raft::{
+use telegraft_raft::{
     Append, Configuration, Entry, Fingerprint, HardState, LogIndex, Restored, Term,
 };
 

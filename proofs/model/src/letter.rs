@@ -2,7 +2,7 @@
 
 use std::hash::Hasher;
 
-use telegraft_cluster::raft::{AppendResult, Body, Fingerprint, Message, NodeId};
+use telegraft_raft::{AppendResult, Body, Fingerprint, Message, NodeId};
 
 use crate::bounds::Bounds;
 use crate::names::{Namings, Prints, identity};

@@ -2,7 +2,7 @@
 //!
 //! Within [`Bounds`] on replicas, terms, commands and crashes, it tries all orders of all events, and checks the
 //! [`Rule`]s in every state: those of the Raft paper, and some of this implementation. The search is stateright's.
-//! The behaviour of a replica comes from `telegraft_cluster::raft::Raft` itself. The outcome of an input depends
+//! The behaviour of a replica comes from `telegraft_raft::Raft` itself. The outcome of an input depends
 //! only on the replica, so the search runs the real core once for each input and remembers the outcome. There are
 //! thousands of replica states where there are millions of states of the whole cluster.
 //!
@@ -35,7 +35,7 @@
 //!
 //! - **Ids**: states that differ only in the ids of their replicas count as one (`names`).
 //! - **Clocks and batch numbers** decide nothing, nor do rounds in a search without reads
-//!   (`telegraft_cluster::raft::Fingerprint`).
+//!   (`telegraft_raft::Fingerprint`).
 //! - **Spent letters**, which can have no effect any more, are removed (`spent`).
 //! - **Pre-votes and refusals** are not delivered one by one, unless [`Bounds::every_message`] is set. Instead, a
 //!   replica whose election timeout expires gets all pre-votes at once, and any replica may learn of any later

@@ -2,7 +2,7 @@
 
 use std::hash::Hasher;
 
-use telegraft_cluster::raft::NodeId;
+use telegraft_raft::NodeId;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::bounds::MAX_NODES;

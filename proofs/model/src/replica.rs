@@ -8,11 +8,11 @@ use std::sync::RwLock;
 use std::time::Duration;
 
 use bytes::Bytes;
-use telegraft_cluster::raft::{
+use telegraft_raft::time::Time;
+use telegraft_raft::{
     Body, Completion, Config, Configuration, Envelope, Fingerprint, Message, NodeId, Raft,
     ReadContext, ReadMode, Role, Status,
 };
-use telegraft_cluster::time::Time;
 
 use crate::bounds::Bounds;
 use crate::disk::Disk;

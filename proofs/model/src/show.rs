@@ -1,6 +1,6 @@
 //! Describes a path in words.
 
-use telegraft_cluster::raft::{AppendResult, Body, Entry, Message, Payload};
+use telegraft_raft::{AppendResult, Body, Entry, Message, Payload};
 
 use crate::bounds::MAX_NODES;
 use crate::explorer::Explorer;

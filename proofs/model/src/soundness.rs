@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use stateright::Model;
-use telegraft_cluster::raft::NodeId;
+use telegraft_raft::NodeId;
 
 use crate::bounds::Bounds;
 use crate::explorer::Explorer;

@@ -10,7 +10,7 @@
 //! durable. That message then counts as lost, as any letter may be. Otherwise the replicas reach the same states
 //! as if all letters stayed. The tests in `soundness` compare both searches in small spaces.
 
-use telegraft_cluster::raft::{AppendResult, Body, Role};
+use telegraft_raft::{AppendResult, Body, Role};
 
 use crate::explorer::Explorer;
 use crate::input::Input;

@@ -1,6 +1,6 @@
 //! The rules that concern a single replica and its step.
 
-use telegraft_cluster::raft::{AppendResult, Body, Committed, Configuration, Envelope, Raft};
+use telegraft_raft::{AppendResult, Body, Committed, Configuration, Envelope, Raft};
 
 use crate::disk::Disk;
 use crate::replica::{Replica, Step};

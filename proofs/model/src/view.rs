@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use telegraft_cluster::raft::{Entry, LogIndex, NodeId, Payload, Raft, Role};
-use telegraft_cluster::time::Time;
+use telegraft_raft::time::Time;
+use telegraft_raft::{Entry, LogIndex, NodeId, Payload, Raft, Role};
 
 use crate::bounds::MAX_NODES;
 use crate::disk::Disk;

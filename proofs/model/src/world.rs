@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use stateright::{Model, Property};
-use telegraft_cluster::raft::{AppendResult, Body, NodeId, Role};
+use telegraft_raft::{AppendResult, Body, NodeId, Role};
 
 use crate::bounds::{MAX_CHECKPOINTS, MAX_NODES, MAX_WRITES, Used};
 use crate::explorer::Explorer;

@@ -16,32 +16,30 @@ use crate::time::Time;
 /// A follower that has not answered or has stored nothing for so long is of no use to a majority.
 pub(super) const UNWELL_AFTER: Duration = ELECTION_TIMEOUT.saturating_mul(2);
 
-impl FollowerHealth {
-    /// Whether the follower stores what it gets, and may vote.
-    pub(super) fn is_well(&self) -> bool {
-        self.stuck_for < UNWELL_AFTER && self.older_copy.is_none()
-    }
+/// Whether a follower stores what it gets, and may vote.
+pub(super) fn is_well(follower: &FollowerHealth) -> bool {
+    follower.stuck_for < UNWELL_AFTER && follower.older_copy.is_none()
+}
 
-    /// What is wrong with the follower.
-    pub(super) fn error(&self) -> Option<String> {
-        if let Some(copy) = self.older_copy {
-            Some(format!(
-                "its data directory is an older copy: it has lost entries up to {}, and is being refilled",
-                copy.acknowledged
-            ))
-        } else if self.silent_for >= UNWELL_AFTER {
-            let seconds = self.silent_for.as_secs();
-            Some(format!(
-                "it has not answered for {seconds} s: it is paused, or cannot reach the leader's address for peers"
-            ))
-        } else if self.stuck_for >= UNWELL_AFTER {
-            let seconds = self.stuck_for.as_secs();
-            Some(format!(
-                "it has stored nothing for {seconds} s: its disk may be full, or hang"
-            ))
-        } else {
-            None
-        }
+/// What is wrong with a follower.
+pub(super) fn trouble(follower: &FollowerHealth) -> Option<String> {
+    if let Some(copy) = follower.older_copy {
+        Some(format!(
+            "its data directory is an older copy: it has lost entries up to {}, and is being refilled",
+            copy.acknowledged
+        ))
+    } else if follower.silent_for >= UNWELL_AFTER {
+        let seconds = follower.silent_for.as_secs();
+        Some(format!(
+            "it has not answered for {seconds} s: it is paused, or cannot reach the leader's address for peers"
+        ))
+    } else if follower.stuck_for >= UNWELL_AFTER {
+        let seconds = follower.stuck_for.as_secs();
+        Some(format!(
+            "it has stored nothing for {seconds} s: its disk may be full, or hang"
+        ))
+    } else {
+        None
     }
 }
 
@@ -84,7 +82,7 @@ impl Consensus {
                 Reach::At(address) if address != logged => format!(
                     "it answers at {address}, but the log has it at {logged}: run `telegraft admin move {id} --peer {address}`"
                 ),
-                Reach::At(_) | Reach::Unknown => followers.get(&id)?.error()?,
+                Reach::At(_) | Reach::Unknown => trouble(followers.get(&id)?)?,
             };
             Some(PeerError { id, error })
         });
@@ -118,7 +116,7 @@ impl Consensus {
             !shared.disk_full.load(Ordering::Relaxed) && shared.disk_hangs_for(now).is_none();
         let followers = self.core.followers(now).into_iter();
         followers
-            .filter(|(_, follower)| follower.round >= round && follower.is_well())
+            .filter(|(_, follower)| follower.round >= round && is_well(follower))
             .map(|(id, _)| id)
             .chain(stores.then_some(self.context.id))
             .collect()

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use super::Consensus;
-use super::health::UNWELL_AFTER;
+use super::health::{UNWELL_AFTER, trouble};
 use crate::http::{ChangeRefused, MAX_MEMBERS, MemberChange};
 use crate::node::links::Reach;
 use crate::node::state::Roster;
@@ -251,7 +251,7 @@ impl Consensus {
         Err(match self.channels.peers.reach(id) {
             Reach::NoAnswer(reason) => ChangeRefused::Unreachable { id, reason },
             Reach::Refused(reason) => ChangeRefused::WrongPeer { id, reason },
-            Reach::Unknown | Reach::At(_) => match self.core.followers(now)[&id].error() {
+            Reach::Unknown | Reach::At(_) => match trouble(&self.core.followers(now)[&id]) {
                 Some(reason) => ChangeRefused::Stuck { id, reason },
                 None => ChangeRefused::Behind { id, entries: lacks },
             },

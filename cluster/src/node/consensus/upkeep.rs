@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Consensus;
-use super::health::UNWELL_AFTER;
+use super::health::{UNWELL_AFTER, is_well};
 use crate::log::LogError;
 use crate::node::applier::{Work, blocking};
 use crate::node::mailbox::Input;
@@ -184,7 +184,7 @@ impl Consensus {
         let voters = &self.core.members().1.configuration.voters;
         let followers = self.core.followers(now);
         candidates.retain(|peer| {
-            let can_lead = voters.contains_key(&peer.id) && followers[&peer.id].is_well();
+            let can_lead = voters.contains_key(&peer.id) && is_well(&followers[&peer.id]);
             can_lead && !peer.probing && peer.match_index >= status.commit_index
         });
         let turn = status.term as usize % candidates.len().max(1);

@@ -38,7 +38,7 @@
 
 use std::ops::ControlFlow;
 
-use telegraft_cluster::known_bugs::set_for_thread;
+use telegraft_raft::known_bugs::set_for_thread;
 use telegraft_model::{Bounds, Explorer, Limits, Order, Rule, search};
 
 /// Several times what any of the searches needs.

@@ -1,0 +1,52 @@
+//! Tells followers of a commit when no further entries would carry the news. Otherwise they would apply the last entries of
+//! a quiet cluster only after the next heartbeat.
+
+use std::time::Duration;
+
+use super::Raft;
+use super::common::Common;
+use super::progress::Progress;
+use super::types::LogIndex;
+use crate::time::Time;
+
+/// What a follower was told about commits.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Announced {
+    /// The last entry that the follower can commit with the messages that it was sent.
+    commit: LogIndex,
+    /// When to tell it of later ones; none if there is nothing to tell.
+    pub(super) due_at: Option<Time>,
+}
+
+impl Announced {
+    /// The state after an AppendEntries that ends with the entry at `last`.
+    pub(super) fn by_message(common: &Common, last: LogIndex) -> Self {
+        Announced {
+            commit: common.commit.min(last),
+            due_at: None,
+        }
+    }
+}
+
+impl Raft {
+    /// Sets [`Options::announce_commits_after`](crate::Options::announce_commits_after) on a core that exists.
+    pub fn announce_commits_after(&mut self, delay: Duration) {
+        self.common.options.announce_after = Some(delay);
+    }
+}
+
+impl Progress {
+    /// Whether to send this follower an empty AppendEntries now.
+    ///
+    /// Only a follower that has acknowledged the whole log gets one. Any other gets further entries, or is about to answer.
+    /// So a busy leader sends nothing extra.
+    pub(super) fn is_announcement_due(&mut self, common: &Common, now: Time) -> bool {
+        let lacks_only_commit = self.match_index == common.log.last()
+            && !self.is_probing()
+            && self.announced.commit < common.commit;
+        let delay = common.options.announce_after.filter(|_| lacks_only_commit);
+        let due_at = delay.map(|delay| self.announced.due_at.unwrap_or(now + delay));
+        self.announced.due_at = due_at;
+        due_at.is_some_and(|at| now >= at)
+    }
+}

@@ -1,0 +1,453 @@
+//! The state that every role needs: term and vote, log, timers and outgoing messages.
+
+use std::collections::BTreeMap;
+use std::mem;
+use std::time::Duration;
+
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::explore::Fingerprint;
+use super::io::{
+    Append, Committed, Completion, Config, Effects, Fetch, ReadContext, ReadRefusal, Restored,
+};
+use super::log::RaftLog;
+use super::members::Members;
+use super::message::{Body, Message};
+use super::options::Options;
+use super::outbox::Outbox;
+use super::progress::OlderCopy;
+use super::types::{Entry, HardState, LogIndex, NodeId, Payload, Term};
+use crate::time::Time;
+
+/// The state that survives a change of role.
+#[derive(Debug)]
+pub(super) struct Common {
+    pub(super) config: Config,
+    pub(super) options: Options,
+    /// The members in force: those of the newest entry in the log that changes them, committed or not (§6).
+    pub(super) members: Members,
+    /// The members before the log's first entry, and those of each entry that changes them.
+    changes: Vec<(LogIndex, Members)>,
+    pub(super) log: RaftLog,
+    pub(super) outbox: Outbox,
+    /// The newest entry known to be committed.
+    pub(super) commit: LogIndex,
+    /// When a replica other than the leader starts an election, unless it hears from a leader
+    /// first.
+    pub(super) election_at: Time,
+    /// ⚠ This replica grants no vote before this time: the leader's lease relies on it.
+    pub(super) promised_until: Time,
+    /// ⚠ This replica neither votes nor campaigns before its log reaches this term and index: it was restored from an
+    /// older copy. None once it has.
+    refill_to: Option<(Term, LogIndex)>,
+    /// The members that were committed at this index do not include this replica, as a peer says.
+    pub(super) removed_at: Option<LogIndex>,
+    /// The last committed entry that each peer had acknowledged when this replica last led.
+    pub(super) acknowledged: BTreeMap<NodeId, LogIndex>,
+    /// Followers that have lost acknowledged entries, and that the driver has not taken yet.
+    pub(super) older_copies: BTreeMap<NodeId, OlderCopy>,
+    /// Answered reads that the driver has not taken yet.
+    pub(super) answered_reads: Vec<(ReadContext, Result<LogIndex, ReadRefusal>)>,
+    /// For each peer, the first entry that the driver is reading from the log for it.
+    pub(super) open_fetches: BTreeMap<NodeId, LogIndex>,
+    new_fetches: Vec<Fetch>,
+    hard_state: HardState,
+    hard_state_changed: bool,
+    /// The number of the next batch.
+    next_batch: u64,
+    /// The last committed entry that the driver has taken.
+    handed_out: LogIndex,
+    next_question: u64,
+    rng: StdRng,
+}
+
+impl Common {
+    pub(super) fn new(
+        config: Config,
+        options: Options,
+        mut restored: Restored,
+        seed: u64,
+        now: Time,
+    ) -> Self {
+        let mut rng = StdRng::seed_from_u64(seed);
+        let mut changes = mem::take(&mut restored.members);
+        if changes.is_empty() {
+            let configuration = mem::take(&mut restored.configuration);
+            changes.push((restored.base.0, configuration.into()));
+        }
+        let members = changes.last().expect("there is one").1.clone();
+        let promised_until = if restored.restarted {
+            now + config.election_timeout
+        } else {
+            now
+        };
+        let mut common = Common {
+            options,
+            members,
+            changes,
+            outbox: Outbox::default(),
+            commit: restored.base.0,
+            election_at: now,
+            promised_until,
+            refill_to: None,
+            removed_at: None,
+            acknowledged: BTreeMap::new(),
+            older_copies: BTreeMap::new(),
+            answered_reads: Vec::new(),
+            open_fetches: BTreeMap::new(),
+            new_fetches: Vec::new(),
+            hard_state: restored.hard_state,
+            hard_state_changed: false,
+            next_batch: 1,
+            handed_out: restored.base.0,
+            // Start at a random number, so that a late answer from before a restart matches no
+            // new question.
+            next_question: rng.random(),
+            log: RaftLog::new(restored),
+            config,
+            rng,
+        };
+        if !common.alone() {
+            common.reset_election_timer(now);
+        } else if common.had_other_voters() {
+            // ⚠ A removed voter may still lead, with a lease that relies on this replica's promise.
+            common.election_at = promised_until;
+        }
+        if common.options.first_election.is_some() && common.term() == 0 {
+            common.election_at = promised_until;
+        }
+        common
+    }
+
+    /// Copies the state. The copy draws its election timeouts from `seed`.
+    pub(super) fn fork(&self, seed: u64) -> Self {
+        Common {
+            config: self.config.clone(),
+            options: self.options.clone(),
+            members: self.members.clone(),
+            changes: self.changes.clone(),
+            log: self.log.clone(),
+            outbox: self.outbox.clone(),
+            commit: self.commit,
+            election_at: self.election_at,
+            promised_until: self.promised_until,
+            refill_to: self.refill_to,
+            removed_at: self.removed_at,
+            acknowledged: BTreeMap::new(),
+            older_copies: self.older_copies.clone(),
+            answered_reads: self.answered_reads.clone(),
+            open_fetches: self.open_fetches.clone(),
+            new_fetches: self.new_fetches.clone(),
+            hard_state: self.hard_state,
+            hard_state_changed: self.hard_state_changed,
+            next_batch: self.next_batch,
+            handed_out: self.handed_out,
+            next_question: self.next_question,
+            rng: StdRng::seed_from_u64(seed),
+        }
+    }
+
+    pub(super) fn id(&self) -> NodeId {
+        self.config.id
+    }
+
+    pub(super) fn term(&self) -> Term {
+        self.hard_state.term
+    }
+
+    pub(super) fn vote(&self) -> Option<NodeId> {
+        self.hard_state.vote
+    }
+
+    pub(super) fn is_voter(&self) -> bool {
+        self.members.is_voter(self.config.id)
+    }
+
+    /// Whether this replica may campaign: it is a voter, or was one before a change that may not be committed yet. ⚠ Perhaps
+    /// only such replicas have the change, so that the others cannot win an election against them (thesis §4.2.2).
+    pub(super) fn can_lead(&self) -> bool {
+        let before = self.members_before();
+        let was_voter = before.is_some_and(|members| members.is_voter(self.config.id));
+        let is_eligible = self.is_voter() || (was_voter && self.changed_at() > self.commit);
+        is_eligible && !self.awaits_refill() && !self.is_removed()
+    }
+
+    /// The members before the last change, if the log has that change.
+    fn members_before(&self) -> Option<&Members> {
+        let before = self.changes.iter().rev().nth(1);
+        before.map(|(_, members)| members)
+    }
+
+    /// Whether another replica voted before the last change.
+    fn had_other_voters(&self) -> bool {
+        let before = self.members_before();
+        before.is_some_and(|members| !members.has_only_voter(self.config.id))
+    }
+
+    /// Whether a peer knows of a removal that is later than this replica's members.
+    pub(super) fn is_removed(&self) -> bool {
+        self.removed_at >= Some(self.changed_at())
+    }
+
+    pub(super) fn awaits_refill(&self) -> bool {
+        self.refill_to.is_some()
+    }
+
+    /// Stops voting until the durable log reaches this term and index.
+    pub(super) fn await_refill(&mut self, to: (Term, LogIndex)) {
+        self.refill_to = self.refill_to.max(Some(to));
+        self.end_refill();
+    }
+
+    /// Votes again once the log is refilled. An entry of a later term is enough: its leader had all committed entries.
+    fn end_refill(&mut self) {
+        let log = &self.log;
+        self.refill_to.take_if(|to| {
+            let durable = log.durable();
+            log.term(durable).is_some_and(|term| (term, durable) >= *to)
+        });
+    }
+
+    /// Whether this replica is the only voter.
+    pub(super) fn alone(&self) -> bool {
+        self.members.has_only_voter(self.config.id)
+    }
+
+    /// The other voters.
+    pub(super) fn other_voters(&self) -> Vec<NodeId> {
+        let others = self.members.all().into_keys();
+        others
+            .filter(|id| *id != self.config.id && self.members.is_voter(*id))
+            .collect()
+    }
+
+    /// Enters a later term, without a vote.
+    pub(super) fn enter_term(&mut self, term: Term) {
+        debug_assert!(term > self.hard_state.term, "terms only grow");
+        self.outbox.forget_held();
+        self.set_hard_state(HardState { term, vote: None });
+    }
+
+    /// Votes for `candidate`. ⚠ A replica votes for one candidate a term.
+    pub(super) fn vote_for(&mut self, candidate: NodeId) {
+        debug_assert!(self.vote().is_none_or(|vote| vote == candidate));
+        self.set_hard_state(HardState {
+            term: self.hard_state.term,
+            vote: Some(candidate),
+        });
+    }
+
+    fn set_hard_state(&mut self, hard_state: HardState) {
+        if self.hard_state != hard_state {
+            self.hard_state = hard_state;
+            self.hard_state_changed = true;
+            self.outbox.wait_for(self.next_batch);
+        }
+    }
+
+    /// Restarts the election timer with a new random timeout (§5.2).
+    pub(super) fn reset_election_timer(&mut self, now: Time) {
+        let shortest = self.config.election_timeout;
+        let extra = self.rng.random_range(Duration::ZERO..shortest);
+        self.election_at = now + shortest + extra;
+    }
+
+    /// Records a message from the leader. ⚠ This promises to grant no vote for one election timeout.
+    pub(super) fn heard_from_leader(&mut self, now: Time) {
+        let until = now + self.config.election_timeout;
+        self.promised_until = self.promised_until.max(until);
+        self.reset_election_timer(now);
+    }
+
+    /// Sends a message in the current term, ⚠ once the term and vote are durable.
+    pub(super) fn send(&mut self, to: NodeId, body: Body) {
+        let term = self.hard_state.term;
+        self.outbox.send(to, Message { term, body });
+    }
+
+    /// Returns a number for a new question to the leader. No number is used twice.
+    pub(super) fn new_question(&mut self) -> u64 {
+        self.next_question = self.next_question.wrapping_add(1);
+        self.next_question
+    }
+
+    /// Appends an entry of the current term. Only the leader calls this.
+    pub(super) fn append(&mut self, payload: Payload) -> LogIndex {
+        let index = self.log.last() + 1;
+        self.push(Entry {
+            index,
+            term: self.hard_state.term,
+            payload,
+        });
+        index
+    }
+
+    /// Appends an entry to the log. ⚠ New members count at once, before the entry is committed.
+    pub(super) fn push(&mut self, entry: Entry) {
+        if let Some(members) = entry.payload.members() {
+            self.members.clone_from(&members);
+            self.changes.push((entry.index, members));
+        }
+        self.log.push(entry);
+    }
+
+    /// Removes the entries from `first` on. Members that came with them no longer count.
+    pub(super) fn supersede(&mut self, first: LogIndex) {
+        self.log.supersede(first);
+        while self.changes.pop_if(|(at, _)| *at >= first).is_some() {
+            let (_, members) = self.changes.last().expect("the first one stays");
+            self.members.clone_from(members);
+        }
+    }
+
+    /// Forgets the entries up to `index`.
+    pub(super) fn forget_through(&mut self, index: LogIndex) {
+        self.log.forget_through(index);
+        let before = self.changes.partition_point(|(at, _)| *at <= index);
+        self.changes.drain(..before - 1);
+    }
+
+    /// The entry with the members in force, or the log's base.
+    pub(super) fn changed_at(&self) -> LogIndex {
+        let (at, _) = self.changes.last().expect("the first one stays");
+        *at
+    }
+
+    /// The last entry that the driver has taken as committed and that is durable here.
+    pub(super) fn settled(&self) -> LogIndex {
+        self.handed_out.min(self.log.durable())
+    }
+
+    /// Marks all entries up to `index` as committed.
+    pub(super) fn commit_to(&mut self, index: LogIndex) {
+        debug_assert!(index <= self.log.last(), "committed entries are in the log");
+        self.commit = self.commit.max(index);
+    }
+
+    pub(super) fn refuse_reads(
+        &mut self,
+        reads: impl IntoIterator<Item = ReadContext>,
+        why: ReadRefusal,
+    ) {
+        let refused = reads.into_iter().map(|read| (read, Err(why)));
+        self.answered_reads.extend(refused);
+    }
+
+    /// Asks the driver to read entries from `first` on for `peer`, unless a read for this peer is
+    /// already open.
+    pub(super) fn fetch(&mut self, peer: NodeId, first: LogIndex, max_bytes: usize) {
+        if self.open_fetches.contains_key(&peer) {
+            return;
+        }
+        self.open_fetches.insert(peer, first);
+        self.new_fetches.push(Fetch {
+            peer,
+            first,
+            // Also entries that are still in memory. Otherwise the follower could not get past the first of them, which
+            // moves on all the time.
+            last: self.log.durable(),
+            max_bytes,
+        });
+    }
+
+    pub(super) fn log_completed(&mut self, completion: Completion) {
+        debug_assert!(completion.hard_state_through >= completion.entries_through);
+        debug_assert!(completion.hard_state_through < self.next_batch);
+        self.outbox.completed(completion.hard_state_through);
+        self.log.completed(completion);
+        self.end_refill();
+    }
+
+    /// Takes the effects that have gathered.
+    pub(super) fn take_effects(&mut self) -> Effects {
+        let append = self.take_append();
+        let committed = self.take_committed();
+        self.log.trim(self.config.tail_bytes, self.handed_out);
+        Effects {
+            append,
+            messages: self.outbox.take(),
+            committed,
+            reads: mem::take(&mut self.answered_reads),
+            fetches: mem::take(&mut self.new_fetches),
+        }
+    }
+
+    fn take_append(&mut self) -> Option<Append> {
+        if !self.hard_state_changed && !self.log.has_unwritten() {
+            return None;
+        }
+        let batch = self.next_batch;
+        self.next_batch += 1;
+        Some(Append {
+            batch,
+            hard_state: mem::take(&mut self.hard_state_changed).then_some(self.hard_state),
+            entries: self.log.take_unwritten(batch),
+        })
+    }
+
+    fn take_committed(&mut self) -> Option<Committed> {
+        if self.commit == self.handed_out {
+            return None;
+        }
+        let through = self.commit;
+        let entries = self
+            .log
+            .from(self.handed_out + 1)
+            .take_while(|entry| entry.index <= through)
+            .cloned()
+            .collect();
+        self.handed_out = through;
+        Some(Committed { through, entries })
+    }
+
+    pub(super) fn fingerprint(&self, out: &mut Fingerprint) {
+        let Common {
+            config,
+            // These matter only with time.
+            options:
+                Options {
+                    spare: _,
+                    announce_after: _,
+                    first_election: _,
+                },
+            // The log and the first members determine these, and a model checker keeps the first ones.
+            members: _,
+            changes: _,
+            log,
+            outbox,
+            commit,
+            election_at: _,
+            promised_until: _,
+            // These matter only if a disk forgets, or if the driver sets them. A model checker does neither.
+            refill_to: _,
+            removed_at: _,
+            acknowledged: _,
+            older_copies: _,
+            answered_reads,
+            open_fetches,
+            new_fetches,
+            hard_state,
+            hard_state_changed,
+            next_batch,
+            handed_out,
+            next_question,
+            rng: _,
+        } = self;
+        debug_assert!(
+            answered_reads.is_empty() && new_fetches.is_empty() && !hard_state_changed,
+            "the effects have been taken"
+        );
+        out.id(config.id);
+        log.fingerprint(*next_batch, out);
+        outbox.fingerprint(*next_batch, out);
+        out.number(*commit);
+        out.number(*handed_out);
+        out.hard_state(*hard_state);
+        let fetches = open_fetches.iter().map(|(id, first)| (*id, *first));
+        out.by_member(fetches, Fingerprint::number);
+        if out.reads {
+            out.number(*next_question);
+        }
+    }
+}

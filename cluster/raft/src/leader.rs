@@ -1,0 +1,463 @@
+//! A leader: replicates its log, commits entries, and checks that it still leads.
+
+mod changes;
+mod upkeep;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::announce::Announced;
+use super::common::Common;
+use super::explore::Fingerprint;
+use super::io::{ProposeRefusal, ReadMode};
+use super::message::{AppendResult, Body};
+use super::progress::Progress;
+use super::reads::{Asker, LeaderReads, Rounds};
+use super::spare::Allowance;
+use super::types::{Entry, LogIndex, NodeId, Payload, Term};
+use crate::time::Time;
+
+/// ⚠ A lease is shorter than the followers' promise by this fraction. It ends before the promise
+/// does even if the replicas' clocks differ in speed by 10 %, far more than working clocks do.
+const LEASE_DRIFT_DIVISOR: u32 = 10;
+
+/// A transfer of leadership in progress (thesis §3.10).
+#[derive(Clone, Debug)]
+pub(super) struct Transfer {
+    pub(super) to: NodeId,
+    /// When the leader gives the transfer up.
+    until: Time,
+    /// Whether TimeoutNow was sent.
+    asked: bool,
+}
+
+/// The state of the current term's leader.
+#[derive(Clone, Debug)]
+pub(super) struct Leader {
+    pub(super) peers: BTreeMap<NodeId, Progress>,
+    /// The index of the no-op that began the term. Once it is committed, so are all entries before
+    /// it.
+    first_index: LogIndex,
+    /// Entries up to this index are closed: committed, and durable on the leader's own disk.
+    closed: LogIndex,
+    /// Encoded bytes of the open entries, which are those after `closed`. ⚠ An entry that is
+    /// committed but not durable here counts too: the leader keeps it in memory while its own disk
+    /// hangs.
+    open_bytes: usize,
+    /// The commit index, and when it last rose or no entry waited for it.
+    pub(super) committed: (LogIndex, Time),
+    rounds: Rounds,
+    reads: LeaderReads,
+    heartbeat_at: Time,
+    heartbeat_due: bool,
+    pub(super) transfer: Option<Transfer>,
+    /// ⚠ Whether TimeoutNow was sent in this term. Its receiver can win an election despite the
+    /// followers' promises, so the leader has no lease for the rest of the term.
+    lease_given_up: bool,
+}
+
+impl Leader {
+    /// Starts a leadership with a no-op entry, which commits the entries of earlier terms (§5.4.2,
+    /// §8).
+    pub(super) fn elected(common: &mut Common, now: Time) -> Self {
+        let next_index = common.log.last() + 1;
+        let first_kept = common.log.base() + 1;
+        let peers = common
+            .members
+            .all()
+            .into_keys()
+            .filter(|id| *id != common.id())
+            .map(|id| {
+                let mut peer = Progress::new(next_index, first_kept, now);
+                peer.acknowledged = common.acknowledged.get(&id).copied().unwrap_or(0);
+                (id, peer)
+            })
+            .collect();
+        let first_index = common.append(Payload::Noop);
+        Leader {
+            peers,
+            first_index,
+            closed: first_index,
+            open_bytes: 0,
+            committed: (common.commit, now),
+            rounds: Rounds::default(),
+            reads: LeaderReads::default(),
+            heartbeat_at: now + common.config.heartbeat_interval,
+            heartbeat_due: true,
+            transfer: None,
+            lease_given_up: false,
+        }
+    }
+
+    /// Whether an entry of this term is committed. Only then does the commit index cover everything
+    /// that earlier leaders committed.
+    pub(super) fn serves(&self, common: &Common) -> bool {
+        common.commit >= self.first_index
+    }
+
+    pub(super) fn propose(
+        &mut self,
+        common: &mut Common,
+        command: Bytes,
+    ) -> Result<(Term, LogIndex), ProposeRefusal> {
+        if self.transfer.is_some() {
+            return Err(ProposeRefusal::Transferring);
+        }
+        let bytes = Entry::OVERHEAD_BYTES + command.len();
+        // Accept a single entry of any length.
+        if self.open_bytes > 0 && self.open_bytes + bytes > common.config.max_open_bytes {
+            return Err(ProposeRefusal::Overloaded);
+        }
+        self.open_bytes += bytes;
+        for peer in self.peers.values_mut() {
+            peer.allowance.proposed(bytes);
+        }
+        let index = common.append(Payload::Command(command));
+        Ok((common.term(), index))
+    }
+
+    pub(super) fn read(&mut self, common: &mut Common, now: Time, asker: Asker, mode: ReadMode) {
+        if mode == ReadMode::Lease && self.serves(common) && self.has_lease(common, now) {
+            return asker.answer(common, common.commit);
+        }
+        self.reads.push(common, asker);
+    }
+
+    /// Whether no other leader can have been elected by `now`. A majority that received a round
+    /// grants no vote for one election timeout. The lease counts from when the round was sent, which
+    /// was earlier.
+    fn has_lease(&self, common: &Common, now: Time) -> bool {
+        let promise = common.config.election_timeout;
+        let lease = promise - promise / LEASE_DRIFT_DIVISOR;
+        let heard = self.quorum_of(common, Some(now), |peer| peer.round_sent_at);
+        !self.lease_given_up && heard.is_some_and(|sent_at| now < sent_at + lease)
+    }
+
+    /// The greatest value that a majority of the voters has reached.
+    fn quorum_of<T: Copy + Ord>(
+        &self,
+        common: &Common,
+        own: T,
+        value: impl Fn(&Progress) -> T,
+    ) -> T {
+        let members = &common.members;
+        members.reached(|voter| self.peers.get(&voter).map_or(own, &value))
+    }
+
+    /// Handles a follower's answer to an AppendEntries.
+    pub(super) fn append_reply(
+        &mut self,
+        common: &mut Common,
+        now: Time,
+        from: NodeId,
+        round: u64,
+        result: AppendResult,
+    ) {
+        let Some(peer) = self.peers.get_mut(&from) else {
+            return;
+        };
+        debug_assert!(
+            round <= self.rounds.newest(),
+            "a follower answers only rounds that have begun"
+        );
+        if round > self.rounds.newest() {
+            return;
+        }
+        peer.heard_at = now;
+        if round > peer.round {
+            peer.round = round;
+            peer.round_sent_at = self.rounds.sent_at(round).or(peer.round_sent_at);
+        }
+        match result {
+            AppendResult::Matched { durable } => {
+                debug_assert!(durable <= common.log.last(), "only sent entries match");
+                peer.matched(&common.log, now, self.rounds.newest(), durable);
+            }
+            AppendResult::Conflict { hint_index, .. }
+                if peer.has_lost_entries(round, hint_index) =>
+            {
+                let copy = peer.begin_refill(&common.log, hint_index);
+                common.older_copies.insert(from, copy);
+            }
+            AppendResult::Conflict {
+                prev_index,
+                hint_index,
+                hint_term,
+            } => peer.refused(&common.log, prev_index, hint_index, hint_term),
+        }
+        self.confirm_reads(common);
+        self.advance(common, now);
+        self.go_on_with_transfer(common);
+    }
+
+    fn confirm_reads(&mut self, common: &mut Common) {
+        let round = self.quorum_of(common, self.rounds.newest(), |peer| peer.round);
+        self.reads.confirmed(common, round);
+    }
+
+    /// Commits and closes entries after more of them became durable, here or on a follower.
+    pub(super) fn advance(&mut self, common: &mut Common, now: Time) {
+        self.advance_commit(common);
+        self.close(common);
+        self.end_change(common, now);
+    }
+
+    /// Commits the entries that are durable on a majority. The leader counts itself only for entries
+    /// that are durable on its own disk. ⚠ Only an entry of this term can be committed by counting;
+    /// the entries before it are committed with it (§5.4.2).
+    fn advance_commit(&mut self, common: &mut Common) {
+        let own = common.log.durable();
+        let index = self.quorum_of(common, own, |peer| peer.match_index);
+        if index > common.commit && index >= self.first_index {
+            common.commit_to(index);
+        }
+    }
+
+    /// Closes the entries that are committed and durable here. They no longer count as open.
+    fn close(&mut self, common: &Common) {
+        let closed = common.commit.min(common.log.durable());
+        if closed <= self.closed {
+            return;
+        }
+        let bytes: usize = common
+            .log
+            .from(self.closed + 1)
+            .take_while(|entry| entry.index <= closed)
+            .map(Entry::encoded_len)
+            .sum();
+        self.open_bytes -= bytes;
+        self.closed = closed;
+    }
+
+    pub(super) fn unreachable(&mut self, peer: NodeId) {
+        if let Some(peer) = self.peers.get_mut(&peer) {
+            peer.unreachable();
+        }
+    }
+
+    /// Starts a transfer of leadership to `to`. The leader refuses proposals during the transfer.
+    pub(super) fn transfer(&mut self, common: &mut Common, now: Time, to: NodeId) -> bool {
+        let voters = &common.members.configuration.voters;
+        let to_voter = self.peers.contains_key(&to) && voters.contains_key(&to);
+        if self.transfer.is_some() || !to_voter {
+            return false;
+        }
+        self.transfer = Some(Transfer {
+            to,
+            until: now + common.config.election_timeout,
+            asked: false,
+        });
+        self.go_on_with_transfer(common);
+        true
+    }
+
+    fn go_on_with_transfer(&mut self, common: &mut Common) {
+        let Some(transfer) = &mut self.transfer else {
+            return;
+        };
+        let Some(peer) = self.peers.get(&transfer.to) else {
+            // It was removed meanwhile.
+            self.transfer = None;
+            return;
+        };
+        let ready = peer.match_index == common.log.last();
+        if ready && !transfer.asked {
+            transfer.asked = true;
+            self.lease_given_up = true;
+            common.send(transfer.to, Body::TimeoutNow);
+        }
+    }
+
+    /// Sends entries that were read from the log for a follower far behind. Without entries, the
+    /// read failed.
+    pub(super) fn fetched(&mut self, common: &mut Common, peer: NodeId, entries: Vec<Entry>) {
+        let Some(progress) = self.peers.get_mut(&peer) else {
+            return;
+        };
+        let Some(first) = entries.first() else {
+            progress.fetch_failed = true;
+            return;
+        };
+        // The read may date from an earlier leadership, or from before a probe.
+        let wanted = !progress.is_probing() && progress.next_index == first.index;
+        let ours = entries.iter().zip(first.index..).all(|(entry, index)| {
+            entry.index == index && common.log.term(index) == Some(entry.term)
+        });
+        if wanted && ours && progress.may_send(common.config.max_inflight_appends) {
+            send_entries(common, peer, progress, self.rounds.newest(), entries);
+        }
+    }
+
+    /// Whether the leader has heard from no majority for one election timeout (CheckQuorum, thesis
+    /// §6.2).
+    pub(super) fn is_deserted(&self, common: &Common, now: Time) -> bool {
+        let heard_at = self.quorum_of(common, now, |peer| peer.heard_at);
+        now >= heard_at + common.config.election_timeout
+    }
+
+    pub(super) fn handle_timeout(&mut self, common: &Common, now: Time) {
+        self.transfer.take_if(|transfer| now >= transfer.until);
+        if now >= self.heartbeat_at {
+            self.heartbeat_at = now + common.config.heartbeat_interval;
+            self.heartbeat_due = true;
+        }
+    }
+
+    pub(super) fn poll_timeout(&self) -> Time {
+        let heartbeat = (!self.peers.is_empty()).then_some(self.heartbeat_at);
+        let transfer = self.transfer.as_ref().map(|transfer| transfer.until);
+        let sends = self.peers.values().filter_map(Progress::next_send);
+        let next = heartbeat.into_iter().chain(transfer).chain(sends).min();
+        next.unwrap_or(Time::from_nanos(u64::MAX))
+    }
+
+    /// Sends each follower the entries that it lacks, in as few messages as possible. Adds a
+    /// heartbeat if one is due, if reads wait for a round, or to announce a commit.
+    pub(super) fn flush(&mut self, common: &mut Common, now: Time) {
+        let serves = self.serves(common);
+        let beat = self.heartbeat_due || (serves && self.reads.want_round());
+        if beat {
+            self.heartbeat_due = false;
+            self.heartbeat_at = now + common.config.heartbeat_interval;
+            let round = self.rounds.begin(now, common.config.election_timeout);
+            // ⚠ Until the leader serves, its commit index may miss entries of earlier leaders.
+            if serves {
+                self.reads.join(round, common.commit);
+            }
+        }
+        let round = self.rounds.newest();
+        if common.commit > self.committed.0 || common.commit == common.log.last() {
+            self.committed = (common.commit, now);
+        }
+        let spare = self.spare_followers(common, now);
+        for (id, peer) in &mut self.peers {
+            if beat {
+                peer.fetch_failed = false;
+            }
+            let is_spare = spare.contains(id);
+            if is_spare {
+                peer.allowance.refill(common, now);
+            } else {
+                peer.allowance = Allowance::unlimited(now);
+            }
+            let delay = if is_spare && !beat && !peer.has_full_message(common) {
+                common.options.spare.delay
+            } else {
+                Duration::ZERO
+            };
+            if !peer.waits(common.log.last(), now, delay) {
+                send_what_is_missing(common, *id, peer, round);
+            }
+            if peer.is_announcement_due(common, now) || beat {
+                append_entries(common, *id, peer, round, Vec::new());
+            }
+        }
+        if beat {
+            // A single voter is its own majority.
+            self.confirm_reads(common);
+        }
+    }
+
+    /// Refuses the pending reads, because this replica no longer leads.
+    pub(super) fn dismiss(self, common: &mut Common) {
+        // Later leaders may supersede entries that are not committed.
+        let peers = self.peers.iter();
+        let acknowledged = peers.map(|(id, peer)| (*id, peer.acknowledged.min(common.commit)));
+        common.acknowledged = acknowledged.collect();
+        self.reads.dismiss(common);
+    }
+
+    pub(super) fn fingerprint(&self, out: &mut Fingerprint) {
+        let Leader {
+            peers,
+            first_index,
+            closed,
+            open_bytes,
+            // Matters only with time.
+            committed: _,
+            rounds,
+            reads,
+            heartbeat_at: _,
+            heartbeat_due,
+            transfer,
+            // Matters only for leases.
+            lease_given_up: _,
+        } = self;
+        let peers = peers.iter().map(|(id, peer)| (*id, peer));
+        out.by_member(peers, |out, peer| peer.fingerprint(out));
+        out.number(*first_index);
+        out.number(*closed);
+        out.number(*open_bytes as u64);
+        out.flag(*heartbeat_due);
+        out.id_or_none(transfer.as_ref().map(|transfer| transfer.to));
+        out.flag(transfer.as_ref().is_some_and(|transfer| transfer.asked));
+        if out.reads {
+            out.number(rounds.newest());
+            reads.fingerprint(out);
+        }
+    }
+}
+
+/// Sends a follower the next entries, as far as its window and its allowance permit.
+fn send_what_is_missing(common: &mut Common, id: NodeId, peer: &mut Progress, round: u64) {
+    let max_in_flight = common.config.max_inflight_appends;
+    while peer.next_index <= common.log.last()
+        && peer.may_send(max_in_flight)
+        && let Some(max_bytes) = peer.allowance.next_message(common)
+    {
+        let in_memory = peer.next_index >= common.log.tail_first();
+        let entries = if in_memory {
+            common.log.slice(peer.next_index, max_bytes)
+        } else if peer.is_probing() {
+            // A probe needs no entries to find where the logs agree.
+            Vec::new()
+        } else {
+            if !peer.fetch_failed {
+                common.fetch(id, peer.next_index, max_bytes);
+            }
+            return;
+        };
+        send_entries(common, id, peer, round, entries);
+    }
+}
+
+/// Sends a follower its next entries.
+fn send_entries(
+    common: &mut Common,
+    id: NodeId,
+    peer: &mut Progress,
+    round: u64,
+    entries: Vec<Entry>,
+) {
+    let bytes = entries.iter().map(Entry::encoded_len).sum();
+    let last = peer.next_index - 1 + entries.len() as LogIndex;
+    append_entries(common, id, peer, round, entries);
+    peer.sent(last);
+    peer.allowance.sent(bytes);
+}
+
+/// Sends an AppendEntries that begins at the follower's next index. Without entries it is a
+/// heartbeat.
+fn append_entries(
+    common: &mut Common,
+    id: NodeId,
+    peer: &mut Progress,
+    round: u64,
+    entries: Vec<Entry>,
+) {
+    let prev_index = peer.next_index - 1;
+    peer.announced = Announced::by_message(common, prev_index + entries.len() as LogIndex);
+    let message = Body::AppendEntries {
+        prev_index,
+        prev_term: common
+            .log
+            .term(prev_index)
+            .expect("the entry before a next index is in the log, or is the base"),
+        entries,
+        commit: common.commit,
+        round,
+    };
+    common.send(id, message);
+}

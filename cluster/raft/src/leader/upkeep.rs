@@ -1,0 +1,51 @@
+//! What the driver asks of a leader besides writes and reads.
+
+use std::time::Duration;
+
+use super::Leader;
+use crate::io::PeerProgress;
+use crate::time::Time;
+use crate::types::LogIndex;
+
+impl Leader {
+    /// Makes the next flush begin a round, and returns the number of that round.
+    pub(crate) fn ask_for_round(&mut self) -> u64 {
+        self.heartbeat_due = true;
+        self.rounds.newest() + 1
+    }
+
+    /// The last entry that all followers have which made progress within `patience`.
+    pub(crate) fn all_have(&self, now: Time, patience: Duration) -> LogIndex {
+        let peers = self.peers.values();
+        let alive = peers.filter(|peer| now < peer.progressed_at + patience);
+        let matched = alive.map(|peer| peer.match_index).min();
+        matched.unwrap_or(LogIndex::MAX)
+    }
+
+    /// Records that this replica's log begins with `first` now.
+    pub(crate) fn log_begins_with(&mut self, first: LogIndex) {
+        for peer in self.peers.values_mut() {
+            peer.log_begins_with(first);
+        }
+    }
+
+    /// Forgets what would show that a follower has lost entries.
+    pub(crate) fn forget_acknowledgements(&mut self) {
+        for peer in self.peers.values_mut() {
+            peer.acknowledged = 0;
+        }
+    }
+
+    /// Returns the progress of each peer.
+    pub(crate) fn progress(&self) -> Vec<PeerProgress> {
+        let peers = self.peers.iter();
+        peers
+            .map(|(id, peer)| PeerProgress {
+                id: *id,
+                match_index: peer.match_index,
+                probing: peer.is_probing(),
+                needs_checkpoint: peer.needs_checkpoint,
+            })
+            .collect()
+    }
+}

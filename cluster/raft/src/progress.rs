@@ -1,0 +1,285 @@
+//! What a leader knows about each follower, and how it sends entries to it.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::announce::Announced;
+use super::explore::Fingerprint;
+use super::log::RaftLog;
+use super::spare::Allowance;
+use super::types::{LogIndex, Term};
+use crate::time::Time;
+
+/// How the leader sends entries to a follower.
+#[derive(Clone, Debug)]
+enum Pace {
+    /// The leader does not know where the logs agree, or messages may have been lost. It sends one
+    /// message at a time.
+    Probe {
+        /// Whether a message is unanswered. The answer triggers the next one; heartbeats probe too.
+        waiting: bool,
+    },
+    /// The logs agree. The leader streams entries without waiting for answers.
+    Replicate {
+        /// The last index of each message with entries that has not been answered.
+        in_flight: VecDeque<LogIndex>,
+    },
+}
+
+/// A follower that lacks entries which it has acknowledged. Its data directory was restored from an older copy, or its disk
+/// has lost synced writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct OlderCopy {
+    /// The last entry that it had acknowledged.
+    pub acknowledged: LogIndex,
+    /// Term and index of the leader's last entry when it noticed this. The follower may vote again once it has this entry.
+    pub refill_to: (Term, LogIndex),
+}
+
+/// What the leader knows about one follower.
+#[derive(Clone, Debug)]
+pub(super) struct Progress {
+    /// The follower's log equals the leader's up to this index, and is durable there.
+    pub(super) match_index: LogIndex,
+    /// The next entry to send; greater than `match_index`.
+    pub(super) next_index: LogIndex,
+    /// The leader's first entry. It cannot send earlier ones.
+    first_index: LogIndex,
+    /// Whether the follower lacks an entry before that one.
+    pub(super) needs_checkpoint: bool,
+    pace: Pace,
+    /// When to send the entries that wait for further ones; none if none wait.
+    pub(super) send_by: Option<Time>,
+    pub(super) announced: Announced,
+    /// Limits what the follower gets while no majority needs it.
+    pub(super) allowance: Allowance,
+    /// The newest round that the follower answered.
+    pub(super) round: u64,
+    /// When that round was sent. ⚠ The lease counts from this time, not from the answer.
+    pub(super) round_sent_at: Option<Time>,
+    /// When the follower last answered, for CheckQuorum.
+    pub(super) heard_at: Time,
+    /// When the follower last stored more of the log or of a checkpoint, or showed that it has the whole log.
+    pub(super) progressed_at: Time,
+    /// The most bytes of a checkpoint that the follower has got since it last stored an entry.
+    checkpoint_bytes: u64,
+    /// The last entry that the follower has acknowledged. Unlike `match_index`, it may date from an earlier leadership.
+    pub(super) acknowledged: LogIndex,
+    /// The newest round when that acknowledgement arrived. Answers to later rounds are surely newer than it.
+    acknowledged_in: u64,
+    /// Set while the leader refills the follower.
+    pub(super) older_copy: Option<OlderCopy>,
+    /// Whether reading the log for this follower failed. The leader tries again at the next
+    /// heartbeat.
+    pub(super) fetch_failed: bool,
+}
+
+impl Progress {
+    pub(super) fn new(next_index: LogIndex, first_index: LogIndex, now: Time) -> Self {
+        Progress {
+            match_index: 0,
+            next_index,
+            first_index,
+            needs_checkpoint: false,
+            pace: Pace::Probe { waiting: false },
+            send_by: None,
+            announced: Announced::default(),
+            allowance: Allowance::unlimited(now),
+            round: 0,
+            round_sent_at: None,
+            heard_at: now,
+            progressed_at: now,
+            checkpoint_bytes: 0,
+            acknowledged: 0,
+            acknowledged_in: 0,
+            older_copy: None,
+            fetch_failed: false,
+        }
+    }
+
+    pub(super) fn is_probing(&self) -> bool {
+        matches!(self.pace, Pace::Probe { .. })
+    }
+
+    /// Whether a message with entries may be sent now.
+    pub(super) fn may_send(&self, max_in_flight: usize) -> bool {
+        match &self.pace {
+            Pace::Probe { waiting } => !waiting,
+            Pace::Replicate { in_flight } => in_flight.len() < max_in_flight,
+        }
+    }
+
+    /// Whether the entries up to `last` wait for further ones. The first of them waits for at most `delay`.
+    pub(super) fn waits(&mut self, last: LogIndex, now: Time, delay: Duration) -> bool {
+        let longest = now + delay;
+        let send_by = self.send_by.map_or(longest, |by| by.min(longest));
+        let waits = now < send_by && self.next_index <= last && !self.is_probing();
+        self.send_by = waits.then_some(send_by);
+        waits
+    }
+
+    /// When the leader must send something, even without new input.
+    pub(super) fn next_send(&self) -> Option<Time> {
+        self.send_by.into_iter().chain(self.announced.due_at).min()
+    }
+
+    /// Records that entries from `next_index` to `last` were sent.
+    pub(super) fn sent(&mut self, last: LogIndex) {
+        match &mut self.pace {
+            Pace::Probe { waiting } => *waiting = true,
+            Pace::Replicate { in_flight } => {
+                in_flight.push_back(last);
+                self.next_index = last + 1;
+            }
+        }
+    }
+
+    /// Records that the follower's log equals the leader's and is durable up to `durable`. `newest_round` is the leader's.
+    pub(super) fn matched(
+        &mut self,
+        log: &RaftLog,
+        now: Time,
+        newest_round: u64,
+        durable: LogIndex,
+    ) {
+        if durable > self.match_index || durable == log.last() {
+            self.progressed_at = now;
+            self.checkpoint_bytes = 0;
+        }
+        if durable > self.acknowledged {
+            (self.acknowledged, self.acknowledged_in) = (durable, newest_round);
+        }
+        self.older_copy.take_if(|copy| durable >= copy.refill_to.1);
+        self.match_index = self.match_index.max(durable);
+        self.needs_checkpoint = false;
+        match &mut self.pace {
+            Pace::Probe { .. } => {
+                // Entries that the follower has but that are not durable there are sent again.
+                // There are rarely many.
+                self.next_index = self.lowest_next();
+                self.pace = Pace::Replicate {
+                    in_flight: VecDeque::new(),
+                };
+            }
+            Pace::Replicate { in_flight } => {
+                while in_flight.pop_front_if(|last| *last <= durable).is_some() {}
+                self.next_index = self.next_index.max(self.lowest_next());
+            }
+        }
+    }
+
+    /// Records that the follower has got so many bytes of a checkpoint. A transfer that fails at the same place each time is
+    /// no progress.
+    pub(super) fn got_checkpoint_bytes(&mut self, now: Time, bytes: u64) {
+        if bytes > self.checkpoint_bytes {
+            (self.checkpoint_bytes, self.progressed_at) = (bytes, now);
+        }
+    }
+
+    /// Whether a refusal shows that the follower has lost acknowledged entries. ⚠ The answer to an earlier round shows
+    /// nothing: it may have left the follower before the acknowledgement.
+    pub(super) fn has_lost_entries(&self, round: u64, hint_index: LogIndex) -> bool {
+        round > self.acknowledged_in && hint_index < self.acknowledged
+    }
+
+    /// Forgets all that the follower has acknowledged, and searches again where the logs agree.
+    pub(super) fn begin_refill(&mut self, log: &RaftLog, hint_index: LogIndex) -> OlderCopy {
+        let copy = OlderCopy {
+            acknowledged: self.acknowledged,
+            refill_to: (log.last_term(), log.last()),
+        };
+        self.older_copy = Some(copy);
+        (self.match_index, self.acknowledged) = (0, 0);
+        self.next_index = self.first_index.max(hint_index + 1);
+        self.pace = Pace::Probe { waiting: false };
+        copy
+    }
+
+    /// Handles a refusal: the follower has no entry at `prev_index`, or one of another term. The
+    /// logs may agree up to `hint_index`, where the follower's term is `hint_term`.
+    pub(super) fn refused(
+        &mut self,
+        log: &RaftLog,
+        prev_index: LogIndex,
+        hint_index: LogIndex,
+        hint_term: Term,
+    ) {
+        // The index tells whether the refusal answers an older message: a probe has only one
+        // unanswered message, and a follower never refuses what has matched.
+        let stale = match self.pace {
+            Pace::Probe { .. } => prev_index + 1 != self.next_index,
+            Pace::Replicate { .. } => prev_index >= self.next_index,
+        };
+        if stale || prev_index <= self.match_index {
+            return;
+        }
+        let agree = log.last_with_term_up_to(hint_index, hint_term);
+        let next_index = (agree + 1).min(prev_index).max(self.lowest_next());
+        // If no earlier index is left to try, wait for the next heartbeat.
+        let waiting = next_index > prev_index;
+        self.needs_checkpoint = waiting && next_index == self.first_index;
+        self.next_index = next_index;
+        self.pace = Pace::Probe { waiting };
+    }
+
+    /// Assumes that unanswered messages are lost. The next heartbeat probes the follower.
+    pub(super) fn unreachable(&mut self) {
+        // A probed follower keeps its next index: no streamed entries were lost. A new leader knows of
+        // no match, and would otherwise send the whole log again.
+        if !self.is_probing() {
+            self.next_index = self.lowest_next();
+        }
+        self.pace = Pace::Probe { waiting: true };
+    }
+
+    /// Records that the leader's log begins with `first` now.
+    pub(super) fn log_begins_with(&mut self, first: LogIndex) {
+        self.first_index = first;
+        if self.next_index < first {
+            self.next_index = first;
+            self.pace = Pace::Probe { waiting: true };
+        }
+    }
+
+    fn lowest_next(&self) -> LogIndex {
+        self.first_index.max(self.match_index + 1)
+    }
+
+    pub(super) fn fingerprint(&self, out: &mut Fingerprint) {
+        let Progress {
+            match_index,
+            next_index,
+            first_index,
+            needs_checkpoint,
+            pace,
+            // Times are not part of the fingerprint.
+            send_by: _,
+            announced: _,
+            allowance: _,
+            round,
+            round_sent_at: _,
+            heard_at: _,
+            progressed_at: _,
+            checkpoint_bytes: _,
+            // These matter only if a disk forgets.
+            acknowledged: _,
+            acknowledged_in: _,
+            older_copy: _,
+            fetch_failed,
+        } = self;
+        out.numbers([*match_index, *next_index, *first_index]);
+        out.flag(*fetch_failed);
+        out.flag(*needs_checkpoint);
+        match pace {
+            Pace::Probe { waiting } => out.numbers([u64::from(*waiting)]),
+            Pace::Replicate { in_flight } => {
+                out.numbers([2]);
+                out.numbers(in_flight.iter().copied());
+            }
+        }
+        if out.reads {
+            out.number(*round);
+        }
+    }
+}

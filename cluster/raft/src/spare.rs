@@ -1,0 +1,118 @@
+//! How a leader treats the followers that it does not need for a majority. They get their entries in fewer messages, and one
+//! that lacks many entries gets them slowly enough to leave the others undisturbed.
+
+use std::cmp::Reverse;
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use super::common::Common;
+use super::leader::Leader;
+use super::progress::Progress;
+use super::types::NodeId;
+use crate::time::Time;
+
+/// How fast a leader sends entries to a follower that no majority needs.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SparePace {
+    /// How long new entries may wait. The follower then gets them in fewer messages.
+    pub delay: Duration,
+    /// The limit for a follower that lacks many entries, in encoded bytes. In addition, it gets twice as much as clients send
+    /// meanwhile, so that it catches up under load too.
+    pub bytes_per_second: Option<NonZeroU32>,
+}
+
+/// ⚠ Each proposed byte adds this much to an allowance. Below 1, a follower would fall behind a busy leader for good.
+const PER_PROPOSED_BYTE: i64 = 2;
+/// A follower waits until it may get this fraction of a second's bytes, because each message costs it a sync.
+const LEAST_PART: u32 = 200;
+
+/// How many bytes of entries a follower may get now: a token bucket. A message takes all that has gathered. So messages are
+/// short on a fast network, where they then disturb little, and long on a slow one, where few can be on their way.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Allowance {
+    /// None if nothing limits the follower. It is negative after an entry that was longer than the allowance.
+    bytes: Option<i64>,
+    /// When it last grew with the time.
+    at: Time,
+}
+
+impl Allowance {
+    pub(super) fn unlimited(now: Time) -> Self {
+        Allowance {
+            bytes: None,
+            at: now,
+        }
+    }
+
+    /// Adds the bytes for the time since the last call. A follower that was not limited begins with a full allowance.
+    pub(super) fn refill(&mut self, common: &Common, now: Time) {
+        let Some(rate) = common.options.spare.bytes_per_second else {
+            return;
+        };
+        let full = signed(common.config.max_append_bytes * common.config.max_inflight_appends);
+        let earned = (now.since(self.at).as_secs_f64() * f64::from(rate.get())) as i64;
+        self.bytes = Some(self.bytes.map_or(full, |bytes| full.min(bytes + earned)));
+        // Keep the time that was too short for a byte.
+        if earned > 0 {
+            self.at = now;
+        }
+    }
+
+    pub(super) fn proposed(&mut self, bytes: usize) {
+        self.bytes = self
+            .bytes
+            .map(|left| left + PER_PROPOSED_BYTE * signed(bytes));
+    }
+
+    pub(super) fn sent(&mut self, bytes: usize) {
+        self.bytes = self.bytes.map(|left| left - signed(bytes));
+    }
+
+    /// The most bytes for the next message; none if the follower must wait.
+    pub(super) fn next_message(&self, common: &Common) -> Option<usize> {
+        let most = common.config.max_append_bytes;
+        let (Some(bytes), Some(rate)) = (self.bytes, common.options.spare.bytes_per_second) else {
+            return Some(most);
+        };
+        let bytes = usize::try_from(bytes).ok()?;
+        let least = most.min((rate.get() / LEAST_PART) as usize);
+        (bytes >= least).then_some(bytes.min(most))
+    }
+}
+
+fn signed(bytes: usize) -> i64 {
+    i64::try_from(bytes).unwrap_or(i64::MAX)
+}
+
+impl Progress {
+    /// Whether this follower is far behind and may get a full message. A delay could not make that message longer.
+    pub(super) fn has_full_message(&self, common: &Common) -> bool {
+        self.next_index < common.log.tail_first()
+            && self.allowance.next_message(common) == Some(common.config.max_append_bytes)
+    }
+}
+
+impl Leader {
+    /// Returns the followers that are not needed for a majority, because enough others answer and have more of the log. If
+    /// one of the others fails or slows down, a spare follower soon has more of the log and takes its place.
+    pub(super) fn spare_followers(&self, common: &Common, now: Time) -> Vec<NodeId> {
+        if now >= self.committed.1 + common.config.election_timeout {
+            // Nothing gets committed, so one of the disks that seemed enough is full or hangs.
+            return Vec::new();
+        }
+        let mut peers: Vec<(&NodeId, &Progress)> = self.peers.iter().collect();
+        let next_leader = self.transfer.as_ref().map(|transfer| transfer.to);
+        peers.sort_by_key(|(id, peer)| {
+            let answers = now < peer.heard_at + common.config.election_timeout;
+            let helps = common.members.is_voter(**id) && answers && !peer.is_probing();
+            Reverse((next_leader == Some(**id), helps, peer.match_index))
+        });
+        let needed = if common.members.is_joint() {
+            // Two majorities are needed. This is rare, so send to all.
+            peers.len()
+        } else {
+            common.members.configuration.quorum() - 1
+        };
+        peers.into_iter().skip(needed).map(|(id, _)| *id).collect()
+    }
+}

@@ -1,0 +1,206 @@
+//! What operators and the driver ask of the core besides writes and reads.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{
+    ChangeRefusal, Configuration, LogIndex, Members, NodeId, OlderCopy, Raft, Role, RoleState,
+    Status, Term,
+};
+use crate::time::Time;
+
+/// How well a follower keeps up, as its leader sees it.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub struct FollowerHealth {
+    /// The newest round that it has answered.
+    pub round: u64,
+    /// The time since its last answer.
+    pub silent_for: Duration,
+    /// The time since it last stored something, or showed that it has the whole log.
+    pub stuck_for: Duration,
+    /// Set while the leader refills it.
+    pub older_copy: Option<OlderCopy>,
+}
+
+impl Raft {
+    /// Changes the members. The leader appends the change, and ends it by itself once it is committed. Only one change can be
+    /// in progress.
+    ///
+    /// # Errors
+    /// The change is refused, and nothing has changed.
+    pub fn change_members(
+        &mut self,
+        now: Time,
+        next: Configuration,
+    ) -> Result<(Term, LogIndex), ChangeRefusal> {
+        match &mut self.role {
+            RoleState::Leader(leader) => leader.change_members(&mut self.common, now, next),
+            _ => Err(ChangeRefusal::NotLeader {
+                leader: self.leader(),
+            }),
+        }
+    }
+
+    /// The members that decide now, and the entry with which they came.
+    #[inline]
+    pub fn members(&self) -> (LogIndex, &Members) {
+        (self.common.changed_at(), &self.common.members)
+    }
+
+    /// Starts to transfer leadership to the voter `to` (thesis §3.10). The leader refuses proposals
+    /// until `to` has the whole log and campaigns, or until one election timeout has passed.
+    ///
+    /// Returns false if this replica is not the leader, if a transfer is already in progress, or
+    /// if `to` is not another voter.
+    pub fn transfer_leadership(&mut self, now: Time, to: NodeId) -> bool {
+        match &mut self.role {
+            RoleState::Leader(leader) => leader.transfer(&mut self.common, now, to),
+            _ => false,
+        }
+    }
+
+    /// The last entry that the core may forget. All followers that made progress within `patience` have it. The others
+    /// may need a checkpoint later.
+    pub fn forgettable(&self, now: Time, patience: Duration) -> LogIndex {
+        let settled = self.common.settled();
+        match &self.role {
+            RoleState::Leader(leader) => settled.min(leader.all_have(now, patience)),
+            _ => settled,
+        }
+    }
+
+    /// Forgets the entries up to `index`, which must be [forgettable](Self::forgettable). The driver may remove them from
+    /// the log then.
+    pub fn forget_through(&mut self, index: LogIndex) {
+        if index <= self.common.log.base() {
+            return;
+        }
+        self.common.forget_through(index);
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.log_begins_with(index + 1);
+        }
+    }
+
+    /// Records that a follower has got so many bytes of a checkpoint.
+    #[doc(hidden)]
+    pub fn sent_checkpoint_bytes(&mut self, now: Time, peer: NodeId, bytes: u64) {
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(peer) = leader.peers.get_mut(&peer)
+        {
+            peer.got_checkpoint_bytes(now, bytes);
+        }
+    }
+
+    /// The followers of this replica; none unless it leads.
+    #[doc(hidden)]
+    pub fn followers(&self, now: Time) -> BTreeMap<NodeId, FollowerHealth> {
+        let RoleState::Leader(leader) = &self.role else {
+            return BTreeMap::new();
+        };
+        let peers = leader.peers.iter().map(|(id, peer)| {
+            let health = FollowerHealth {
+                round: peer.round,
+                silent_for: now.since(peer.heard_at),
+                stuck_for: now.since(peer.progressed_at),
+                older_copy: peer.older_copy,
+            };
+            (*id, health)
+        });
+        peers.collect()
+    }
+
+    /// Lets a leader begin a round of heartbeats with its next effects. Returns the number of that round.
+    #[doc(hidden)]
+    pub fn ask_for_round(&mut self) -> Option<u64> {
+        match &mut self.role {
+            RoleState::Leader(leader) => Some(leader.ask_for_round()),
+            _ => None,
+        }
+    }
+
+    /// Takes the followers that have shown since the last call that they lost acknowledged entries. The driver must tell
+    /// each to [wait for its refill](Self::await_refill).
+    #[doc(hidden)]
+    #[inline]
+    pub fn take_older_copies(&mut self) -> BTreeMap<NodeId, OlderCopy> {
+        std::mem::take(&mut self.common.older_copies)
+    }
+
+    /// Neither votes nor campaigns until the durable log reaches this term and index. ⚠ The driver must repeat this call
+    /// after a restart.
+    #[doc(hidden)]
+    pub fn await_refill(&mut self, now: Time, to: (Term, LogIndex)) {
+        self.common.await_refill(to);
+        self.give_up_campaign(now);
+    }
+
+    /// Whether this replica waits for its refill.
+    #[doc(hidden)]
+    #[inline]
+    pub fn awaits_refill(&self) -> bool {
+        self.common.awaits_refill()
+    }
+
+    /// Records that the members which were committed at `index` do not include this replica. It stops campaigning, unless
+    /// its log has later members.
+    #[doc(hidden)]
+    pub fn removed_at(&mut self, now: Time, index: LogIndex) {
+        self.common.removed_at = self.common.removed_at.max(Some(index));
+        self.give_up_campaign(now);
+    }
+
+    /// Whether a peer has told this replica of a removal that its log does not show.
+    #[doc(hidden)]
+    #[inline]
+    pub fn is_removed(&self) -> bool {
+        self.common.is_removed()
+    }
+
+    /// Ends the campaign of a replica that may no longer lead.
+    fn give_up_campaign(&mut self, now: Time) {
+        let campaigns = matches!(
+            self.role,
+            RoleState::PreCandidate(_) | RoleState::Candidate(_)
+        );
+        if campaigns && !self.common.can_lead() {
+            self.become_follower(now, self.common.term(), None);
+        }
+    }
+
+    /// How many committed entries of its leader this replica still lacks, as far as it knows.
+    #[inline]
+    pub fn lag(&self) -> u64 {
+        match &self.role {
+            RoleState::Follower(follower) => {
+                follower.leader_commit.saturating_sub(self.common.commit)
+            }
+            _ => 0,
+        }
+    }
+
+    /// Returns a summary of the replica's state.
+    pub fn status(&self) -> Status {
+        let (role, serving, peers) = match &self.role {
+            RoleState::Follower(_) if self.common.is_voter() => (Role::Follower, false, Vec::new()),
+            RoleState::Follower(_) => (Role::Learner, false, Vec::new()),
+            RoleState::PreCandidate(_) => (Role::PreCandidate, false, Vec::new()),
+            RoleState::Candidate(_) => (Role::Candidate, false, Vec::new()),
+            RoleState::Leader(leader) => {
+                (Role::Leader, leader.serves(&self.common), leader.progress())
+            }
+        };
+        Status {
+            id: self.common.id(),
+            role,
+            term: self.common.term(),
+            leader: self.leader(),
+            commit_index: self.common.commit,
+            last_index: self.common.log.last(),
+            durable_index: self.common.log.durable(),
+            first_index: self.common.log.base() + 1,
+            serving,
+            peers,
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! The tests of the core that use only its public items. `cargo test --test raft scripts` runs one kind of them.
+
+#![allow(clippy::unwrap_used, reason = "tests and their helpers may panic")]
+
+mod schedules;
+mod scripts;

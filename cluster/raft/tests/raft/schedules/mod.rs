@@ -1,0 +1,139 @@
+//! Thousands of random schedules of the Raft core, checked by an independent judge.
+//!
+//! Each schedule comes from one seed. The cluster has one to five cores, mostly three or five. The network loses,
+//! duplicates, delays and cuts messages. Disks are slow or full, and forget in a crash what was not durable yet.
+//! Processes stop and die, and clients write and read. In half of the schedules, the members change too, and logs lose
+//! their beginning, so that some cores go on after a checkpoint. After every step the [`judge`] checks all inputs and outputs
+//! of the cores. In the end the faults stop, and the cluster must recover.
+//!
+//! A failure prints its seed, the few faults that are enough to cause it, and the end of the trace.
+//! `TELEGRAFT_SEED=7 cargo test --test raft schedules -- --nocapture` prints the whole trace of
+//! that seed, and with `TELEGRAFT_KEEP=0,3` only these of its faults happen. `TELEGRAFT_SCHEDULES=100000` runs that
+//! many schedules per test.
+//!
+//! # What the schedules have found
+//!
+//! Each of these bugs was once built into the core, and the schedules failed because of the rule meant for it. Most
+//! of them are kept in `proofs/bugs`.
+//!
+//! - Elections: messages leave before term and vote are durable; a replica votes twice, or without comparing logs; a
+//!   restart forgets the vote or the term; pre-votes, or votes of an earlier term, count; a quorum is one short; no
+//!   pre-vote; no CheckQuorum.
+//! - Promises and leases: no promise after hearing from a leader, or after a restart, or one that ends with the
+//!   term; a lease that counts from the answer, has no margin for drift, or continues after TimeoutNow; a transfer
+//!   without its mark.
+//! - Replication: entries acknowledged before they are durable; a completion that counts a superseded suffix; a
+//!   durable index that outlives the suffix; matching entries removed; a commit index beyond the last new entry;
+//!   entries sent that were read for an earlier step; the answer to a heartbeat that waits for entries; entries
+//!   dropped from memory before the state machine got them.
+//! - Commitment: an entry of an earlier term committed by counting; the leader counted before its own disk has the
+//!   entry; learners counted.
+//! - Reads: answered without a round, by a round that was already under way, or by one of an earlier term of the same
+//!   leader; answered before the first commit of the term; at an index one too low; by a follower from its own commit
+//!   index, or from the answer to a question of its earlier run.
+//! - Members: replicas that a change removes never campaign, though only they have the change; a late checkpoint removes
+//!   entries that another leader has sent meanwhile.
+//! - Recovery: hints ignored, lost entries not noticed, an unreachable peer not probed, a failed read of the log or a
+//!   lost question not repeated, reads forgotten when a leader steps down.
+
+mod disk;
+mod judge;
+mod plan;
+mod tally;
+mod world;
+
+use std::collections::BTreeSet;
+use std::env;
+
+use judge::Violation;
+use plan::Plan;
+use tally::Tally;
+
+/// The number of schedules in each test below.
+const SCHEDULES: u64 = 500;
+/// The most lines of the trace that a failure prints.
+const TRACE_LINES: usize = 80;
+
+fn number_from(variable: &str) -> Option<u64> {
+    env::var(variable).ok()?.parse().ok()
+}
+
+/// Runs every fourth schedule, starting with the given one.
+fn run_part(part: u64) {
+    if let Some(seed) = number_from("TELEGRAFT_SEED") {
+        if part == 0 {
+            replay(seed);
+        }
+        return;
+    }
+    let count = number_from("TELEGRAFT_SCHEDULES").unwrap_or(SCHEDULES);
+    let mut sum = Tally::default();
+    for seed in (0..count).map(|number| number * 4 + part) {
+        match world::run(&Plan::new(seed, None), None) {
+            Ok(tally) => sum.add(&tally),
+            Err(violation) => panic!("{}", explain(seed, &violation)),
+        }
+    }
+    println!("{sum}");
+    let missing = sum.missing();
+    assert!(missing.is_empty(), "too rare: {missing:?}\n{sum}");
+}
+
+fn replay(seed: u64) {
+    let keep = env::var("TELEGRAFT_KEEP").ok().map(|list| {
+        list.split(',')
+            .filter_map(|number| number.parse().ok())
+            .collect::<BTreeSet<usize>>()
+    });
+    let mut trace = Vec::new();
+    let outcome = world::run(&Plan::new(seed, keep.as_ref()), Some(&mut trace));
+    println!("{}", trace.join("\n"));
+    if let Err(violation) = outcome {
+        panic!("seed {seed}: {violation}");
+    }
+}
+
+/// Removes every fault that the failure does not need, and describes the rest.
+fn explain(seed: u64, violation: &Violation) -> String {
+    let mut keep: BTreeSet<usize> = (0..Plan::new(seed, None).faults.len()).collect();
+    for fault in keep.clone() {
+        keep.remove(&fault);
+        if world::run(&Plan::new(seed, Some(&keep)), None).is_ok() {
+            keep.insert(fault);
+        }
+    }
+    let plan = Plan::new(seed, Some(&keep));
+    let mut trace = Vec::new();
+    let with_fewer = world::run(&plan, Some(&mut trace)).err();
+    let kept: Vec<String> = keep.iter().map(ToString::to_string).collect();
+    let end = &trace[trace.len().saturating_sub(TRACE_LINES)..];
+    format!(
+        "seed {seed}: {violation}\n\nwith faults {} only: {}\n{plan:#?}\n{}\n\n\
+         replay: TELEGRAFT_SEED={seed} [TELEGRAFT_KEEP={}] cargo test -p telegraft-raft \
+         --test raft schedules -- --nocapture",
+        kept.join(","),
+        with_fewer.map_or_else(String::new, |violation| violation.to_string()),
+        end.join("\n"),
+        kept.join(","),
+    )
+}
+
+#[test]
+fn schedules_first_quarter() {
+    run_part(0);
+}
+
+#[test]
+fn schedules_second_quarter() {
+    run_part(1);
+}
+
+#[test]
+fn schedules_third_quarter() {
+    run_part(2);
+}
+
+#[test]
+fn schedules_fourth_quarter() {
+    run_part(3);
+}
