@@ -17,6 +17,7 @@ pub use clock::{Clock, SystemClock};
 pub use disk::{Disk, DiskFile, Space};
 pub use fs_disk::FsDisk;
 pub use observer::{Observer, Queues};
+pub(crate) use spawner::blocking;
 pub use spawner::{BlockingActor, BlockingWork, Spawner, ThreadSpawner};
 pub use transport::{BoxFuture, Listener, Stream, TcpAccept, TcpTransport, Transport};
 

@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 use super::transport::BoxFuture;
@@ -36,6 +37,18 @@ pub trait Spawner: Debug + Send + Sync {
     ) -> std::io::Result<()>;
     /// Runs blocking work on another thread than the actors'.
     fn run_blocking(&self, work: BlockingWork);
+}
+
+/// Runs blocking work on another thread and returns its result; none if the node is stopping.
+pub(crate) async fn blocking<T: Send + 'static>(
+    spawner: &dyn Spawner,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Option<T> {
+    let (sender, receiver) = oneshot::channel();
+    spawner.run_blocking(Box::new(move || {
+        let _ = sender.send(work());
+    }));
+    receiver.await.ok()
 }
 
 /// Starts tokio tasks and the system's threads.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use tokio::task::JoinError;
 
-use super::MIN_SEGMENT_BYTES;
+use super::settings::MIN_SEGMENT_BYTES;
 use crate::log::{IdentityError, LogError};
 use crate::raft::{LogIndex, NodeId};
 

@@ -8,10 +8,10 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
-use super::applier::{Ask, Listener, ReadyRead};
-use super::context::Context;
-use super::mailbox::{ClientInput, Input};
-use super::state::{Applied, Phase, View};
+use super::mailboxes::applier::{Ask, Listener, ReadyRead};
+use super::mailboxes::consensus::{ClientInput, Input};
+use super::shared::context::Context;
+use super::shared::state::{Applied, Phase, View};
 use super::status::STATUS_DEADLINE;
 use crate::chat::{Action, Command, Digest, DigestAt, Outcome, Query, SessionKey};
 use crate::http::{

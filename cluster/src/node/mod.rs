@@ -1,72 +1,77 @@
 //! A replica: the actors around the Raft core.
 //!
-//! | actor | owns | receives messages from |
+//! Each box is an actor. Each arrow is a bounded mailbox, with the type of its messages.
+//!
+//! ```text
+//!                              HTTP server, through a Node
+//!                               │                       │
+//!               writes, reads   │ Input             Ask │  local reads,
+//!                               │              Listener │  subscriptions
+//!                               ▼                       ▼
+//! ┌───────────┐  Input  ┌───────────────┐  Work  ┌─────────────┐
+//! │   links   │────────►│   consensus   │───────►│   applier   │
+//! │           │◄────────│               │        │             │
+//! │ the peers │  Frame  │ the Raft core │◄──┐    │  the chat   │
+//! └───────────┘         └───────────────┘   │    └─────────────┘
+//!  ▲        │               │       ▲       │           │
+//!  │ Frame  │        Queued │       │ Input │ Input     │ Image
+//!  │        │ Transfer      │       │       │           │
+//!  │        ▼               ▼       │       │           ▼
+//! ┌───────────┐         ┌───────────────┐   │    ┌─────────────┐    ┌─────────┐
+//! │ transfers │         │    writer     │   └────│ checkpoints │    │ checker │
+//! └───────────┘         │    the log    │        └─────────────┘    └─────────┘
+//!                       └───────────────┘
+//! ```
+//!
+//! A client's request carries a channel for its answer. The diagram leaves out four rare messages. The links pass the applier
+//! the digests of followers, and the applier tells `consensus` of one that differs. `checkpoints` may ask the applier for its
+//! state, and `transfers` reports its progress to `consensus`.
+//!
+//! | actor | in | owns |
 //! |---|---|---|
-//! | `consensus` | the Raft core, the clients of open requests | peers, clients, the log writer |
-//! | `writer` | the log; it has a thread of its own | `consensus` |
-//! | `applier` | the chat's state | `consensus`, readers, subscriptions |
-//! | `checkpoints` | copies of this state, which it writes to disk | `applier` |
-//! | `transfers` | checkpoints on their way to or from a peer | peers, `consensus` |
-//! | `checker` | a check of the log's older segments | |
-//! | `links` | a connection to or from a peer each | `consensus`, peers |
+//! | `consensus` | `consensus/` | the Raft core, and the clients of open requests |
+//! | `applier` | `applier/` | the chat's state, and the reads that wait for it |
+//! | `writer` | `storage/` | the log; it has a thread of its own |
+//! | `checkpoints` | `storage/` | copies of the chat's state, which it writes to disk |
+//! | `checker` | `storage/` | a check of the log's older segments; it has no mailbox |
+//! | `links` | `peers/` | a connection to or from a peer each |
+//! | `transfers` | `peers/` | checkpoints on their way to or from a peer |
 //!
-//! | file | subject |
-//! |---|---|
-//! | `handle` | the node as the HTTP server sees it; `status` describes it |
-//! | `mailbox` | the consensus actor's mailbox |
-//! | `bodies` | finds the texts of messages for the applier |
-//! | `recovery` | lets one replica go on alone |
-//! | `peers` | the links to the other members |
-//! | `outbox`, `handshake`, `wire` | what replicas send each other, and how it is encoded |
-//! | `directories` | how replicas notice a peer that has lost its data directory |
-//! | `standing` | what a replica does when a peer says that its directory is lost or old, or that it was removed |
-//! | `context`, `state` | what all actors share |
-//! | `metrics` | the node's metrics |
-//! | `start`, `run` | starts the actors; runs a replica with its servers |
-//! | `settings`, `options`, `addresses`, `advertise`, `error` | the settings of a node, the options of its process, and errors |
+//! Above the actors:
 //!
-//! All mailboxes are bounded. The comment at each bound says what happens when the mailbox is full. The
-//! clock, disk, network, threads and randomness come from an [`Env`](crate::env::Env), so that the same
-//! actors run in a simulation.
+//! - `start.rs` makes the mailboxes and starts the actors. `run.rs` runs them with an HTTP server.
+//! - `handle.rs` and `status.rs` are the [`Node`], by which the server reaches them.
+//!
+//! Below the actors:
+//!
+//! - `mailboxes/` has the messages between them. The comment at each bound says what happens when the mailbox is full.
+//! - `shared/` has what all of them read, and the metrics.
+//! - `settings/` and `error.rs` have the settings and the errors.
+//!
+//! The clock, disk, network, threads and randomness come from an [`Env`](crate::env::Env), so that the same actors run in a
+//! simulation.
 
-mod addresses;
-mod advertise;
 mod applier;
-mod bodies;
-mod checker;
-mod checkpoints;
 mod consensus;
-mod context;
-mod directories;
 mod error;
 mod handle;
-mod handshake;
-mod links;
-mod local;
-pub(crate) mod mailbox;
-mod metrics;
-mod options;
-mod outbox;
-mod peers;
-mod recovery;
+pub(crate) mod mailboxes;
+pub(crate) mod peers;
 mod run;
 mod settings;
-mod standing;
+mod shared;
 mod start;
-mod state;
 mod status;
-pub(crate) mod transfers;
-pub(crate) mod wire;
-mod writer;
+mod storage;
 
-pub use advertise::Advertise;
 pub use error::{NodeError, OptionsError};
 pub use handle::Node;
-pub use options::{
-    DEFAULT_SEGMENT_BYTES, MIN_SEGMENT_BYTES, MoreOptions, NodeOptions, cluster_in,
-    default_cluster_id,
-};
-pub use recovery::Survivor;
 pub use run::{http_threads, run, run_in, run_with, run_with_access, run_with_origins};
-pub use settings::{Limits, Mailbox, Retention, Settings};
-pub use start::{ELECTION_TIMEOUT, Running, start};
+pub use settings::advertise::Advertise;
+pub use settings::process::{MoreOptions, NodeOptions, cluster_in, default_cluster_id};
+pub use settings::{
+    DEFAULT_SEGMENT_BYTES, ELECTION_TIMEOUT, Limits, MIN_SEGMENT_BYTES, Mailbox, Retention,
+    Settings,
+};
+pub use start::{Running, start};
+pub use storage::survivor::Survivor;

@@ -15,12 +15,12 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::timeout;
 
-use super::metrics::LastingCounters;
-use super::start::{ClusterName, start_as};
-use super::{
-    Advertise, Limits, MoreOptions, NodeError, NodeOptions, Retention, Running, Settings,
-    default_cluster_id,
-};
+use super::error::NodeError;
+use super::settings::advertise::Advertise;
+use super::settings::process::{MoreOptions, NodeOptions, default_cluster_id};
+use super::settings::{Limits, Retention, Settings};
+use super::shared::metrics::LastingCounters;
+use super::start::{ClusterName, Running, start_as};
 use crate::env::{BoxFuture, Env, TcpAccept};
 use crate::http::{self, Access, HttpOptions, Origin};
 use crate::log::{Identity, IdentityError, descends_from};

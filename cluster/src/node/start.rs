@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -11,31 +10,28 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinHandle;
 
-use super::applier::{self, Applier, blocking};
-use super::checkpoints::{self, Checkpoints, Start};
+use super::applier::{self, Applier};
 use super::consensus::{self, Consensus};
-use super::context::Context;
+use super::error::NodeError;
 use super::handle::{Inner, Node};
-use super::local::Local;
-use super::mailbox::mailbox;
-use super::metrics::LastingCounters;
-use super::peers::Peers;
-use super::state::{Applied, Roster, View};
-use super::transfers::{self, Transfers};
-use super::writer::{self, LogWriter};
-use super::{NodeError, Settings, addresses, checker, links};
-use crate::chat::{Chat, Command};
-use crate::env::{Disk, Env, Listener};
-use crate::log::{
-    Ballast, DirectoryLock, Identity, KnownPeers, Log, LogOptions, Lost, Notice, Refill,
-};
-use crate::raft::{Config, NodeId, Options, Raft, Restored, Role, SparePace};
+use super::mailboxes::applier::{LISTENERS_CAPACITY, READS_CAPACITY, WORK_CAPACITY};
+use super::mailboxes::consensus::mailbox;
+use super::mailboxes::writer::APPENDS_CAPACITY;
+use super::mailboxes::{DIVERGED_CAPACITY, IMAGES_CAPACITY, TRANSFERS_CAPACITY};
+use super::peers::local::Local;
+use super::peers::transfers::Transfers;
+use super::peers::{Peers, addresses, links};
+use super::settings::{ELECTION_TIMEOUT, Settings};
+use super::shared::context::Context;
+use super::shared::metrics::LastingCounters;
+use super::shared::state::{Applied, Roster, View};
+use super::storage::checker;
+use super::storage::checkpoints::Checkpoints;
+use super::storage::directory::{Opened, open};
+use super::storage::writer::LogWriter;
+use crate::env::{Env, Listener, blocking};
+use crate::raft::{Config, NodeId, Options, Raft, Role, SparePace};
 
-/// How long a follower waits for its leader before it starts an election, at least. A failover may take
-/// two seconds, even if the first election is split. A busy machine delays messages by far less than
-/// this.
-#[doc(hidden)]
-pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// How often a leader sends heartbeats. Five of them may be late before a follower starts an election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between the pre-votes of a replica that its launcher has chosen as the first leader. Its peers are still
@@ -63,8 +59,6 @@ const ANNOUNCE_DELAY: Duration = Duration::from_millis(1);
 const MAX_OPEN_BYTES: usize = 16 << 20;
 /// The most reads that wait for a round of heartbeats.
 const MAX_PENDING_READS: usize = 8192;
-/// The most waiting reports of followers whose digest differs. The next comparison repeats a lost one.
-const DIVERGED_CAPACITY: usize = 16;
 
 /// A running node.
 #[derive(Debug)]
@@ -155,11 +149,11 @@ pub(super) async fn start_as(
     context.shared.set_url(id, url.clone());
     let known_ids = known_peers.directories().keys();
     context.shared.note_ids(known_ids.chain([&id]));
-    let (work_tx, work) = mpsc::channel(applier::WORK_CAPACITY);
-    let (asks_tx, asks) = mpsc::channel(applier::READS_CAPACITY);
-    let (listeners_tx, listeners) = mpsc::channel(applier::LISTENERS_CAPACITY);
-    let (transfers_tx, transfers) = mpsc::channel(transfers::QUEUE_CAPACITY);
-    let (writer_tx, writer_queue) = mpsc::channel(writer::QUEUE_CAPACITY);
+    let (work_tx, work) = mpsc::channel(WORK_CAPACITY);
+    let (asks_tx, asks) = mpsc::channel(READS_CAPACITY);
+    let (listeners_tx, listeners) = mpsc::channel(LISTENERS_CAPACITY);
+    let (transfers_tx, transfers) = mpsc::channel(TRANSFERS_CAPACITY);
+    let (writer_tx, writer_queue) = mpsc::channel(APPENDS_CAPACITY);
     let (applied_tx, applied) = watch::channel(Applied::default());
     let (diverged_tx, diverged) = mpsc::channel(DIVERGED_CAPACITY);
     let (view_tx, view) = watch::channel(View {
@@ -198,7 +192,7 @@ pub(super) async fn start_as(
     spawner
         .spawn_blocking_actor("log-writer", Box::new(writer))
         .map_err(NodeError::LogWriter)?;
-    let (images_tx, images) = mpsc::channel(checkpoints::QUEUE_CAPACITY);
+    let (images_tx, images) = mpsc::channel(IMAGES_CAPACITY);
     let checkpoints = Checkpoints {
         images,
         asks: asks_tx.clone(),
@@ -303,106 +297,5 @@ fn raft_options(leads_first: bool) -> Options {
         options.hasten_first_election(FIRST_ELECTION_INTERVAL)
     } else {
         options
-    }
-}
-
-/// An open data directory.
-pub(super) struct Opened {
-    pub(super) identity: Identity,
-    pub(super) known_peers: KnownPeers,
-    pub(super) log: Log,
-    pub(super) restored: Restored,
-    pub(super) chat: Chat,
-    pub(super) ballast: Ballast,
-    /// Set if the directory is an older copy that is not refilled yet.
-    pub(super) refill: Option<Refill>,
-    pub(super) lock: DirectoryLock,
-}
-
-/// Opens the data directory and recovers the log. Blocks.
-pub(super) fn open(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, NodeError> {
-    let directory = &settings.data_dir;
-    let (identity, lock) = Identity::load_or_create(
-        env.disk.as_ref(),
-        directory,
-        &settings.cluster_id,
-        settings.id,
-        settings.bootstrap,
-        seed,
-    )?;
-    refuse_if_lost(env.disk.as_ref(), directory)?;
-    let known_peers = KnownPeers::load(Arc::clone(&env.disk), directory)?;
-    let (mut log, recovered) = Log::open(
-        Arc::clone(&env.disk),
-        &directory.join("log"),
-        settings.bootstrap.then_some(&settings.members),
-        log_options(settings, seed),
-    )?;
-    let ballast = Ballast::new(Arc::clone(&env.disk), directory, settings.segment_bytes);
-    log.keep_ballast(ballast.clone(), settings.limits.retention.is_on());
-    if let Some((path, offset)) = &recovered.torn {
-        tracing::warn!(
-            "a torn batch at the end of the log was cut: {} at offset {offset}",
-            path.display()
-        );
-    }
-    if let Some(observer) = &env.observer {
-        let now = env.clock.now();
-        let torn = recovered.torn.is_some();
-        observer.started(now, &identity.directory_id, &recovered.restored, torn);
-    }
-    let Start { chat, restored } = checkpoints::restore(
-        env.disk.as_ref(),
-        directory,
-        &mut log,
-        &recovered.restored,
-        settings.limits.sessions,
-    )?;
-    let (applied, digest) = chat.applied();
-    if let Some(observer) = &env.observer
-        && applied > 0
-    {
-        if let Some(restored) = &restored {
-            observer.began_anew(restored);
-        }
-        observer.loaded(applied, digest);
-    }
-    let restored = restored.unwrap_or(recovered.restored);
-    let mut refill = Refill::load(env.disk.as_ref(), directory)?;
-    let (index, term) = restored.last();
-    if refill.take_if(|to| Refill { term, index } >= *to).is_some() {
-        Refill::remove(env.disk.as_ref(), directory)?;
-    }
-    Ok(Opened {
-        identity,
-        known_peers,
-        log,
-        restored,
-        chat,
-        ballast,
-        refill,
-        lock,
-    })
-}
-
-/// Fails if a peer has told this replica that its data directory is not the right one.
-pub(super) fn refuse_if_lost(disk: &dyn Disk, directory: &Path) -> Result<(), NodeError> {
-    match Lost::load(disk, directory)? {
-        None => Ok(()),
-        Some(Lost { reason }) => Err(NodeError::Lost {
-            notice: directory.join(Lost::FILE),
-            reason,
-        }),
-    }
-}
-
-pub(super) fn log_options(settings: &Settings, seed: u64) -> LogOptions {
-    LogOptions {
-        durability: settings.durability,
-        segment_bytes: settings.segment_bytes,
-        tail_bytes: settings.limits.raft_tail_bytes,
-        seed,
-        understands: Command::check_version,
-        background_allocation: settings.background_allocation,
     }
 }

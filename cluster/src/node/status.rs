@@ -7,8 +7,8 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::handle::Node;
-use super::mailbox::ClientInput;
-use super::state::{Applied, Phase};
+use super::mailboxes::consensus::ClientInput;
+use super::shared::state::{Applied, Phase};
 use crate::http::{LeaderInfo, MemberStatus, NodeStatus, PeerStatus, Refusal, StatusDetails};
 use crate::raft::{LogIndex, NodeId, Role};
 

@@ -3,8 +3,9 @@
 use bytes::BytesMut;
 use tokio::sync::oneshot;
 
-use crate::node::mailbox::{ClientInput, Input, Lanes, Mailbox, mailbox};
-use crate::node::{Mailbox as Kind, wire};
+use crate::node::Mailbox as Kind;
+use crate::node::mailboxes::consensus::{ClientInput, Input, Lanes, Mailbox, mailbox};
+use crate::node::peers::wire;
 use crate::raft::{Message, Status};
 
 /// A message as replicas send it to each other.

@@ -2,7 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
-use super::{Applier, blocking};
+use super::Applier;
+use crate::env::blocking;
 use crate::raft::LogIndex;
 
 /// The distance between two checkpoints is at least this fraction of the number of messages, so that writing them takes

@@ -3,55 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use tokio::sync::oneshot;
-
 use super::Applier;
 use crate::chat::{Chat, Outcome, Query};
-use crate::http::{Delivery, Listen, ListenError, MAX_SILENCE, MAX_SUBSCRIPTIONS, Refusal};
+use crate::http::{Delivery, Listen, ListenError, Refusal};
+use crate::node::mailboxes::applier::{LISTENERS_CAPACITY, Listener};
 use crate::raft::LogIndex;
 use crate::time::Time;
 
-/// The most listeners in the channel, and the most parked ones; more are refused with 503. Those of cancelled subscriptions
-/// count until the next sweep.
-pub(crate) const LISTENERS_CAPACITY: usize = 2 * MAX_SUBSCRIPTIONS;
 /// How often to look for listeners that have waited long enough, or whose clients are gone.
 pub(super) const SWEEP_INTERVAL: Duration = Duration::from_millis(250);
 /// How many listeners to answer before other tasks of this thread run. Each answer costs its socket a system call.
 const LISTENER_CHUNK: usize = 64;
 /// Subscriptions end when the replica has known no leader for this time. An election takes about a second.
 const MAX_LEADERLESS: Duration = Duration::from_secs(3);
-
-/// A subscription that waits for its next page.
-#[derive(Debug)]
-pub(crate) struct Listener {
-    listen: Listen,
-    reply: oneshot::Sender<Result<Delivery, ListenError>>,
-    /// When it gets a page, even an empty one.
-    until: Time,
-    /// The entries up to this one have nothing for it.
-    quiet_through: LogIndex,
-}
-
-impl Listener {
-    pub(crate) fn new(
-        listen: Listen,
-        now: Time,
-    ) -> (Self, oneshot::Receiver<Result<Delivery, ListenError>>) {
-        let (reply, answer) = oneshot::channel();
-        let until = if listen.is_first {
-            now
-        } else {
-            now + MAX_SILENCE
-        };
-        let listener = Listener {
-            listen,
-            reply,
-            until,
-            quiet_through: 0,
-        };
-        (listener, answer)
-    }
-}
 
 /// The listeners that the applier has taken from their channel.
 #[derive(Debug, Default)]

@@ -1,8 +1,9 @@
 //! The applier's answers to reads and digests.
 
-use super::{Applier, Ask, ReadyRead};
+use super::Applier;
 use crate::chat::{Answer, Digest, DigestAt, Found};
 use crate::http::{ReadAnswer, Refusal};
+use crate::node::mailboxes::applier::{Ask, ReadyRead};
 use crate::raft::{LogIndex, NodeId};
 
 /// The most reads that wait until an entry is applied; more are refused with 503.

@@ -7,9 +7,9 @@ use std::time::Duration;
 use super::Consensus;
 use crate::http::PeerError;
 use crate::log::Refill;
-use crate::node::links::Reach;
-use crate::node::start::ELECTION_TIMEOUT;
-use crate::node::wire::Frame;
+use crate::node::peers::outbox::Reach;
+use crate::node::peers::wire::Frame;
+use crate::node::settings::ELECTION_TIMEOUT;
 use crate::raft::{FollowerHealth, NodeId, OlderCopy};
 use crate::time::Time;
 

@@ -3,21 +3,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tokio::sync::oneshot;
-
 use super::Consensus;
 use super::health::{UNWELL_AFTER, trouble};
 use crate::http::{ChangeRefused, MAX_MEMBERS, MemberChange};
-use crate::node::links::Reach;
-use crate::node::state::Roster;
+use crate::node::mailboxes::ChangeReply;
+use crate::node::peers::outbox::Reach;
+use crate::node::shared::state::Roster;
 use crate::raft::{ChangeRefusal, Configuration, NodeId, Role, Status, Term};
 use crate::time::Time;
 
 /// How many entries a learner may lack when it becomes a voter. It then needs a fraction of a second for them.
 const CAUGHT_UP: u64 = 1_000;
-
-/// Sends the answer to a change of members.
-pub(crate) type ChangeReply = oneshot::Sender<Result<(), ChangeRefused>>;
 
 /// A change that waits until the replicas which it needs have answered a round. ⚠ An answer from before the request is not
 /// enough: the operator may just have stopped that replica.

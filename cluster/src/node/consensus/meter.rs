@@ -2,7 +2,8 @@
 
 use std::collections::VecDeque;
 
-use super::Consensus;
+use crate::node::mailboxes::consensus::Mailbox;
+use crate::node::shared::metrics::Metrics;
 use crate::raft::{Body, Message, Term};
 use crate::time::Time;
 
@@ -17,22 +18,10 @@ pub(super) struct Heartbeats {
     open: VecDeque<((Term, u64), Time)>,
 }
 
-impl Consensus {
-    /// Records a wake-up at which the actor has taken so many messages.
-    #[allow(clippy::cast_precision_loss, reason = "the mailbox holds thousands")]
-    pub(super) fn measure_wake_up(&self, taken: usize) {
-        if taken > 0 {
-            let metrics = &self.context.metrics;
-            metrics.batch.observe(taken as f64);
-            metrics
-                .mailbox_depth
-                .observe((taken + self.mailbox.len()) as f64);
-        }
-    }
-
+impl Heartbeats {
     /// Records a message that this replica sends.
-    pub(super) fn measure_sent(&mut self, message: &Message, now: Time) {
-        let Heartbeats { newest, open } = &mut self.heartbeats;
+    pub(super) fn sent(&mut self, message: &Message, now: Time) {
+        let Heartbeats { newest, open } = self;
         if let Body::AppendEntries { round, .. } = message.body
             && (message.term, round) > *newest
         {
@@ -45,17 +34,25 @@ impl Consensus {
     }
 
     /// Records a message that this replica has received.
-    pub(super) fn measure_received(&mut self, message: &Message, now: Time) {
+    pub(super) fn received(&mut self, message: &Message, now: Time, metrics: &Metrics) {
         let Body::AppendReply { round, .. } = message.body else {
             return;
         };
         let is_answered =
             |((term, sent), _): &mut ((Term, u64), Time)| *term == message.term && *sent <= round;
-        while let Some((_, at)) = self.heartbeats.open.pop_front_if(is_answered) {
-            self.context
-                .metrics
-                .heartbeat
-                .observe(now.since(at).as_secs_f64());
+        while let Some((_, at)) = self.open.pop_front_if(is_answered) {
+            metrics.heartbeat.observe(now.since(at).as_secs_f64());
         }
+    }
+}
+
+/// Records a wake-up at which the actor has taken so many messages from its mailbox.
+#[allow(clippy::cast_precision_loss, reason = "the mailbox holds thousands")]
+pub(super) fn wake_up(taken: usize, mailbox: &Mailbox, metrics: &Metrics) {
+    if taken > 0 {
+        metrics.batch.observe(taken as f64);
+        metrics
+            .mailbox_depth
+            .observe((taken + mailbox.len()) as f64);
     }
 }

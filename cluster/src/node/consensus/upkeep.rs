@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use super::Consensus;
 use super::health::{UNWELL_AFTER, is_well};
+use crate::env::blocking;
 use crate::log::LogError;
-use crate::node::applier::{Work, blocking};
-use crate::node::mailbox::Input;
-use crate::node::state::Applied;
-use crate::node::transfers::Transfer;
-use crate::node::wire::Frame;
-use crate::node::writer::Queued;
+use crate::node::mailboxes::applier::Work;
+use crate::node::mailboxes::consensus::Input;
+use crate::node::mailboxes::writer::Queued;
+use crate::node::peers::wire::{Frame, Transfer};
+use crate::node::shared::state::Applied;
 use crate::raft::{Committed, Entry, Fetch, LogIndex, NodeId, Role};
 use crate::time::Time;
 

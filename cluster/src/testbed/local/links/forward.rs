@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::link::Link;
 use super::queue::{Next, Queue};
-use crate::node::wire::{self, MAX_FRAME_BYTES, MAX_HANDSHAKE_BYTES};
+use crate::node::peers::wire::{self, MAX_FRAME_BYTES, MAX_HANDSHAKE_BYTES};
 
 /// The time limit for a replica to accept bytes. It is longer than the dialer's own limit.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);

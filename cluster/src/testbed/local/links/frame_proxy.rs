@@ -13,7 +13,7 @@ use super::forward::{
 };
 use super::link::{LinkMap, count};
 use super::queue::Queue;
-use crate::node::wire::Hello;
+use crate::node::peers::wire::Hello;
 use crate::raft::NodeId;
 
 /// The time limit for a dialer's hello. A replica has the same limit.

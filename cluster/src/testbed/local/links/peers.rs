@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 use super::{FaultLinks, LinkCounts, LinkFault, Proxy, Route};
-use crate::node::wire::{self, Frame, Hello, Welcome};
+use crate::node::peers::wire::{self, Frame, Hello, Welcome};
 use crate::raft::{Body, Entry, Message, NodeId, Payload};
 
 /// The time limit for operations that take a millisecond on an idle machine.

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::link::{Fate, Link, Way, count};
 use super::{LinkCut, LinkFault};
-use crate::node::wire::MAX_FRAME_BYTES;
+use crate::node::peers::wire::MAX_FRAME_BYTES;
 
 /// The number of queued bytes at which the proxy stops reading from the dialer. A replica queues as
 /// much for a peer. It is one second of 8 MB/s.

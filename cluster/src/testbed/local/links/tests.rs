@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use super::peers::{End, Pair, SHORT_WAIT, frame, hello, welcome, within_limit};
 use super::{LinkCounts, LinkCut, LinkFault, queue};
-use crate::node::wire::{Frame, Hello, Welcome};
+use crate::node::peers::wire::{Frame, Hello, Welcome};
 
 #[tokio::test]
 async fn frames_arrive_whole_and_in_order_before_the_end_of_the_connection() {

@@ -1,0 +1,361 @@
+//! The applier owns the chat. It applies committed entries, and answers writes and reads.
+
+mod bodies;
+mod checkpoint;
+mod listeners;
+mod requests;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::sync::{mpsc, watch};
+use tokio::time::{MissedTickBehavior, interval};
+
+use super::mailboxes::applier::{Ask, CommittedWrite, Listener, READS_CAPACITY, ReadyRead, Work};
+use super::settings::Limits;
+use super::shared::context::Context;
+use super::shared::metrics::gauge_value;
+use super::shared::state::{Applied, Phase};
+use crate::chat::{Chat, Digest, Image, Outcome};
+use crate::codec::DecodeError;
+use crate::env::blocking;
+use crate::http::Refusal;
+use crate::log::{LogError, LogReader};
+use crate::raft::{Entry, LogIndex, NodeId, Term};
+use crate::time::Time;
+use bodies::Bodies;
+use listeners::{Listeners, SWEEP_INTERVAL};
+
+/// How many entries to apply before other tasks of this thread may run.
+const APPLY_CHUNK: usize = 256;
+/// How much of the log to read at once during a replay, in bytes.
+const REPLAY_CHUNK_BYTES: usize = 1 << 20;
+/// How long to wait before reading again an entry that is committed but not durable here yet.
+const REPLAY_RETRY: Duration = Duration::from_millis(5);
+/// If messages are dropped, a checkpoint is due after this fraction of those that are kept. Only a checkpoint allows to drop
+/// more.
+const RETENTION_PART: u64 = 4;
+/// How often to look whether the log has the entry that it needs.
+const LOG_CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The clients of one message's entries, in the order of their indexes.
+struct Writes(std::iter::Peekable<std::vec::IntoIter<CommittedWrite>>);
+
+/// The applier.
+#[derive(Debug)]
+pub(crate) struct Applier {
+    chat: Chat,
+    bodies: Bodies,
+    reader: LogReader,
+    /// Reads that wait until an entry is applied, in the order of these entries.
+    waiting: BTreeMap<(LogIndex, u64), ReadyRead>,
+    next_waiting: u64,
+    listeners: Listeners,
+    /// The newest digest of each follower at an index that is not applied here yet.
+    reports: BTreeMap<NodeId, (LogIndex, Digest)>,
+    /// The least distance between two checkpoints. Each entry counts as one, and each KiB of it as another one.
+    checkpoint_distance: u64,
+    since_checkpoint: u64,
+    /// With this many bytes of new entries, a checkpoint is due too.
+    checkpoint_bytes: u64,
+    bytes_since_checkpoint: u64,
+    /// Whether this replica has applied what was committed when it started. Before that, reads wait.
+    up_to_date: bool,
+    /// The log must have the entry with this index and term before reads are answered: it has the texts of the messages.
+    needs: Option<(LogIndex, Term)>,
+    channels: Channels,
+    context: Context,
+}
+
+/// The applier's channels to and from the rest of the node.
+#[derive(Debug)]
+pub(crate) struct Channels {
+    pub(crate) work: mpsc::Receiver<Work>,
+    pub(crate) asks: mpsc::Receiver<Ask>,
+    /// The reads of subscriptions. Thousands may come at once, and must not fill the channel of other reads.
+    pub(crate) listeners: mpsc::Receiver<Listener>,
+    pub(crate) applied: watch::Sender<Applied>,
+    /// Followers whose state differs. The consensus actor tells them.
+    pub(crate) diverged: mpsc::Sender<(NodeId, LogIndex)>,
+    /// States for checkpoints.
+    pub(crate) images: mpsc::Sender<Image>,
+}
+
+impl Applier {
+    /// Goes on from the state `chat`. If the log does not reach that state yet, `needs` is the state's last entry.
+    pub(crate) fn new(
+        context: Context,
+        chat: Chat,
+        needs: Option<(LogIndex, Term)>,
+        reader: LogReader,
+        limits: &Limits,
+        channels: Channels,
+    ) -> Self {
+        let mut bodies = Bodies::new(limits.applier_tail_bytes, reader.clone());
+        bodies.durable_through(chat.applied().0);
+        let retention = limits.retention;
+        let applier = Applier {
+            chat,
+            bodies,
+            reader,
+            waiting: BTreeMap::new(),
+            next_waiting: 0,
+            listeners: Listeners::default(),
+            reports: BTreeMap::new(),
+            checkpoint_distance: match retention.messages {
+                Some(messages) => limits.checkpoint_entries.min(messages / RETENTION_PART + 1),
+                None => limits.checkpoint_entries,
+            },
+            since_checkpoint: 0,
+            checkpoint_bytes: retention
+                .bytes
+                .map_or(u64::MAX, |bytes| bytes / RETENTION_PART),
+            bytes_since_checkpoint: 0,
+            up_to_date: false,
+            needs,
+            channels,
+            context,
+        };
+        let has_texts = &applier.context.shared.has_texts;
+        has_texts.store(needs.is_none(), Ordering::Relaxed);
+        applier.tell();
+        let (applied, _) = applier.chat.applied();
+        let metrics = &applier.context.metrics;
+        metrics.checkpoint_index.set(gauge_value(applied));
+        applier
+    }
+
+    /// Runs until the node stops.
+    pub(crate) async fn run(mut self) {
+        let mut asks = Vec::new();
+        let life = self.context.life.clone();
+        // ⚠ The timers outlive each turn of the loop, and come before the channels. Otherwise load would starve them.
+        let mut log_check = interval(LOG_CHECK_INTERVAL);
+        log_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut sweeps = interval(SWEEP_INTERVAL);
+        sweeps.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            tokio::select! {
+                biased;
+                () = life.reaches(Phase::Stopped) => return,
+                _ = log_check.tick(), if !self.has_texts() => self.look_at_log().await,
+                _ = sweeps.tick(), if self.listeners.any_parked() => self.sweep_listeners(),
+                work = self.channels.work.recv() => match work {
+                    Some(work) => {
+                        if !self.take(work).await {
+                            return;
+                        }
+                    }
+                    None => return,
+                },
+                _ = self.channels.asks.recv_many(&mut asks, READS_CAPACITY) => {
+                    for ask in asks.drain(..) {
+                        self.answer_ask(ask);
+                    }
+                }
+                () = std::future::ready(()), if self.listeners.any_due() => {}
+                Some(listener) = self.channels.listeners.recv() => self.listeners.add(listener),
+            }
+            if self.serve_listeners() {
+                tokio::task::yield_now().await;
+            }
+        }
+    }
+
+    /// Applies entries and answers clients. Returns false if the node must stop.
+    async fn take(&mut self, work: Work) -> bool {
+        let mut writes = Writes(work.writes.into_iter().peekable());
+        self.bodies.durable_through(work.durable);
+        if let Some((committed, at)) = work.committed {
+            let first_given = committed
+                .entries
+                .first()
+                .map_or(committed.through + 1, |entry| entry.index);
+            if !self.replay_until(first_given - 1, &mut writes, at).await {
+                return false;
+            }
+            // The first entries after a start may be in the state already.
+            let applied = self.chat.applied().0;
+            let known = committed
+                .entries
+                .partition_point(|entry| entry.index <= applied);
+            for chunk in committed.entries[known..].chunks(APPLY_CHUNK) {
+                for entry in chunk {
+                    if !self.apply_and_answer(entry, &mut writes, at) {
+                        return false;
+                    }
+                }
+                tokio::task::consume_budget().await;
+            }
+            self.publish();
+            self.offer_checkpoint(work.lag);
+        }
+        for write in writes.0 {
+            // The entry of this write was not among the committed ones.
+            let _ = write.reply.send(Err(Refusal::Unknown));
+        }
+        for read in work.reads {
+            self.serve_or_wait(read);
+        }
+        true
+    }
+
+    /// Applies entries from the log up to `last`, after a restart or when the applier fell behind.
+    async fn replay_until(&mut self, last: LogIndex, writes: &mut Writes, at: Time) -> bool {
+        loop {
+            let first = self.chat.applied().0 + 1;
+            if first > last {
+                return true;
+            }
+            let reader = self.reader.clone();
+            let read = blocking(self.context.env.spawner.as_ref(), move || {
+                reader.read(first, last, REPLAY_CHUNK_BYTES)
+            })
+            .await;
+            match read {
+                Some(Ok(entries)) => {
+                    for entry in &entries {
+                        if !self.apply_and_answer(entry, writes, at) {
+                            return false;
+                        }
+                    }
+                    // Waiting reads go on waiting, because these states are old.
+                    self.tell();
+                }
+                // Other replicas have committed the entry, and it is not on this replica's disk yet.
+                Some(Err(LogError::NotThere(_))) => tokio::time::sleep(REPLAY_RETRY).await,
+                Some(Err(error)) => {
+                    self.context
+                        .fatal
+                        .raise(format!("cannot apply entry {first}: {error}"));
+                    return false;
+                }
+                None => return false,
+            }
+            if self.context.life.phase() == Phase::Stopped {
+                return false;
+            }
+        }
+    }
+
+    /// Applies one entry and sends its outcome to the client that waits for it. Returns false if the node
+    /// must stop, because the entry is of a later version.
+    fn apply_and_answer(&mut self, entry: &Entry, writes: &mut Writes, committed_at: Time) -> bool {
+        let outcome = match self.apply(entry) {
+            Ok(outcome) => outcome,
+            Err(source) => {
+                let index = entry.index;
+                let error = LogError::LaterEntry { index, source };
+                self.context.fatal.raise(error.to_string());
+                return false;
+            }
+        };
+        let Some(write) = writes.0.next_if(|write| write.index == entry.index) else {
+            return true;
+        };
+        let answer = answer(write.term, entry, outcome);
+        let now = self.context.now();
+        self.context
+            .metrics
+            .apply
+            .observe(now.since(committed_at).as_secs_f64());
+        // Ignore the error: the client may have given up.
+        let _ = write.reply.send(answer);
+        true
+    }
+
+    fn apply(&mut self, entry: &Entry) -> Result<Option<Outcome>, DecodeError> {
+        self.bodies.push(entry);
+        let bytes = entry.encoded_len() as u64;
+        self.since_checkpoint += 1 + bytes / 1024;
+        self.bytes_since_checkpoint += bytes;
+        let outcome = self.chat.apply(entry)?;
+        self.listeners.note(outcome.as_ref());
+        if let Some(observer) = &self.context.env.observer {
+            observer.applied(entry, outcome.as_ref(), self.chat.applied().1);
+        }
+        Ok(outcome)
+    }
+
+    /// Publishes the last applied index.
+    fn tell(&self) {
+        let (index, digest) = self.chat.applied();
+        self.channels
+            .applied
+            .send_replace(Applied { index, digest });
+        self.context.metrics.applied_index.set(gauge_value(index));
+        self.context
+            .metrics
+            .kept_messages
+            .set(gauge_value(self.chat.kept_messages()));
+        self.context
+            .metrics
+            .kept_from_index
+            .set(gauge_value(self.chat.kept_from()));
+    }
+
+    /// Publishes the last applied index, and answers reads that waited for it.
+    fn publish(&mut self) {
+        self.tell();
+        self.up_to_date = true;
+        self.listeners.wake(&self.chat);
+        self.answer_waiting();
+    }
+
+    fn answer_waiting(&mut self) {
+        let readable = self.readable();
+        let index = self.chat.applied().0;
+        while let Some(first) = self.waiting.first_entry() {
+            if first.key().0 > readable {
+                break;
+            }
+            let read = first.remove();
+            self.serve(read);
+        }
+        let due: Vec<_> = self
+            .reports
+            .iter()
+            .filter(|(_, (at, _))| *at <= index)
+            .map(|(from, (at, digest))| (*from, *at, *digest))
+            .collect();
+        for (from, at, digest) in due {
+            self.reports.remove(&from);
+            self.compare(from, at, digest);
+        }
+    }
+}
+
+/// The answer to the client of a write that was proposed in the term `proposed`. `entry` is the committed
+/// entry at its index, with its outcome.
+fn answer(proposed: Term, entry: &Entry, outcome: Option<Outcome>) -> Result<Outcome, Refusal> {
+    if proposed == entry.term {
+        outcome.ok_or(Refusal::Unknown)
+    } else {
+        // Another leader's entry has taken the index, so this write never takes effect.
+        Err(Refusal::NoLeader)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::*;
+    use crate::raft::Payload;
+
+    /// A deposed leader may learn in one wake-up that it no longer leads and that entries of the next
+    /// leader are committed at the indexes of its own. Seen to fail with `superseded-answered-as-ok`.
+    #[test]
+    fn a_superseded_write_does_not_get_the_outcome_of_another() {
+        let entry = Entry {
+            index: 7,
+            term: 2,
+            payload: Payload::Command(Bytes::new()),
+        };
+        let joined = Some(Outcome::Joined);
+        assert_eq!(answer(1, &entry, joined.clone()), Err(Refusal::NoLeader));
+        assert_eq!(answer(2, &entry, joined), Ok(Outcome::Joined));
+        assert_eq!(answer(2, &entry, None), Err(Refusal::Unknown));
+    }
+}

@@ -1,0 +1,488 @@
+//! The consensus actor owns the Raft core. It passes the core all input and carries out its effects.
+
+mod health;
+mod members;
+mod meter;
+mod upkeep;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::{mpsc, watch};
+
+use super::mailboxes::applier::{CommittedWrite, ReadyRead, Work};
+use super::mailboxes::consensus::{ClientInput, Input, Mailbox};
+use super::mailboxes::writer::Queued;
+use super::mailboxes::{ReadReply, WriteReply};
+use super::peers::Peers;
+use super::peers::wire::Frame;
+use super::shared::context::Context;
+use super::shared::metrics::gauge_value;
+use super::shared::state::{Applied, Phase, View};
+use crate::chat::Query;
+use crate::env::Queues;
+use crate::http::Refusal;
+use crate::log::LogReader;
+use crate::raft::{
+    Body, Effects, LogIndex, NodeId, ProposeRefusal, Raft, ReadContext, ReadMode, ReadRefusal,
+    Role, Status, Term,
+};
+use crate::time::Time;
+use members::{AskedChange, OpenChange};
+use upkeep::merged;
+
+/// How often a follower reports its digest to the leader, and the log writer retries a full disk.
+const HOUSEKEEPING: Duration = Duration::from_millis(100);
+
+/// The client of a proposal that is not committed yet.
+#[derive(Debug)]
+struct PendingWrite {
+    index: LogIndex,
+    term: Term,
+    reply: WriteReply,
+    proposed_at: Time,
+}
+
+/// A read that has no index yet.
+#[derive(Debug)]
+struct PendingRead {
+    query: Query,
+    min_index: LogIndex,
+    reply: ReadReply,
+}
+
+/// The consensus actor's channels to and from the rest of the node.
+#[derive(Debug)]
+pub(crate) struct Channels {
+    pub(crate) peers: Peers,
+    pub(crate) writer: mpsc::Sender<Queued>,
+    pub(crate) applier: mpsc::Sender<Work>,
+    pub(crate) applied: watch::Receiver<Applied>,
+    pub(crate) view: watch::Sender<View>,
+    /// Followers whose state differs, from the applier.
+    pub(crate) diverged: mpsc::Receiver<(NodeId, LogIndex)>,
+}
+
+/// The consensus actor.
+#[derive(Debug)]
+pub(crate) struct Consensus {
+    context: Context,
+    core: Raft,
+    mailbox: Mailbox,
+    reader: LogReader,
+    channels: Channels,
+    /// Proposals in the order of their indexes.
+    writes: VecDeque<PendingWrite>,
+    /// Ordered, so that a simulated node refuses them in the same order each time it stops.
+    reads: BTreeMap<ReadContext, PendingRead>,
+    next_read: u64,
+    /// Appends that did not fit into the writer's queue. The core's bounds limit them.
+    unwritten: VecDeque<Queued>,
+    /// Work that did not fit into the applier's queue.
+    backlog: Option<Work>,
+    /// The applied index that this replica last reported to the leader.
+    reported: LogIndex,
+    /// After a stall, the core handles no timeouts before this time.
+    grace: Option<Time>,
+    next_housekeeping: Time,
+    /// Whether this replica transfers its leadership because it is about to stop.
+    handing_over: bool,
+    /// See [`Limits::follower_patience`](crate::node::Limits).
+    follower_patience: Duration,
+    /// The chat has dropped the messages before this entry, and a checkpoint has its state.
+    dropped_before: LogIndex,
+    /// The earliest time of the next transfer because of an unreadable log.
+    next_hand_over: Time,
+    /// What the links follow: the entry with the members, whether it is committed, and the leader.
+    followed: (LogIndex, bool, Option<NodeId>),
+    /// The change of members that has not begun yet.
+    asked_change: Option<AskedChange>,
+    /// Changes of members that are not complete.
+    changes: Vec<OpenChange>,
+    heartbeats: meter::Heartbeats,
+}
+
+impl Consensus {
+    pub(crate) fn new(
+        context: Context,
+        core: Raft,
+        mailbox: Mailbox,
+        reader: LogReader,
+        follower_patience: Duration,
+        channels: Channels,
+    ) -> Self {
+        Consensus {
+            follower_patience,
+            dropped_before: 0,
+            next_housekeeping: context.now(),
+            next_hand_over: Time::ZERO,
+            followed: (0, false, None),
+            asked_change: None,
+            changes: Vec::new(),
+            heartbeats: meter::Heartbeats::default(),
+            context,
+            core,
+            mailbox,
+            reader,
+            channels,
+            writes: VecDeque::new(),
+            reads: BTreeMap::new(),
+            next_read: 0,
+            unwritten: VecDeque::new(),
+            backlog: None,
+            reported: 0,
+            grace: None,
+            handing_over: false,
+        }
+    }
+
+    /// Runs until the node stops.
+    pub(crate) async fn run(mut self) {
+        let life = self.context.life.clone();
+        let mut inputs = Vec::new();
+        loop {
+            let now = self.context.now();
+            let wake = self
+                .core
+                .poll_timeout()
+                .max(self.grace.unwrap_or(Time::ZERO));
+            let wake = wake.min(self.next_housekeeping);
+            let next_phase = if self.handing_over {
+                Phase::Stopped
+            } else {
+                Phase::Draining
+            };
+            tokio::select! {
+                biased;
+                () = life.reaches(next_phase) => {
+                    if life.phase() == Phase::Stopped {
+                        return;
+                    }
+                    self.handing_over = true;
+                }
+                // Before the mailbox, which may never be empty.
+                Some((replica, index)) = self.channels.diverged.recv() => {
+                    self.channels.peers.send(replica, Frame::Diverged { index });
+                }
+                () = self.mailbox.receive(&mut inputs) => {}
+                () = tokio::time::sleep(wake.since(now)) => {}
+            }
+            self.handle(&mut inputs);
+        }
+    }
+
+    /// Handles one wake-up: passes all input to the core, then carries out its effects.
+    fn handle(&mut self, inputs: &mut Vec<Input>) {
+        let mut timed = !self.mailbox.prioritised;
+        let taken = inputs.len();
+        meter::wake_up(taken, &self.mailbox, &self.context.metrics);
+        for input in inputs.drain(..) {
+            if !timed && matches!(input, Input::Client(_)) {
+                self.handle_timeouts();
+                timed = true;
+            }
+            self.take(input);
+        }
+        if !timed || !self.mailbox.prioritised {
+            self.handle_timeouts();
+        }
+        let now = self.context.now();
+        self.begin_asked_change(now);
+        self.tell_older_copies(now);
+        let effects = self.core.take_effects(now);
+        if let Some(observer) = &self.context.env.observer {
+            let queues = Queues {
+                writes: self.writes.len(),
+                reads: self.reads.len(),
+                appends: self.unwritten.len(),
+                inputs: taken,
+            };
+            observer.woke(now, &self.core.status(), &effects, queues);
+        }
+        self.carry_out(effects, now);
+        let status = self.core.status();
+        self.publish(&status, now);
+        self.follow_changes(&status);
+        if now >= self.next_housekeeping {
+            self.next_housekeeping = now + HOUSEKEEPING;
+            self.do_housekeeping(now);
+        }
+    }
+
+    fn take(&mut self, input: Input) {
+        // Read the clock for each input: a lease read needs a time after it left the queue.
+        let now = self.context.now();
+        match input {
+            Input::Completed(completion) => self.core.log_completed(now, completion),
+            Input::Peer { from, message } => {
+                if let Some(observer) = &self.context.env.observer {
+                    observer.received(now, from, &message);
+                }
+                self.channels.peers.heard_from(from);
+                self.heartbeats
+                    .received(&message, now, &self.context.metrics);
+                self.core.step(now, from, message);
+            }
+            Input::Unreachable(peer) => self.core.peer_unreachable(now, peer),
+            Input::Met(peer, address) => self.channels.peers.meet(peer, address),
+            Input::Fetched {
+                peer,
+                first,
+                entries,
+            } => self.fetched(now, peer, first, entries),
+            Input::Dropped { first } => {
+                self.dropped_before = self.dropped_before.max(first);
+                self.shorten_log(now);
+            }
+            Input::ProposeDrop { command, reply } => self.propose(now, command, reply),
+            Input::SentCheckpoint { peer, bytes } => {
+                self.core.sent_checkpoint_bytes(now, peer, bytes);
+            }
+            Input::Refill(to) => self.core.await_refill(now, (to.term, to.index)),
+            Input::Removed { at } => self.core.removed_at(now, at),
+            Input::Client(ClientInput::Write {
+                command,
+                reply,
+                queued_at,
+            }) => {
+                self.context
+                    .metrics
+                    .queue
+                    .observe(now.since(queued_at).as_secs_f64());
+                if reply.is_closed() {
+                    // The client has given up.
+                    return;
+                }
+                if self.context.shared.disk_full.load(Ordering::Relaxed) {
+                    let _ = reply.send(Err(Refusal::DiskFull));
+                } else {
+                    self.propose(now, command, reply);
+                }
+            }
+            Input::Client(ClientInput::Read {
+                query,
+                min_index,
+                mode,
+                reply,
+            }) => {
+                if !reply.is_closed() {
+                    self.read(now, query, min_index, mode, reply);
+                }
+            }
+            Input::Client(ClientInput::Change { change, reply }) => {
+                self.change(now, change, reply);
+            }
+            Input::Client(ClientInput::Status(reply)) => {
+                let _ = reply.send(self.core.status());
+            }
+        }
+    }
+
+    /// Proposes a command. `reply` gets a refusal now, or the outcome later.
+    fn propose(&mut self, now: Time, command: Bytes, reply: WriteReply) {
+        match self.append(now, command) {
+            Ok((term, index)) => self.writes.push_back(PendingWrite {
+                index,
+                term,
+                reply,
+                proposed_at: now,
+            }),
+            Err(refusal) => drop(reply.send(Err(refusal))),
+        }
+    }
+
+    /// Passes a command to the core.
+    fn append(&mut self, now: Time, command: Bytes) -> Result<(Term, LogIndex), Refusal> {
+        let metrics = &self.context.metrics;
+        if self.backlog.is_some() {
+            metrics.overload("apply");
+            return Err(Refusal::Overloaded("the state machine is behind"));
+        }
+        let proposed = self.core.propose(now, command);
+        proposed.map_err(|refusal| match refusal {
+            ProposeRefusal::NotLeader { leader: Some(_) } => Refusal::NotLeader,
+            ProposeRefusal::NotLeader { leader: None } | ProposeRefusal::Transferring => {
+                Refusal::NoLeader
+            }
+            ProposeRefusal::Overloaded => {
+                metrics.overload("open-proposals");
+                Refusal::Overloaded("open proposals")
+            }
+        })
+    }
+
+    /// Requests a read index from the core.
+    fn read(
+        &mut self,
+        now: Time,
+        query: Query,
+        min_index: LogIndex,
+        mode: ReadMode,
+        reply: ReadReply,
+    ) {
+        let context = ReadContext(self.next_read);
+        self.next_read += 1;
+        self.reads.insert(
+            context,
+            PendingRead {
+                query,
+                min_index,
+                reply,
+            },
+        );
+        if let Some(observer) = &self.context.env.observer {
+            observer.read_taken(now, context, mode);
+        }
+        self.core.read(now, context, mode);
+    }
+
+    fn carry_out(&mut self, effects: Effects, now: Time) {
+        let Effects {
+            append,
+            messages,
+            committed,
+            reads,
+            fetches,
+        } = effects;
+        if let Some(append) = append {
+            self.unwritten.push_back(Queued {
+                append: Some(append),
+                beginning: None,
+                at: now,
+            });
+        }
+        self.feed_writer();
+        for envelope in messages {
+            if matches!(
+                envelope.message.body,
+                Body::RequestVote {
+                    pre_vote: false,
+                    ..
+                }
+            ) {
+                self.context.metrics.elections.inc();
+            }
+            self.heartbeats.sent(&envelope.message, now);
+            let dropped = !self
+                .channels
+                .peers
+                .send(envelope.to, Frame::Raft(envelope.message));
+            if dropped {
+                self.core.peer_unreachable(now, envelope.to);
+            }
+        }
+        let mut work = Work::default();
+        if let Some(committed) = committed {
+            let status = self.core.status();
+            work.durable = status.durable_index.min(status.commit_index);
+            work.lag = self.core.lag();
+            work.writes = self.committed_writes(committed.through, now);
+            work.committed = Some((committed, now));
+        }
+        for (context, outcome) in reads {
+            let Some(read) = self.reads.remove(&context) else {
+                continue;
+            };
+            match outcome {
+                Ok(index) => work.reads.push(ReadyRead {
+                    query: read.query,
+                    index: index.max(read.min_index),
+                    reply: read.reply,
+                }),
+                Err(refusal) => {
+                    let refusal = match refusal {
+                        ReadRefusal::NoLeader => Refusal::NoLeader,
+                        ReadRefusal::Overloaded => {
+                            self.context.metrics.overload("pending-reads");
+                            Refusal::Overloaded("pending reads")
+                        }
+                    };
+                    let _ = read.reply.send(Err(refusal));
+                }
+            }
+        }
+        self.feed_applier(work);
+        for fetch in fetches {
+            self.fetch(fetch);
+        }
+    }
+
+    /// Takes the clients of the proposals up to `through`.
+    fn committed_writes(&mut self, through: LogIndex, now: Time) -> Vec<CommittedWrite> {
+        let mut writes = Vec::new();
+        while let Some(write) = self.writes.pop_front_if(|write| write.index <= through) {
+            self.context
+                .metrics
+                .replication
+                .observe(now.since(write.proposed_at).as_secs_f64());
+            writes.push(CommittedWrite {
+                index: write.index,
+                term: write.term,
+                reply: write.reply,
+            });
+        }
+        writes
+    }
+
+    fn feed_writer(&mut self) {
+        while let Some(queued) = self.unwritten.pop_front() {
+            if let Err(refused) = self.channels.writer.try_send(queued) {
+                // If the queue is closed, the writer has failed and has reported it.
+                self.unwritten.push_front(refused.into_inner());
+                return;
+            }
+        }
+    }
+
+    fn feed_applier(&mut self, work: Work) {
+        let work = match self.backlog.take() {
+            Some(backlog) => merged(backlog, work, self.core.status().durable_index),
+            None => work,
+        };
+        if work.committed.is_none() && work.reads.is_empty() && work.writes.is_empty() {
+            return;
+        }
+        if let Err(refused) = self.channels.applier.try_send(work) {
+            self.backlog = Some(refused.into_inner());
+        }
+    }
+
+    /// Publishes the leader and the role. After a lost leadership, tells the clients of open proposals
+    /// that their outcome is unknown.
+    fn publish(&mut self, status: &Status, now: Time) {
+        let view = View {
+            role: status.role,
+            term: status.term,
+            leader: status.leader,
+            serving: status.serving,
+        };
+        let metrics = &self.context.metrics;
+        metrics.commit_index.set(gauge_value(status.commit_index));
+        metrics.last_index.set(gauge_value(status.last_index));
+        let shared = &self.context.shared;
+        shared.committed(status.commit_index);
+        shared.set_has_leader(status.leader.is_some(), now);
+        self.publish_own_health();
+        self.channels.view.send_if_modified(|old| {
+            if *old == view {
+                return false;
+            }
+            if old.leader != view.leader && view.leader.is_some() {
+                metrics.leader_changes.inc();
+                tracing::info!(leader = view.leader, term = view.term, "a leader is known");
+            }
+            metrics.term.set(gauge_value(view.term));
+            metrics.is_leader.set(i64::from(view.role == Role::Leader));
+            *old = view;
+            true
+        });
+        while let Some(lost) = self
+            .writes
+            .pop_front_if(|write| view.role != Role::Leader || write.term != view.term)
+        {
+            let _ = lost.reply.send(Err(Refusal::Unknown));
+        }
+    }
+}

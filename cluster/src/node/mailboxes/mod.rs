@@ -1,0 +1,27 @@
+//! The messages between the actors, and the bounds of their mailboxes. Each file has those of one receiver. An actor imports
+//! these instead of the actor that it talks to.
+
+pub(crate) mod applier;
+pub(crate) mod consensus;
+pub(crate) mod writer;
+
+use tokio::sync::oneshot;
+
+use crate::chat::Outcome;
+use crate::http::{ChangeRefused, ReadResult, Refusal};
+
+/// How many states may wait while the checkpoint actor writes another one. The applier offers its state again later.
+pub(crate) const IMAGES_CAPACITY: usize = 1;
+/// The most waiting messages about the transfer of a checkpoint. Others are lost, and the leader offers its checkpoint again.
+pub(crate) const TRANSFERS_CAPACITY: usize = 16;
+/// The most waiting reports of followers whose digest differs. The next comparison repeats a lost one.
+pub(crate) const DIVERGED_CAPACITY: usize = 16;
+
+/// Sends the answer to a write.
+pub(crate) type WriteReply = oneshot::Sender<Result<Outcome, Refusal>>;
+
+/// Sends the answer to a read.
+pub(crate) type ReadReply = oneshot::Sender<ReadResult>;
+
+/// Sends the answer to a change of members.
+pub(crate) type ChangeReply = oneshot::Sender<Result<(), ChangeRefused>>;

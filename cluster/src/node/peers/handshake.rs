@@ -1,0 +1,309 @@
+//! The handshake on a new connection, in which two replicas check each other.
+
+use std::io;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use tokio::io::AsyncWriteExt;
+use tokio::time::timeout;
+
+use super::local::Local;
+use super::wire::{COMMON_KINDS, Hello, ReadError, Welcome, WireError, read_frame};
+use super::{addresses, directories, standing};
+use crate::env::Stream;
+use crate::http::MAX_MEMBERS;
+use crate::log::{IdentityError, descends_from};
+use crate::node::mailboxes::consensus::Input;
+use crate::raft::NodeId;
+use crate::tls;
+
+/// How long the peer may take to accept a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the peer may take for its part of the handshake.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Why a connection to a peer failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConnectError {
+    #[error("the connection timed out")]
+    ConnectTimeout,
+    #[error("cannot connect: {0}")]
+    Connect(io::Error),
+    #[error("the handshake timed out")]
+    HandshakeTimeout,
+    #[error("handshake: {0}")]
+    Closed(io::Error),
+    #[error("the answer is not that of a replica's port for peers ({0})")]
+    NotAPeer(WireError),
+    #[error(transparent)]
+    Tls(io::Error),
+    #[error("refused by the peer: {0}")]
+    Refused(String),
+    #[error(transparent)]
+    Directory(#[from] IdentityError),
+}
+
+impl ConnectError {
+    /// Whether something has answered, and no connection came of it.
+    pub(super) fn is_refusal(&self) -> bool {
+        matches!(
+            self,
+            ConnectError::NotAPeer(_)
+                | ConnectError::Tls(_)
+                | ConnectError::Refused(_)
+                | ConnectError::Directory(_)
+        )
+    }
+
+    /// Wraps an error of the connection with `otherwise`, unless TLS has caused it.
+    fn of(error: io::Error, otherwise: fn(io::Error) -> Self) -> Self {
+        match tls::explained(error) {
+            error if error.kind() == io::ErrorKind::InvalidData => ConnectError::Tls(error),
+            error => otherwise(error),
+        }
+    }
+}
+
+impl From<ReadError> for ConnectError {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Io(error) => ConnectError::of(error, ConnectError::Closed),
+            ReadError::Wire(error) => ConnectError::NotAPeer(error),
+        }
+    }
+}
+
+/// Why this replica refuses a peer.
+#[derive(Debug, thiserror::Error)]
+enum Refusal {
+    #[error("it is of cluster {theirs}, this is cluster {ours}")]
+    Cluster { theirs: String, ours: String },
+    #[error(
+        "it is of cluster {theirs}, which `telegraft recover` has replaced by {ours}: stop the old replicas for good"
+    )]
+    LockedOut { theirs: String, ours: String },
+    #[error("it looks for node {wanted}, this is {id}")]
+    OtherNode { wanted: NodeId, id: NodeId },
+    #[error("it says that it is node {0}, which this is")]
+    OwnId(NodeId),
+    #[error("{0} is no member")]
+    NotAMember(NodeId),
+    #[error("replica {0} has lost its data directory, and must be replaced")]
+    Lost(NodeId),
+    #[error(transparent)]
+    Directory(#[from] IdentityError),
+}
+
+impl Refusal {
+    /// The reason in the metrics.
+    fn reason(&self) -> &'static str {
+        match self {
+            Refusal::Cluster { .. } | Refusal::LockedOut { .. } => "wrong-cluster",
+            Refusal::OtherNode { .. } | Refusal::OwnId(_) => "wrong-node",
+            Refusal::NotAMember(_) => "not-a-member",
+            Refusal::Directory(_) | Refusal::Lost(_) => "wrong-directory",
+        }
+    }
+}
+
+/// A connection whose handshake is complete.
+#[derive(Debug)]
+pub(super) struct Connection {
+    pub(super) stream: Box<dyn Stream>,
+    /// The newest kind of frame that the peer understands.
+    pub(super) newest_kind: u8,
+}
+
+/// Connects to `peer`, of any version. With `says_address`, this replica says where the peer can connect to it: the peer may
+/// have missed the change that made this replica a member.
+pub(super) async fn connect(
+    local: &Local,
+    peer: NodeId,
+    address: &str,
+    says_address: bool,
+) -> Result<Connection, ConnectError> {
+    let members = local.context.shared.members();
+    let own_address = members
+        .all()
+        .get(&local.context.id)
+        .map(ToString::to_string);
+    let plain = Hello {
+        cluster_id: local.identity.cluster_id.clone(),
+        from: local.identity.node_id,
+        to: peer,
+        directory_id: local.identity.directory_id.clone(),
+        url: local.url.clone(),
+        peer: own_address.filter(|_| says_address),
+        standing: None,
+    };
+    let full = Hello {
+        standing: Some(standing::towards(local, peer)),
+        ..plain.clone()
+    };
+    match introduce(local, address, &full).await {
+        Err(ConnectError::Closed(_)) => {}
+        other => return other,
+    }
+    let fallback = introduce(local, address, &plain).await?;
+    // The first connection may have ended only because the peer was starting. Then it understands the full hello now.
+    Ok(introduce(local, address, &full).await.unwrap_or(fallback))
+}
+
+/// Opens a connection, and makes the handshake with this hello.
+async fn introduce(
+    local: &Local,
+    address: &str,
+    hello: &Hello,
+) -> Result<Connection, ConnectError> {
+    let connecting = local.context.env.transport.connect(address.to_owned());
+    let mut stream = timeout(CONNECT_TIMEOUT, connecting)
+        .await
+        .map_err(|_| ConnectError::ConnectTimeout)?
+        .map_err(|error| ConnectError::of(error, ConnectError::Connect))?;
+    let mut bytes = Vec::new();
+    hello.encode(&mut bytes);
+    let exchange = async {
+        stream.write_all(&bytes).await.map_err(ReadError::Io)?;
+        read_frame(&mut stream, &mut BytesMut::new(), Welcome::decode).await
+    };
+    let welcome = timeout(TIMEOUT, exchange)
+        .await
+        .map_err(|_| ConnectError::HandshakeTimeout)??;
+    if let Some(theirs) = welcome.standing()
+        && !standing::heed(local, theirs)
+    {
+        // The node is ending.
+        return std::future::pending().await;
+    }
+    match welcome {
+        Welcome::Accepted {
+            directory_id,
+            url,
+            standing,
+        } => {
+            directories::check(local, hello.to, &directory_id)?;
+            local.context.shared.set_url(hello.to, url);
+            Ok(Connection {
+                stream,
+                newest_kind: standing.map_or(COMMON_KINDS, |standing| standing.newest_kind),
+            })
+        }
+        Welcome::Refused { reason, .. } => Err(ConnectError::Refused(reason)),
+    }
+}
+
+/// Answers the handshake on a connection that a peer has opened. Returns the peer, or none if the
+/// connection must be closed. `input` receives the bytes after the handshake.
+pub(super) async fn welcome(
+    local: &Local,
+    stream: &mut Box<dyn Stream>,
+    input: &mut BytesMut,
+) -> Option<NodeId> {
+    let metrics = &local.context.metrics;
+    let hello = match timeout(TIMEOUT, read_frame(stream, input, Hello::decode)).await {
+        Ok(Ok(hello)) => hello,
+        Ok(Err(error)) => {
+            metrics.reject_peer(error.reason());
+            tracing::warn!("a connection on the peer port was dropped: {error}");
+            return None;
+        }
+        Err(_) => {
+            metrics.reject_peer("handshake-timeout");
+            return None;
+        }
+    };
+    let checked = match &hello.standing {
+        Some(theirs) if hello.to == local.context.id && !standing::heed(local, theirs) => {
+            Err(Refusal::Lost(hello.to))
+        }
+        _ => check(local, &hello),
+    };
+    let understands = hello.standing.is_some();
+    let standing = understands.then(|| standing::towards(local, hello.from));
+    let answer = match checked {
+        Ok(()) => Welcome::Accepted {
+            directory_id: local.identity.directory_id.clone(),
+            url: local.url.clone(),
+            standing,
+        },
+        Err(refusal) => {
+            metrics.reject_peer(refusal.reason());
+            let reason = refusal.to_string();
+            // A removed replica tries again until it is stopped.
+            if matches!(refusal, Refusal::NotAMember(_)) || !is_news(local, hello.from, &reason) {
+                tracing::debug!(peer = hello.from, "a peer was refused: {refusal}");
+            } else {
+                tracing::warn!(peer = hello.from, "a peer was refused: {refusal}");
+            }
+            Welcome::Refused { reason, standing }
+        }
+    };
+    let mut bytes = Vec::new();
+    answer.encode(&mut bytes);
+    let sent = timeout(TIMEOUT, stream.write_all(&bytes)).await;
+    if matches!(answer, Welcome::Refused { .. }) || !matches!(sent, Ok(Ok(()))) {
+        return None;
+    }
+    local.context.shared.set_url(hello.from, hello.url);
+    if let Some(theirs) = hello.standing {
+        addresses::note(local, hello.from, theirs.sender_addresses);
+    }
+    if let Some(address) = hello.peer {
+        let met = Input::Met(hello.from, address);
+        // If the lane is full, a stranger gets no answers, and connects again.
+        let _ = local.context.lanes.peers.try_send(met);
+    }
+    Some(hello.from)
+}
+
+/// Counts a connection on the peer port whose TLS handshake has failed, and logs a new reason.
+pub(super) fn note_failed_tls(local: &Local, error: &io::Error) {
+    local.context.metrics.reject_peer("tls");
+    // No replica has the id 0.
+    if is_news(local, 0, &error.to_string()) {
+        tracing::warn!("a connection on the peer port was refused: {error}");
+    }
+}
+
+/// Records why a peer was refused. Returns whether the reason differs from the last one.
+fn is_news(local: &Local, peer: NodeId, reason: &str) -> bool {
+    let mut refusals = local
+        .refusals
+        .lock()
+        .expect("no holder of this lock panics");
+    if refusals.len() > MAX_MEMBERS {
+        refusals.clear();
+    }
+    refusals.insert(peer, reason.to_owned()).as_deref() != Some(reason)
+}
+
+/// Checks that a peer belongs to this cluster and looks for this replica.
+fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
+    let identity = &local.identity;
+    if hello.cluster_id != identity.cluster_id {
+        let (theirs, ours) = (hello.cluster_id.clone(), identity.cluster_id.clone());
+        return Err(if descends_from(&ours, &theirs) {
+            Refusal::LockedOut { theirs, ours }
+        } else {
+            Refusal::Cluster { theirs, ours }
+        });
+    }
+    if hello.to != identity.node_id {
+        return Err(Refusal::OtherNode {
+            wanted: hello.to,
+            id: identity.node_id,
+        });
+    }
+    if hello.from == identity.node_id {
+        return Err(Refusal::OwnId(hello.from));
+    }
+    let shared = &local.context.shared;
+    let is_member = shared.members().contains(hello.from);
+    // A replica that was away for long may know none of the present members. One that has a leader knows them.
+    let may_be_new = hello.peer.is_some() && !shared.has_leader.load(Ordering::Relaxed);
+    if !is_member && !may_be_new {
+        return Err(Refusal::NotAMember(hello.from));
+    }
+    Ok(directories::check(local, hello.from, &hello.directory_id)?)
+}

@@ -1,0 +1,196 @@
+//! Connections to and from peers.
+//!
+//! Each replica connects to each other one, and sends only on the connections that it opened. Frames
+//! for a peer wait in its [`Outbox`].
+
+mod connect;
+
+use std::io;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use rand::SeedableRng;
+use rand::rngs::StdRng;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use super::local::Local;
+use super::outbox::{Outbox, Outgoing, outbox};
+use super::wire::{Frame, ReadError, WireError, read_frame};
+use super::{directories, standing};
+use crate::codec::DecodeError;
+use crate::env::Stream;
+use crate::log::USE_LATER;
+use crate::node::mailboxes::applier::Ask;
+use crate::node::mailboxes::consensus::Input;
+use crate::raft::{Body, NodeId};
+pub(crate) use connect::accept;
+
+/// About how much to write to a connection at once, in bytes.
+const WRITE_BYTES: usize = 512 << 10;
+/// How long a peer may take to take bytes from a connection.
+const IO_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Starts the link to `peer` and returns its outbox and its task. The link ends when the outbox is dropped and empty.
+pub(crate) fn dial(local: &Arc<Local>, peer: NodeId, address: String) -> (Outbox, JoinHandle<()>) {
+    let context = &local.context;
+    let (outbox, frames) = outbox(Arc::clone(&context.metrics));
+    let seed = context.env.seed ^ peer.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let link = Link {
+        local: Arc::clone(local),
+        peer,
+        address,
+        frames,
+        is_unknown: false,
+        rng: StdRng::seed_from_u64(seed),
+    };
+    let task = context.env.spawner.spawn(Box::pin(link.run()));
+    (outbox, task)
+}
+
+/// Stops the node when a link panics: the peer would never hear of this replica again.
+impl Drop for Link {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let reason = format!("the link to replica {} has panicked", self.peer);
+            self.local.context.fatal.raise(reason);
+        }
+    }
+}
+
+/// The link to one peer.
+#[derive(Debug)]
+struct Link {
+    local: Arc<Local>,
+    peer: NodeId,
+    /// The peer's address in the log.
+    address: String,
+    frames: Outgoing,
+    /// Whether the peer may not know this replica, because it has refused it.
+    is_unknown: bool,
+    rng: StdRng,
+}
+
+impl Link {
+    async fn run(mut self) {
+        let life = self.local.context.life.clone();
+        life.until_stopped(self.stay_connected()).await;
+    }
+
+    /// Sends frames until the outbox is dropped or the connection breaks. Frames that wait at the same time are sent together.
+    async fn send_frames(&mut self, mut stream: Box<dyn Stream>) -> io::Result<()> {
+        let mut buffer = Vec::new();
+        let mut more_peers = pin!(directories::news(&self.local, 0));
+        let mut nothing = [0; 1];
+        loop {
+            let first = tokio::select! {
+                biased;
+                // ⚠ This comes first, so the peer knows a replica's directory before the entry that lets it vote.
+                known = &mut more_peers => {
+                    more_peers.set(directories::news(&self.local, known.len()));
+                    Frame::Directories(known)
+                }
+                frame = self.frames.next() => match frame {
+                    Some(frame) => frame,
+                    None => return Ok(()),
+                },
+                // The peer sends nothing on this connection, so reading only detects its end.
+                read = stream.read(&mut nothing) => {
+                    return Err(match read? {
+                        0 => io::Error::new(io::ErrorKind::UnexpectedEof, "closed by the peer"),
+                        _ => io::Error::new(io::ErrorKind::InvalidData, "unexpected bytes"),
+                    });
+                }
+            };
+            let mut next = Some(first);
+            while let Some(frame) = next {
+                frame.encode(&mut buffer);
+                if buffer.len() >= WRITE_BYTES {
+                    break;
+                }
+                next = self.frames.try_next();
+            }
+            // TLS keeps the last bytes if the socket is full, until they are flushed.
+            let sending = async { stream.write_all(&buffer).await.and(stream.flush().await) };
+            timeout(IO_TIMEOUT, sending).await.map_err(|_| {
+                io::Error::new(io::ErrorKind::TimedOut, "the peer takes no bytes")
+            })??;
+            buffer.clear();
+            buffer.shrink_to(2 * WRITE_BYTES);
+        }
+    }
+}
+
+/// Reads from one connection until it breaks or sends something wrong.
+async fn receive_frames(
+    local: &Local,
+    peer: NodeId,
+    mut stream: Box<dyn Stream>,
+    mut input: BytesMut,
+) {
+    let mut goes_on = true;
+    while goes_on {
+        match read_frame(&mut stream, &mut input, Frame::decode).await {
+            Ok(frame) => goes_on = deliver(local, peer, frame),
+            Err(ReadError::Io(error)) => {
+                tracing::debug!(peer, "a peer's connection ended: {error}");
+                return;
+            }
+            Err(ReadError::Wire(WireError::Decode(error @ DecodeError::Later { .. }))) => {
+                return local.context.fatal.raise(format!(
+                    "a later telegraft wrote this: an entry from replica {peer} ({error}). \
+                     {USE_LATER}"
+                ));
+            }
+            Err(error) => {
+                local.context.metrics.reject_peer(error.reason());
+                tracing::warn!(peer, "a peer's connection was dropped: {error}");
+                return;
+            }
+        }
+    }
+}
+
+/// Passes a peer's frame to the actor that handles it. Drops the frame if a lane is full, because Raft
+/// sends it again. Returns whether the connection may go on.
+fn deliver(local: &Local, from: NodeId, frame: Frame) -> bool {
+    let context = &local.context;
+    let dropped = match frame {
+        Frame::Raft(message) => {
+            let campaigns = matches!(message.body, Body::RequestVote { pre_vote: true, .. });
+            if campaigns && context.shared.is_stranger(from) {
+                // The sender has missed its removal. It learns of it in its next handshake.
+                return false;
+            }
+            let input = Input::Peer { from, message };
+            context.lanes.peers.try_send(input).is_err()
+        }
+        Frame::Applied { index, digest } => local
+            .asks
+            .try_send(Ask::Report {
+                from,
+                index,
+                digest,
+            })
+            .is_err(),
+        Frame::Diverged { index } => {
+            context.shared.set_diverged(index);
+            false
+        }
+        Frame::Transfer(message) => local.transfers.try_send((from, message)).is_err(),
+        Frame::Refill(to) => {
+            standing::note_refill(local, from, to);
+            context.lanes.peers.try_send(Input::Refill(to)).is_err()
+        }
+        Frame::Directories(theirs) => {
+            return directories::learn(local, from, theirs);
+        }
+    };
+    if dropped {
+        context.metrics.drop_frame("mailbox");
+    }
+    true
+}

@@ -1,0 +1,39 @@
+//! The state that all links of a node share.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Mutex;
+
+use tokio::sync::{Notify, mpsc};
+
+use super::wire::Transfer;
+use crate::log::{Identity, KnownPeers, Refill};
+use crate::node::mailboxes::applier::Ask;
+use crate::node::shared::context::Context;
+use crate::raft::NodeId;
+
+/// What the links need of this node.
+#[derive(Debug)]
+pub(crate) struct Local {
+    pub(crate) context: Context,
+    pub(crate) identity: Identity,
+    pub(crate) data_dir: PathBuf,
+    /// The replicas' addresses in the options. Those in the log come first.
+    pub(crate) given_addresses: BTreeMap<NodeId, String>,
+    /// The addresses that each peer has named as its own.
+    pub(crate) named_addresses: Mutex<BTreeMap<NodeId, Vec<String>>>,
+    /// The HTTP address that this replica tells its peers.
+    pub(crate) url: String,
+    pub(crate) known_peers: Mutex<KnownPeers>,
+    /// Tells the links that `known_peers` has grown. A `watch` channel would wake them in random order, so a simulation
+    /// could not be repeated.
+    pub(crate) more_peers: Notify,
+    /// The refill that is recorded in the data directory.
+    pub(crate) refill: Mutex<Option<Refill>>,
+    /// Why each peer was last refused. A reason is logged once.
+    pub(crate) refusals: Mutex<BTreeMap<NodeId, String>>,
+    /// The way to the applier.
+    pub(crate) asks: mpsc::Sender<Ask>,
+    /// The way to the actor that sends and receives checkpoints.
+    pub(crate) transfers: mpsc::Sender<(NodeId, Transfer)>,
+}

@@ -1,0 +1,244 @@
+//! The handshake of a connection between replicas.
+
+use bytes::BytesMut;
+
+use super::framing::{
+    KIND_HELLO, KIND_REFUSED, KIND_STANDING_ANSWER, KIND_STANDING_HELLO, KIND_WELCOME,
+    MAX_HANDSHAKE_BYTES, PROTOCOL_VERSION, WireError, put_frame, take_frame,
+};
+use crate::codec::{self, DecodeError, Reader};
+use crate::raft::{LogIndex, NodeId};
+
+/// The first field of a connection.
+const MAGIC: u32 = u32::from_le_bytes(*b"TGPL");
+
+/// The first message on a connection, from the replica that opened it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Hello {
+    pub cluster_id: String,
+    pub from: NodeId,
+    pub to: NodeId,
+    pub directory_id: String,
+    /// The sender's HTTP address.
+    pub url: String,
+    /// The sender's address for peers, for a receiver that does not know it.
+    pub peer: Option<String>,
+    /// None in the plain hello, which all versions understand.
+    pub standing: Option<Standing>,
+}
+
+/// The answer to a [`Hello`]. It has a standing only if the hello had one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Welcome {
+    /// The sender may send frames.
+    Accepted {
+        directory_id: String,
+        url: String,
+        standing: Option<Standing>,
+    },
+    /// The connection will be closed.
+    Refused {
+        reason: String,
+        standing: Option<Standing>,
+    },
+}
+
+/// What a replica says about itself and about the receiver. Later versions may append fields, which this one ignores.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Standing {
+    /// The newest kind of frame that the sender understands.
+    pub newest_kind: u8,
+    pub cluster_id: String,
+    pub sender: NodeId,
+    pub sender_directory: String,
+    pub sender_seat: Seat,
+    /// The index of the sender's members if it knows that they are committed, and 0 otherwise.
+    pub settled_at: LogIndex,
+    pub receiver_seat: Seat,
+    /// The data directory by which the sender knows the receiver.
+    pub receiver_directory: Option<String>,
+    /// Where the sender listens for peers, by its log and by its options.
+    pub sender_addresses: Vec<String>,
+}
+
+/// What a replica is among the sender's members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::FromRepr)]
+#[repr(u8)]
+pub(crate) enum Seat {
+    NoMember = 0,
+    Learner = 1,
+    Voter = 2,
+}
+
+impl Standing {
+    fn encode(&self) -> Vec<u8> {
+        let mut out = vec![self.newest_kind];
+        codec::put_bytes(&mut out, self.cluster_id.as_bytes());
+        codec::put_u64(&mut out, self.sender);
+        codec::put_bytes(&mut out, self.sender_directory.as_bytes());
+        out.push(self.sender_seat as u8);
+        codec::put_u64(&mut out, self.settled_at);
+        out.push(self.receiver_seat as u8);
+        let directory = self.receiver_directory.as_deref().unwrap_or_default();
+        codec::put_bytes(&mut out, directory.as_bytes());
+        out.push(u8::try_from(self.sender_addresses.len()).expect("a replica names at most two"));
+        for address in &self.sender_addresses {
+            codec::put_bytes(&mut out, address.as_bytes());
+        }
+        out
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        let seat = |reader: &mut Reader| {
+            let (field, value) = ("seat", reader.u8("seat")?);
+            Seat::from_repr(value).ok_or(DecodeError::Invalid {
+                field,
+                value: value.into(),
+            })
+        };
+        // An earlier version ends before this field.
+        let addresses = |reader: &mut Reader| -> Result<Vec<String>, DecodeError> {
+            let count = reader.u8("number of addresses").unwrap_or(0);
+            (0..count).map(|_| reader.string("address")).collect()
+        };
+        Ok(Standing {
+            newest_kind: reader.u8("newest kind")?,
+            cluster_id: reader.string("cluster id")?,
+            sender: reader.u64("sender")?,
+            sender_directory: reader.string("directory id")?,
+            sender_seat: seat(reader)?,
+            settled_at: reader.u64("index of the members")?,
+            receiver_seat: seat(reader)?,
+            receiver_directory: Some(reader.string("directory id")?).filter(|id| !id.is_empty()),
+            sender_addresses: addresses(reader)?,
+        })
+    }
+}
+
+/// Appends a frame of `kind`. With a standing, it goes into a frame of the kind `outer`, after the standing.
+fn put_greeting(
+    out: &mut Vec<u8>,
+    (outer, kind): (u8, u8),
+    standing: Option<&Standing>,
+    body: impl FnOnce(&mut Vec<u8>),
+) {
+    match standing {
+        None => put_frame(out, kind, body),
+        Some(standing) => put_frame(out, outer, |out| {
+            codec::put_bytes(out, &standing.encode());
+            out.push(kind);
+            body(out);
+        }),
+    }
+}
+
+/// Takes what [`put_greeting`] has written: the inner kind, the standing and the body.
+fn take_greeting(
+    input: &mut BytesMut,
+    outer: u8,
+) -> Result<Option<(u8, Option<Standing>, Reader)>, WireError> {
+    let Some((kind, body)) = take_frame(input, MAX_HANDSHAKE_BYTES)? else {
+        return Ok(None);
+    };
+    let mut reader = Reader::new(body);
+    if kind != outer {
+        return Ok(Some((kind, None, reader)));
+    }
+    let standing = Standing::decode(&mut Reader::new(reader.bytes("standing")?))?;
+    Ok(Some((reader.u8("kind")?, Some(standing), reader)))
+}
+
+impl Hello {
+    /// Appends the encoded message to `out`.
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        let kinds = (KIND_STANDING_HELLO, KIND_HELLO);
+        put_greeting(out, kinds, self.standing.as_ref(), |out| {
+            codec::put_u32(out, MAGIC);
+            codec::put_u32(out, PROTOCOL_VERSION);
+            codec::put_bytes(out, self.cluster_id.as_bytes());
+            codec::put_u64(out, self.from);
+            codec::put_u64(out, self.to);
+            codec::put_bytes(out, self.directory_id.as_bytes());
+            codec::put_bytes(out, self.url.as_bytes());
+            // Earlier versions refuse this field, so it is sent only if it is needed.
+            if let Some(peer) = &self.peer {
+                codec::put_bytes(out, peer.as_bytes());
+            }
+        });
+    }
+
+    /// Takes the message from the front of `input`, or returns none if it is not complete yet.
+    pub(crate) fn decode(input: &mut BytesMut) -> Result<Option<Hello>, WireError> {
+        let Some((kind, standing, mut reader)) = take_greeting(input, KIND_STANDING_HELLO)? else {
+            return Ok(None);
+        };
+        if kind != KIND_HELLO {
+            return Err(WireError::Kind(kind));
+        }
+        if reader.u32("magic")? != MAGIC {
+            return Err(WireError::Magic);
+        }
+        let version = reader.u32("protocol version")?;
+        if version != PROTOCOL_VERSION {
+            return Err(WireError::Version(version));
+        }
+        let mut hello = Hello {
+            cluster_id: reader.string("cluster id")?,
+            from: reader.u64("sender")?,
+            to: reader.u64("receiver")?,
+            directory_id: reader.string("directory id")?,
+            url: reader.string("HTTP address")?,
+            peer: None,
+            standing,
+        };
+        if reader.remaining() > 0 {
+            hello.peer = Some(reader.string("address for peers")?);
+        }
+        reader.finish()?;
+        Ok(Some(hello))
+    }
+}
+
+impl Welcome {
+    /// What the answering replica says about itself and the receiver.
+    pub(crate) fn standing(&self) -> Option<&Standing> {
+        let (Welcome::Accepted { standing, .. } | Welcome::Refused { standing, .. }) = self;
+        standing.as_ref()
+    }
+
+    /// Appends the encoded message to `out`.
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        let (kind, fields): (u8, &[&String]) = match self {
+            Welcome::Accepted {
+                directory_id, url, ..
+            } => (KIND_WELCOME, &[directory_id, url]),
+            Welcome::Refused { reason, .. } => (KIND_REFUSED, &[reason]),
+        };
+        put_greeting(out, (KIND_STANDING_ANSWER, kind), self.standing(), |out| {
+            for field in fields {
+                codec::put_bytes(out, field.as_bytes());
+            }
+        });
+    }
+
+    /// Takes the message from the front of `input`, or returns none if it is not complete yet.
+    pub(crate) fn decode(input: &mut BytesMut) -> Result<Option<Welcome>, WireError> {
+        let Some((kind, standing, mut reader)) = take_greeting(input, KIND_STANDING_ANSWER)? else {
+            return Ok(None);
+        };
+        let welcome = match kind {
+            KIND_WELCOME => Welcome::Accepted {
+                directory_id: reader.string("directory id")?,
+                url: reader.string("HTTP address")?,
+                standing,
+            },
+            KIND_REFUSED => Welcome::Refused {
+                reason: reader.string("reason")?,
+                standing,
+            },
+            other => return Err(WireError::Kind(other)),
+        };
+        reader.finish()?;
+        Ok(Some(welcome))
+    }
+}

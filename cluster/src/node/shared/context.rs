@@ -1,0 +1,43 @@
+//! What all actors of a node share.
+
+use std::sync::Arc;
+
+use super::metrics::{LastingCounters, Metrics};
+use super::state::{Fatal, Life, Shared};
+use crate::env::Env;
+use crate::node::mailboxes::consensus::Lanes;
+use crate::raft::NodeId;
+use crate::time::Time;
+
+/// The parts of a node that each of its actors uses. Clones are handles to the same parts.
+#[derive(Clone, Debug)]
+pub(crate) struct Context {
+    /// This replica.
+    pub(crate) id: NodeId,
+    pub(crate) env: Env,
+    /// The way to the consensus actor.
+    pub(crate) lanes: Lanes,
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) life: Life,
+    pub(crate) fatal: Fatal,
+}
+
+impl Context {
+    pub(crate) fn new(id: NodeId, env: Env, lanes: Lanes, lasting: LastingCounters) -> Self {
+        Context {
+            id,
+            env,
+            lanes,
+            shared: Arc::default(),
+            metrics: Arc::new(Metrics::new(lasting)),
+            life: Life::default(),
+            fatal: Fatal::new(),
+        }
+    }
+
+    /// Reads the node's monotonic clock.
+    pub(crate) fn now(&self) -> Time {
+        self.env.clock.now()
+    }
+}

@@ -1,0 +1,170 @@
+//! The log writer. It blocks in fdatasync, so it has a thread of its own.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+
+use crate::env::{BlockingActor, BoxFuture};
+use crate::log::{Beginning, DirectoryLock, Log, LogError};
+use crate::node::mailboxes::consensus::Input;
+use crate::node::mailboxes::writer::Queued;
+use crate::node::shared::context::Context;
+use crate::raft::{Append, Completion};
+use crate::time::Time;
+
+/// The log writer.
+#[derive(Debug)]
+pub(crate) struct LogWriter {
+    pub(crate) log: Log,
+    pub(crate) queue: mpsc::Receiver<Queued>,
+    pub(crate) context: Context,
+    /// Keeps the data directory locked as long as the log may be written.
+    pub(crate) _lock: DirectoryLock,
+}
+
+/// The appends that one write and one sync make durable.
+struct Gathered {
+    appends: Vec<Append>,
+    beginning: Option<Beginning>,
+    /// When the consensus actor handed each of them over.
+    times: Vec<Time>,
+}
+
+impl LogWriter {
+    /// Takes `first` and all appends that are waiting behind it.
+    fn gather(&mut self, first: Queued) -> Gathered {
+        let mut appends = Vec::new();
+        let mut times = Vec::new();
+        let mut begins = None;
+        let mut next = Some(first);
+        while let Some(Queued {
+            append,
+            beginning,
+            at,
+        }) = next
+        {
+            begins = beginning.or(begins);
+            if let Some(append) = append {
+                appends.push(append);
+                times.push(at);
+            }
+            next = self.queue.try_recv().ok();
+        }
+        Gathered {
+            appends,
+            beginning: begins,
+            times,
+        }
+    }
+
+    /// Writes and syncs a group of appends.
+    fn write(&mut self, gathered: Gathered) -> Result<Completion, LogError> {
+        let Gathered {
+            appends,
+            beginning,
+            times,
+        } = gathered;
+        if let Some(beginning) = beginning {
+            self.log.begin_with(beginning);
+        }
+        let before = self.log.written();
+        let started = self.context.now();
+        if let Some(observer) = &self.context.env.observer {
+            observer.writing(&appends);
+        }
+        self.context.shared.set_writing_since(Some(started));
+        let completion = self.log.append(appends)?;
+        self.context.shared.set_writing_since(None);
+        if let Some(observer) = &self.context.env.observer {
+            observer.durable(&completion);
+        }
+        let done = self.context.now();
+        let metrics = &self.context.metrics;
+        metrics.log_synced(done.since(started), before, self.log.written());
+        for at in times {
+            metrics.log_write.observe(done.since(at).as_secs_f64());
+        }
+        let full = self.log.out_of_space();
+        let was_full = self.context.shared.disk_full.swap(full, Ordering::Relaxed);
+        match (was_full, full) {
+            (false, true) => {
+                metrics.lasting.disk_fulls.inc();
+                tracing::warn!("the log's disk is full: entries wait for room");
+            }
+            (true, false) => tracing::warn!("the log's disk has room again"),
+            _ => {}
+        }
+        Ok(completion)
+    }
+
+    fn give_up(&self, error: &LogError) {
+        self.context.fatal.raise(match error {
+            LogError::LaterEntry { .. } => error.to_string(),
+            _ => format!("the log cannot be written any more: {error}"),
+        });
+    }
+}
+
+/// Stops the node when the log writer panics: without the writer nothing would become durable.
+impl Drop for LogWriter {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.context
+                .fatal
+                .raise("the log writer has panicked".to_owned());
+        }
+    }
+}
+
+impl BlockingActor for LogWriter {
+    fn run(mut self: Box<Self>) {
+        while let Some(first) = self.queue.blocking_recv() {
+            let gathered = self.gather(first);
+            match self.write(gathered) {
+                Ok(completion) => {
+                    let completed = Input::Completed(completion);
+                    if self
+                        .context
+                        .lanes
+                        .completions
+                        .blocking_send(completed)
+                        .is_err()
+                    {
+                        return;
+                    }
+                }
+                Err(error) => return self.give_up(&error),
+            }
+        }
+    }
+
+    fn run_stepped(
+        mut self: Box<Self>,
+        mut latency: Box<dyn FnMut() -> Duration + Send>,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            while let Some(first) = self.queue.recv().await {
+                // Appends that arrive during this write wait for the next one.
+                let gathered = self.gather(first);
+                tokio::time::sleep(latency()).await;
+                match self.write(gathered) {
+                    Ok(completion) => {
+                        let completed = Input::Completed(completion);
+                        if self
+                            .context
+                            .lanes
+                            .completions
+                            .send(completed)
+                            .await
+                            .is_err()
+                        {
+                            return;
+                        }
+                    }
+                    Err(error) => return self.give_up(&error),
+                }
+            }
+        })
+    }
+}
