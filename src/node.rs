@@ -6,15 +6,14 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::env::Env;
+use telegraft_cluster::http::Origin;
 use telegraft_cluster::http::api::FullStatus;
-use telegraft_cluster::http::{Access, Origin};
 use telegraft_cluster::log::{Durability, LogError};
-use telegraft_cluster::node::{self, Mailbox, MoreOptions, NodeError, NodeOptions};
+use telegraft_cluster::node::{self, Mailbox, NodeError, NodeOptions, RunBuilder, StartOptions};
 use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_cluster::tls::{ReplicaCerts, Right};
 use telegraft_loadgen::driver::telegraft::target::parse_target;
 use telegraft_loadgen::workload::units::parse_duration;
-use tokio::runtime::Handle;
 
 use crate::admin::{Remote, RequestError};
 use crate::conditions::ConditionArgs;
@@ -161,25 +160,21 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     if args.exit_with_parent {
         runtime::exit_with_parent()?;
     }
-    let mut access = Access::default();
-    access.origins = args.allow_origin.clone();
-    access.certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
+    let origins = args.allow_origin.clone();
+    let certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
     args.join = certs::targets(args.join, args.certs.as_deref(), Right::Chat)?;
     let threads = args.http_threads.map(usize::from);
     let http = runtime::http(threads.unwrap_or_else(|| node::http_threads(1)))?;
     let mut env = Env::system().map_err(NodeError::Randomness)?;
     Conditions::from(args.conditions).apply(&mut env);
-    let more = MoreOptions {
-        retention: args.retention.into(),
-        joins: !args.join.is_empty(),
-        leads_first: args.lead_first,
-    };
     let runtime = runtime::node()?;
     let joined = if args.join.is_empty() {
         None
     } else {
         Some(runtime.block_on(join(&args))?)
     };
+    let (retention, joins) = (args.retention.into(), joined.is_some());
+    let start = StartOptions::default().leads_first(args.lead_first);
     let mut options = args.options()?;
     if let Some(joined) = joined {
         options.cluster_id = Some(joined.cluster_id);
@@ -187,14 +182,20 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         options.peers = joined.members;
     }
     let id = options.id;
+    let mut replica = RunBuilder::new(options)
+        .env(env)
+        .retention(retention)
+        .joins(joins)
+        .start_options(start)
+        .allow_origins(origins)
+        .certs(certs);
+    if let Some(http) = &http {
+        replica = replica.http_runtime(http.handle().clone());
+    }
     let ended = runtime.block_on(async {
         let mut interrupts = Interrupts::new()?;
         let shutdown = async move { interrupts.next().await };
-        let clients = http
-            .as_ref()
-            .map_or_else(Handle::current, |http| http.handle().clone());
-        let ended = node::run_with_access(env, clients, options, more, access, shutdown).await;
-        ended.map_err(|error| match error {
+        replica.run(shutdown).await.map_err(|error| match error {
             NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
                 "{error}. The other replicas must go on without this one: `telegraft admin replace {id}` gives them a new one"
             )),

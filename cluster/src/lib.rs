@@ -39,7 +39,7 @@
 //! | item | use | example |
 //! |---|---|---|
 //! | [`node::start`] | runs a replica inside a program; requests go to its [`Node`](node::Node) | `embedded_replica` |
-//! | [`node::run`] | runs a replica with its HTTP server until it is stopped | `run_replica` |
+//! | [`node::run`] | runs a replica with its HTTP server until it is stopped; [`RunBuilder`](node::RunBuilder) has more options | `run_replica` |
 //! | [`http::serve`] | serves any [`Backend`](http::Backend) over HTTP | `own_backend` |
 //! | [`local::LocalCluster`] | runs replicas as processes on this machine | `local_cluster` |
 //! | [`raft::Raft`] | the Raft core alone, without clock, disk and network | `raft_core` |

@@ -39,7 +39,8 @@
 //!
 //! Above the actors:
 //!
-//! - `start.rs` makes the mailboxes and starts the actors. `run.rs` runs them with an HTTP server.
+//! - `start.rs` makes the mailboxes and starts the actors. `run.rs` runs them with an HTTP server, as the [`RunBuilder`]
+//!   in `builder.rs` says.
 //! - `handle.rs` and `status.rs` are the [`Node`], by which the server reaches them.
 //!
 //! Below the actors:
@@ -52,6 +53,7 @@
 //! simulation.
 
 mod applier;
+mod builder;
 mod consensus;
 mod error;
 mod handle;
@@ -64,14 +66,15 @@ mod start;
 mod status;
 mod storage;
 
+pub use builder::{RunBuilder, run, run_in, run_with, run_with_access, run_with_origins};
 pub use error::{NodeError, OptionsError};
 pub use handle::Node;
-pub use run::{http_threads, run, run_in, run_with, run_with_access, run_with_origins};
+pub use run::http_threads;
 pub use settings::advertise::Advertise;
 pub use settings::process::{MoreOptions, NodeOptions, cluster_in, default_cluster_id};
 pub use settings::{
     DEFAULT_SEGMENT_BYTES, ELECTION_TIMEOUT, Limits, MIN_SEGMENT_BYTES, Mailbox, Retention,
-    Settings,
+    Settings, StartOptions,
 };
-pub use start::{Running, start};
+pub use start::{Running, start, start_with};
 pub use storage::survivor::Survivor;

@@ -17,8 +17,8 @@ use tokio::time::timeout;
 
 use super::error::NodeError;
 use super::settings::advertise::Advertise;
-use super::settings::process::{MoreOptions, NodeOptions, default_cluster_id};
-use super::settings::{Limits, Retention, Settings};
+use super::settings::process::{NodeOptions, default_cluster_id};
+use super::settings::{Limits, Retention, Settings, StartOptions};
 use super::shared::metrics::LastingCounters;
 use super::start::{ClusterName, Running, start_as};
 use crate::env::{BoxFuture, Env, TcpAccept};
@@ -38,100 +38,6 @@ const RELEASE_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// up to three times as much processor time for each.
 const MOST_HTTP_THREADS: usize = 3;
 
-/// Runs a replica until it fails, or until `shutdown` completes and it has stopped cleanly.
-///
-/// # Errors
-/// The replica could not start, or had to stop.
-pub fn run(
-    options: NodeOptions,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> BoxFuture<'static, Result<(), NodeError>> {
-    let shutdown = Box::pin(shutdown);
-    Box::pin(async move {
-        let env = Env::system().map_err(NodeError::Randomness)?;
-        run_until(
-            env,
-            Handle::current(),
-            options,
-            MoreOptions::default(),
-            Access::default(),
-            shutdown,
-        )
-        .await
-    })
-}
-
-/// Like [`run`], but in the given environment, and with a runtime that serves clients. If `http` has threads of its own
-/// ([`http_threads`]), this one only orders and applies commands.
-///
-/// # Errors
-/// Those of [`run`].
-pub fn run_in(
-    env: Env,
-    http: Handle,
-    options: NodeOptions,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> BoxFuture<'static, Result<(), NodeError>> {
-    run_with(env, http, options, MoreOptions::default(), shutdown)
-}
-
-/// Like [`run_in`], with more options.
-///
-/// # Errors
-/// Those of [`run`].
-pub fn run_with(
-    env: Env,
-    http: Handle,
-    options: NodeOptions,
-    more: MoreOptions,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> BoxFuture<'static, Result<(), NodeError>> {
-    run_with_origins(env, http, options, more, Vec::new(), shutdown)
-}
-
-/// Like [`run_with`], and web pages from `origins` may open a socket.
-///
-/// # Errors
-/// Those of [`run`].
-pub fn run_with_origins(
-    env: Env,
-    http: Handle,
-    options: NodeOptions,
-    more: MoreOptions,
-    origins: Vec<Origin>,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> BoxFuture<'static, Result<(), NodeError>> {
-    let access = Access {
-        origins,
-        certs: None,
-    };
-    run_with_access(env, http, options, more, access, shutdown)
-}
-
-/// Like [`run_with`], and `access` says who may use the replica.
-///
-/// # Errors
-/// Those of [`run`].
-#[doc(hidden)]
-pub fn run_with_access(
-    env: Env,
-    http: Handle,
-    options: NodeOptions,
-    more: MoreOptions,
-    access: Access,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> BoxFuture<'static, Result<(), NodeError>> {
-    // Boxed futures are compiled here, and not again in each crate that runs a replica.
-    Box::pin(run_until(
-        env,
-        http,
-        options,
-        more,
-        access,
-        Box::pin(shutdown),
-    ))
-}
-
 /// Returns a good number of HTTP threads for each replica, if so many `processes` run on this machine and another one sends
 /// the requests. With 0, the replica's own thread should serve clients, too.
 pub fn http_threads(processes: usize) -> usize {
@@ -141,6 +47,15 @@ pub fn http_threads(processes: usize) -> usize {
         .min(MOST_HTTP_THREADS)
 }
 
+/// The options besides [`NodeOptions`], as a [`RunBuilder`](super::RunBuilder) has set them.
+#[derive(Debug, Default)]
+pub(super) struct Extras {
+    pub(super) retention: Retention,
+    pub(super) joins: bool,
+    pub(super) start: StartOptions,
+    pub(super) access: Access,
+}
+
 /// How a replica has ended without an error.
 enum End {
     Stopped,
@@ -148,15 +63,21 @@ enum End {
     StartsAgain,
 }
 
-async fn run_until(
+/// Runs the replica until it fails, or until `shutdown` completes and it has stopped cleanly.
+pub(super) async fn run_until(
     mut env: Env,
     http: Handle,
     options: NodeOptions,
-    more: MoreOptions,
-    access: Access,
+    extras: Extras,
     mut shutdown: BoxFuture<'static, ()>,
 ) -> Result<(), NodeError> {
-    options.check(more.joins, access.certs.is_some())?;
+    let Extras {
+        retention,
+        joins,
+        start,
+        access,
+    } = extras;
+    options.check(joins, access.certs.is_some())?;
     if let Some(certs) = &access.certs {
         env.transport = certs.transport(env.transport);
     }
@@ -178,7 +99,7 @@ async fn run_until(
     let peers = peers.map_err(failed("peers", peer_listen))?;
     let listening = clients.local_addr().unwrap_or(listen);
     let is_named = options.cluster_id.is_some();
-    let mut settings = settings(options, more.retention, listening);
+    let mut settings = settings(options, retention, listening);
     let mut name = ClusterName::Certain;
     // The members may have changed since the first start, and with them the default id.
     if !is_named
@@ -201,9 +122,8 @@ async fn run_until(
             Some(certs) => certs.listener(Box::new(peers)),
             None => Box::new(peers),
         };
-        let leads_first = more.leads_first;
         let (settings, lasting) = (settings.clone(), lasting.clone());
-        let ended = match start_as(env.clone(), settings, peers, name, leads_first, lasting).await {
+        let ended = match start_as(env.clone(), settings, peers, &start, name, lasting).await {
             Ok(running) => {
                 run_once(
                     &env,

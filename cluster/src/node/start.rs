@@ -21,7 +21,7 @@ use super::mailboxes::{DIVERGED_CAPACITY, IMAGES_CAPACITY, TRANSFERS_CAPACITY};
 use super::peers::local::Local;
 use super::peers::transfers::Transfers;
 use super::peers::{Peers, addresses, links};
-use super::settings::{ELECTION_TIMEOUT, Settings};
+use super::settings::{ELECTION_TIMEOUT, Settings, StartOptions};
 use super::shared::context::Context;
 use super::shared::metrics::LastingCounters;
 use super::shared::state::{Applied, Roster, View};
@@ -79,8 +79,21 @@ pub async fn start(
     settings: Settings,
     listener: Box<dyn Listener>,
 ) -> Result<Running, NodeError> {
+    start_with(env, settings, listener, StartOptions::default()).await
+}
+
+/// Like [`start`], with options.
+///
+/// # Errors
+/// Those of [`start`].
+pub async fn start_with(
+    env: Env,
+    settings: Settings,
+    listener: Box<dyn Listener>,
+    options: StartOptions,
+) -> Result<Running, NodeError> {
     let (name, lasting) = (ClusterName::Certain, LastingCounters::default());
-    start_as(env, settings, listener, name, false, lasting).await
+    start_as(env, settings, listener, &options, name, lasting).await
 }
 
 /// How sure the cluster id in the settings is.
@@ -92,13 +105,13 @@ pub(super) enum ClusterName {
     FromDirectory,
 }
 
-/// Like [`start`]. With `leads_first`, a new replica starts the first election at once.
+/// Like [`start_with`], for a process that may start its node several times.
 pub(super) async fn start_as(
     env: Env,
     settings: Settings,
     listener: Box<dyn Listener>,
+    options: &StartOptions,
     name: ClusterName,
-    leads_first: bool,
     lasting: LastingCounters,
 ) -> Result<Running, NodeError> {
     let id = settings.id;
@@ -236,7 +249,7 @@ pub(super) async fn start_as(
     // ⚠ A node may start again in the same environment. It must not repeat the numbers of its questions to the leader.
     let seed = seeds.random::<u64>() ^ now.as_nanos();
     let config = raft_config(id, settings.limits.raft_tail_bytes);
-    let mut core = Raft::with_options(config, raft_options(leads_first), restored, seed, now);
+    let mut core = Raft::with_options(config, raft_options(options), restored, seed, now);
     if let Some(to) = refill {
         tracing::warn!(
             "this replica's data directory is an older copy: it does not vote until it has entry {}",
@@ -289,11 +302,11 @@ fn raft_config(id: NodeId, tail_bytes: usize) -> Config {
     }
 }
 
-fn raft_options(leads_first: bool) -> Options {
+fn raft_options(start: &StartOptions) -> Options {
     let options = Options::default()
         .pace_spare_followers(SPARE_PACE)
         .announce_commits_after(ANNOUNCE_DELAY);
-    if leads_first {
+    if start.leads_first {
         options.hasten_first_election(FIRST_ELECTION_INTERVAL)
     } else {
         options

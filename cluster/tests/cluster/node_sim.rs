@@ -12,7 +12,7 @@ use telegraft_cluster::chat::{Action, Answer, Outcome, Page, Query, SessionKey};
 use telegraft_cluster::env::Env;
 use telegraft_cluster::http::{Backend, ChangeRefused, Consistency, MemberChange, Refusal};
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::{self, Advertise, Mailbox, Node, Settings};
+use telegraft_cluster::node::{self, Advertise, Mailbox, Node, Settings, StartOptions};
 use telegraft_cluster::raft::{Configuration, NodeId};
 use telegraft_cluster::testbed::sim::{LinkFaults, SimClock, SimDisk, SimNetwork, SimSpawner};
 use telegraft_cluster::time::Time;
@@ -41,6 +41,14 @@ impl Cluster {
         mailbox: Mailbox,
         limits: node::Limits,
     ) -> Cluster {
+        let mut cluster = Cluster::unstarted(seed, replicas, mailbox, limits);
+        for id in 1..=replicas {
+            cluster.boot(id, true).await;
+        }
+        cluster
+    }
+
+    fn unstarted(seed: u64, replicas: u64, mailbox: Mailbox, limits: node::Limits) -> Cluster {
         let latency = (Duration::from_micros(50), Duration::from_millis(2));
         let network = SimNetwork::new(seed, latency);
         network.keep_text(true);
@@ -50,7 +58,7 @@ impl Cluster {
                 .collect(),
             learners: BTreeMap::new(),
         };
-        let mut cluster = Cluster {
+        Cluster {
             seed,
             network,
             members,
@@ -60,14 +68,14 @@ impl Cluster {
                 .map(|id| (id, Arc::new(SimDisk::new())))
                 .collect(),
             nodes: BTreeMap::new(),
-        };
-        for id in 1..=replicas {
-            cluster.boot(id, true).await;
         }
-        cluster
     }
 
     async fn boot(&mut self, id: NodeId, bootstrap: bool) {
+        self.boot_with(id, bootstrap, StartOptions::default()).await;
+    }
+
+    async fn boot_with(&mut self, id: NodeId, bootstrap: bool, options: StartOptions) {
         let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(id);
         let spawner = Arc::new(SimSpawner::new(
             seed,
@@ -95,7 +103,7 @@ impl Cluster {
             limits: self.limits,
         };
         let listener = self.network.listen(id, &format!("node{id}:1"));
-        let running = node::start(env, settings, Box::new(listener))
+        let running = node::start_with(env, settings, Box::new(listener), options)
             .await
             .unwrap();
         self.nodes.insert(id, (running.node, spawner));
@@ -720,4 +728,18 @@ async fn meet_an_unknown_member(leads_already: bool) {
     }
     cluster.settled().await;
     assert_eq!(cluster.leader().await, 4);
+}
+
+#[test]
+fn the_replica_that_leads_first_does_not_wait_for_an_election_timeout() {
+    simulate(async {
+        let mut cluster = Cluster::unstarted(1, 3, Mailbox::Lanes, node::Limits::default());
+        let started = tokio::time::Instant::now();
+        for id in 1..=3 {
+            let options = StartOptions::default().leads_first(id == 2);
+            cluster.boot_with(id, true, options).await;
+        }
+        assert_eq!(cluster.leader().await, 2);
+        assert!(started.elapsed() < node::ELECTION_TIMEOUT);
+    });
 }

@@ -94,6 +94,25 @@ impl Settings {
     }
 }
 
+/// The options of a node besides its [`Settings`], for [`start_with`](super::start_with) and
+/// [`RunBuilder::start_options`](super::RunBuilder::start_options).
+#[derive(Clone, Debug, Default)]
+#[must_use]
+pub struct StartOptions {
+    pub(super) leads_first: bool,
+}
+
+impl StartOptions {
+    /// Sets whether this replica starts the cluster's first election at once. By default, it waits for its election timeout.
+    ///
+    /// Only the program that has just created all data directories may ask for it: a replica cannot tell a new cluster from a
+    /// lost directory.
+    pub fn leads_first(mut self, leads_first: bool) -> Self {
+        self.leads_first = leads_first;
+        self
+    }
+}
+
 /// How many messages a cluster keeps. The setting of the current leader counts. With both limits, the one that keeps fewer
 /// messages applies. By default, all messages are kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

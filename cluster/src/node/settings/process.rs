@@ -42,7 +42,7 @@ pub struct NodeOptions {
     pub segment_bytes: u64,
 }
 
-/// Options that only some replicas need, in addition to [`NodeOptions`].
+/// The options of [`run_with`](crate::node::run_with) besides [`NodeOptions`]. [`RunBuilder`](crate::node::RunBuilder) has all.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MoreOptions {
     /// How many messages the cluster keeps while this replica leads.
