@@ -20,8 +20,8 @@ Examples:
   telegraft compare results/DIR --by mailbox
   telegraft compare results/BEFORE ycsb-1.txt,ycsb-2.txt,ycsb-3.txt
 
-The first line of the output is the answer. The table compares operations per
-second (ops/s), and the response times that half (p50) and 99 % (p99) of the
+The first sentence of the output is the answer. The table compares operations
+per second (ops/s), and the response times that half (p50) and 99 % (p99) of the
 operations do not exceed. \"No difference seen\" does not prove that there is
 none: the range in brackets shows how large it may be.
 
@@ -33,7 +33,7 @@ ran side by side.
 Exit codes:
   0  compared, whatever the result
   1  failed, or there was nothing to compare; with --fail-on-regression also
-     if something could not be judged
+     if something could not be judged, or a change of the machine is in the way
   2  wrong arguments
   4  --fail-on-regression found a regression
 
@@ -73,7 +73,7 @@ pub(crate) struct Args {
         help_heading = "What counts"
     )]
     noise: Percent,
-    /// Exit with code 4 if a result is surely worse by more than this, such as 5%.
+    /// Exit with code 4 if a result is surely worse than the baseline by more than this, such as 5%.
     #[arg(
         long,
         value_name = "PERCENT",
@@ -97,7 +97,7 @@ enum SettingArg {
     Consistency,
     /// Whether writes are synced to disk: fsync, none.
     Durability,
-    /// What was measured: telegraft, null.
+    /// What was measured. The baseline is the first system that bench was given.
     System,
     /// The number of replicas: 1, 3, 5.
     Replicas,

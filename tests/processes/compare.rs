@@ -123,6 +123,7 @@ fn regressions_have_their_own_exit_code() {
         let (found, stdout, stderr) = compare(&[&before, after, "--fail-on-regression", limit]);
         assert_eq!(found, Some(code), "{limit}: {stdout}{stderr}");
         assert!(stderr.contains(expected), "{limit}: {stderr}");
+        assert_eq!(stdout.starts_with("Regression"), code == 4, "{stdout}");
     }
 }
 

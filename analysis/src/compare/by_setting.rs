@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use telegraft_loadgen::results::RunRow;
 
-use super::disturbed::Disturbed;
 use super::pairs::{
-    Configuration, Names, Pair, RowWithSettings, arrow, distinction, system, with_settings,
+    Configuration, Names, Pair, RowWithSettings, Trials, arrow, distinction, system, with_settings,
 };
 use super::setting::Setting;
 use super::trial;
@@ -34,14 +33,18 @@ const COLUMNS: [Setting; 13] = [
     Setting::Tls,
 ];
 
+/// The result of [`pairs`].
+pub(super) struct Matches {
+    pub(super) pairs: Vec<Pair>,
+    /// The values with which the others are compared, for example `mailbox lanes`.
+    pub(super) baselines: Vec<String>,
+    /// The names of the configurations without a partner.
+    pub(super) unpaired: Vec<String>,
+}
+
 /// Pairs each configuration with every base that differs from it only in `setting`. Bases are the
-/// configurations that found no base before them, in the order of [`Setting::rank`]. Also returns
-/// the names of the configurations without a partner.
-pub(super) fn pairs(
-    configurations: &[Configuration],
-    setting: Setting,
-    data: &Data,
-) -> (Vec<Pair>, Vec<String>) {
+/// configurations that found no base before them, in the order of [`Setting::rank`].
+pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Matches {
     let rank = |at: &usize| {
         configurations[*at]
             .row
@@ -49,6 +52,9 @@ pub(super) fn pairs(
             .map_or(0.0, |row| setting.rank(row))
     };
     let mut order: Vec<usize> = (0..configurations.len()).collect();
+    if setting == Setting::System {
+        order.sort_by_cached_key(|at| place_of_system(&configurations[*at], data));
+    }
     order.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
     let mut bases: Vec<usize> = Vec::new();
     let mut found: Vec<[usize; 2]> = Vec::new();
@@ -66,8 +72,35 @@ pub(super) fn pairs(
     let all = with_settings(configurations.iter().filter_map(|one| one.row.as_ref()));
     let pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all, data);
     let alone = (0..configurations.len()).filter(|at| !found.as_flattened().contains(at));
-    let names = alone.map(|at| configurations[at].name()).collect();
-    (found.iter().filter_map(pair).collect(), names)
+    let mut baselines = Vec::new();
+    for row in found
+        .iter()
+        .filter_map(|[base, _]| configurations[*base].row.as_ref())
+    {
+        let value = match setting {
+            // Their units say what they are.
+            Setting::Clients | Setting::Rate | Setting::MessageBytes => setting.value(row),
+            _ => format!("{} {}", setting.name(), setting.value(row)),
+        };
+        if !baselines.contains(&value) {
+            baselines.push(value);
+        }
+    }
+    Matches {
+        pairs: found.iter().filter_map(pair).collect(),
+        baselines,
+        unpaired: alone.map(|at| configurations[at].name()).collect(),
+    }
+}
+
+/// Orders systems as the user named them, with `null` last. The first trial of a suite runs them in that order.
+fn place_of_system(one: &Configuration, data: &Data) -> Option<(bool, usize)> {
+    let row = one.row.as_ref()?;
+    let mut runs = data.runs.iter();
+    Some((
+        is_baseline(row),
+        runs.position(|run| run.any().system == row.system)?,
+    ))
 }
 
 /// Labels the pair by what changes, for example `telegraft ×1 → ×3` or `telegraft ×3, none → fsync`.
@@ -99,19 +132,21 @@ fn pair(
     };
     let runs = [base, one]
         .map(|side| -> Vec<&Run> { side.runs.iter().map(|at| &data.runs[*at]).collect() });
-    let compared = same_trials(&[&runs[0], &runs[1]]);
-    pair.disturbed = Disturbed::among(&runs.concat(), &compared.concat());
-    pair.sides = [0, 1].map(|side| {
-        compared[side]
-            .iter()
-            .map(|run| trial::of_run(run))
-            .collect()
-    });
-    pair.is_paired = are_pairs(&compared[0], &compared[1]);
+    pair.counted = trials(&same_trials(&[&runs[0], &runs[1]]));
+    pair.all = trials(&runs.clone().map(|mut runs| {
+        runs.sort_by_key(|run| run.turn());
+        runs
+    }));
     let [of_base, of_one] =
         runs.map(|runs| -> BTreeSet<usize> { runs.iter().map(|run| run.source).collect() });
     pair.directories_differ = of_base != of_one;
     Some(pair)
+}
+
+/// Takes the runs of both sides in the order of their turns.
+fn trials(sides: &[Vec<&Run>]) -> Trials {
+    let of_side = |side: usize| sides[side].iter().map(|run| trial::of_run(run)).collect();
+    Trials::new([0, 1].map(of_side), are_pairs(&sides[0], &sides[1]))
 }
 
 /// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`, `with

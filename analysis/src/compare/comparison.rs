@@ -1,13 +1,13 @@
 //! The result of a comparison.
 
-use telegraft_loadgen::results::Problem;
+use telegraft_loadgen::results::{Problem, RunRow, RunVerdict};
 
-use super::disturbed::Disturbed;
-use super::foreign::Output;
+use super::differs;
 use super::judgement::Regressions;
-use super::pairs::Pair;
-use super::rows::MetricRow;
+use super::pairs::{Pair, Trials};
+use super::rows::{self, MetricRow};
 use super::setting::Setting;
+use super::side::Side;
 use super::trend_rows::Trend;
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
@@ -25,6 +25,13 @@ pub(super) enum Compared {
     Halves,
 }
 
+impl Compared {
+    /// Whether both sides come from the same directories.
+    pub(super) fn is_inside(self) -> bool {
+        matches!(self, Compared::Setting(_) | Compared::Halves)
+    }
+}
+
 /// The letters of two sides.
 pub(super) const A_AND_B: [&str; 2] = ["A", "B"];
 
@@ -36,12 +43,16 @@ pub struct Comparison {
     pub(super) sides: [String; 2],
     /// The names of both sides in sentences, as short as they can be.
     pub(super) short: [String; 2],
+    /// The name of the first side in sentences, or the values of the setting that it has.
+    pub(super) baseline: String,
     /// The letters of both sides in tables and notes.
     pub(super) letters: [&'static str; 2],
     /// Whether a side is the output of another tool.
     pub(super) foreign: bool,
     /// The largest change that does not matter, as a fraction.
     pub(super) noise: f64,
+    pub(super) pairs: Vec<Pair>,
+    /// The rows of the trials that count.
     pub(super) rows: Vec<MetricRow>,
     /// Configurations without a counterpart.
     pub(super) unpaired: Vec<Unpaired>,
@@ -76,6 +87,8 @@ pub(super) struct Invalid {
     pub(super) side: &'static str,
     pub(super) run: String,
     pub(super) why: String,
+    /// Whether the system may be at fault, and not only the measurement.
+    pub(super) has_failed: bool,
 }
 
 impl Comparison {
@@ -88,10 +101,12 @@ impl Comparison {
         Comparison {
             what,
             short: sides.clone(),
+            baseline: sides[0].clone(),
             sides,
             letters: A_AND_B,
             foreign: false,
             noise,
+            pairs: Vec::new(),
             rows: Vec::new(),
             unpaired: Vec::new(),
             invalid: Vec::new(),
@@ -104,12 +119,26 @@ impl Comparison {
         }
     }
 
-    /// Notes what is left out of a comparison within one set of directories.
-    pub(super) fn take_notes(&mut self, pairs: &[Pair], unpaired: Vec<String>, data: Data) {
-        let disturbed = pairs.iter().map(|pair| &pair.disturbed);
-        self.warnings.extend(Disturbed::warning(disturbed, None));
-        self.take_unpaired(self.letters[0], unpaired);
-        self.take_problems(self.letters[0], data);
+    /// Sets the names of both sides in sentences.
+    pub(super) fn name_sides(&mut self, short: [String; 2]) {
+        self.baseline.clone_from(&short[0]);
+        self.short = short;
+    }
+
+    /// Compares the trials that count.
+    pub(super) fn take_pairs(&mut self, pairs: Vec<Pair>) {
+        self.pairs = pairs;
+        self.rows = self.rows_of(|pair| &pair.counted);
+    }
+
+    /// Returns the rows that these trials of all pairs give.
+    pub(super) fn rows_of(&self, trials: fn(&Pair) -> &Trials) -> Vec<MetricRow> {
+        let mut rows = rows::rows(&self.pairs, trials, self.noise);
+        // The values of a setting get the same verdicts as in a report.
+        if !matches!(self.what, Compared::Setting(_)) {
+            rows::correct_together(&mut rows);
+        }
+        rows
     }
 
     pub(super) fn take_unpaired(&mut self, side: &'static str, names: Vec<String>) {
@@ -120,22 +149,48 @@ impl Comparison {
         self.unpaired.extend(names.into_iter().map(of));
     }
 
-    pub(super) fn take_warnings(&mut self, output: Output) {
-        self.warnings.extend(output.warnings);
-        self.gaps.extend(output.gaps);
+    /// Notes what is wrong with the runs and files of all sides. Each side comes with its letter.
+    pub(super) fn take_notes(&mut self, sides: impl IntoIterator<Item = (&'static str, Side)>) {
+        let mut disturbed = Vec::new();
+        for (letter, side) in sides {
+            match side {
+                Side::Results(data) => {
+                    let runs = data.runs.iter();
+                    let count = runs.filter(|run| run.valid() && run.is_disturbed()).count();
+                    disturbed.push((count, Some(letter).filter(|_| !self.what.is_inside())));
+                    self.take_problems(letter, data);
+                }
+                Side::Foreign(output) => {
+                    self.warnings.extend(output.warnings);
+                    self.gaps.extend(output.gaps);
+                }
+            }
+        }
+        self.warnings.extend(differs::disturbed(&disturbed));
     }
 
-    pub(super) fn take_problems(&mut self, side: &'static str, data: Data) {
+    fn take_problems(&mut self, side: &'static str, data: Data) {
         let invalid = data.runs.iter().filter(|run| !run.valid());
         self.invalid.extend(invalid.map(|run| Invalid {
             side,
             run: run.name.clone(),
             why: invalid_reason(run),
+            has_failed: has_failed(run),
         }));
         let problems = data.problems.into_iter();
         self.problems
             .extend(problems.map(|problem| (side, problem)));
     }
+}
+
+/// Whether a run has another flaw than an overloaded generator or an interruption.
+fn has_failed(run: &Run) -> bool {
+    use RunVerdict::{GeneratorSaturated, Interrupted, ScheduleMissed};
+    let is_excused = |row: &RunRow| {
+        let mut excuses = [GeneratorSaturated, ScheduleMissed, Interrupted].into_iter();
+        row.counts() || excuses.any(|excuse| row.verdict == excuse)
+    };
+    !(run.whole() && run.audit_fine() && run.rows.iter().all(is_excused))
 }
 
 /// Returns why a run does not count.

@@ -8,7 +8,7 @@ pub struct Regressions {
     /// A line for each regression: what became how much slower.
     pub found: Vec<String>,
     /// A line for everything that the first side has, but that could not be judged, with the reason,
-    /// and for each figure that another tool's output lacks.
+    /// and for whatever else could hide a regression.
     pub not_judged: Vec<String>,
     /// The number of rows that were judged.
     pub judged: usize,
@@ -16,6 +16,8 @@ pub struct Regressions {
     pub without_baseline: usize,
     /// The indexes of the regressions in the comparison's rows.
     pub(super) rows: Vec<usize>,
+    /// The number of rows whose outcome depends on a change of the machine.
+    pub(super) blurred_by_machine: usize,
 }
 
 /// Whether a comparison has regressions.
@@ -30,6 +32,18 @@ pub enum Judgement {
 }
 
 impl Regressions {
+    pub(super) fn new(limit: f64) -> Self {
+        Regressions {
+            limit,
+            found: Vec::new(),
+            not_judged: Vec::new(),
+            judged: 0,
+            without_baseline: 0,
+            rows: Vec::new(),
+            blurred_by_machine: 0,
+        }
+    }
+
     /// Returns the judgement on all rows together.
     pub fn judgement(&self) -> Judgement {
         if !self.found.is_empty() {

@@ -6,23 +6,24 @@
 //! | `side.rs`, `trial.rs` | one side, and the measurements of one trial |
 //! | `foreign/` | the same for the output of other tools |
 //! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
-//! | `rows.rs` | the tests, and their correction for the whole table |
+//! | `rows.rs`, `correction.rs` | the tests, and their correction for the number of rows |
 //! | `comparison.rs`, `setting.rs` | the result of a comparison, and the settings to compare |
 //! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
-//! | `differs.rs`, `disturbed.rs` | other differences between the sides, and disturbed trials |
+//! | `control.rs`, `differs.rs` | a change of the machine that `null` shows, and other differences between the sides |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
-//! A row compares one metric (throughput, p50 or p99) of one operation between a pair of
+//! A row compares one measure (throughput, p50 or p99) of one operation between a pair of
 //! configurations. The values of a setting are compared as in reports, by paired trials
-//! (`crate::groups::pairing`). Other sides have no pairs: there, Welch's test, adjusted by Holm over all
-//! rows, decides whether a change is significant. Trials are never pooled, because a comparison
-//! depends on how much they vary.
+//! (`crate::groups::pairing`). Other sides have no pairs: there, Welch's test decides whether a change is
+//! significant, after a correction for all rows. A figure pools its trials, and its interval comes from
+//! how much they vary.
 
 mod by_setting;
 mod comparison;
+mod control;
+mod correction;
 mod differs;
-mod disturbed;
 mod foreign;
 mod judgement;
 mod names;
@@ -40,9 +41,9 @@ use std::path::PathBuf;
 
 use crate::AnalysisError;
 use crate::input::data::Data;
-use comparison::Compared;
+use comparison::{A_AND_B, Compared};
 use differs::BothSides;
-use disturbed::Disturbed;
+
 use side::Side;
 
 pub use comparison::Comparison;
@@ -73,10 +74,10 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
     };
     let mut comparison = Comparison::new(Compared::Sides, names, noise);
     let letters = comparison.letters;
-    comparison.short = match short.as_deref() {
+    comparison.name_sides(match short.as_deref() {
         Some([a, b]) => [a.clone(), b.clone()],
         _ => letters.map(str::to_owned),
-    };
+    });
     comparison.foreign = a.is_foreign() || b.is_foreign();
     let (of_a, of_b) = (a.configurations(), b.configurations());
     let (pairs, unpaired) = match (&a, &b) {
@@ -106,22 +107,11 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             (each, [Vec::new(), Vec::new()])
         }
     };
-    comparison.rows = rows::corrected_together(&pairs, noise);
-    for (letter, side) in letters.into_iter().zip([&of_a, &of_b]) {
-        let disturbed = side.iter().map(|one| &one.disturbed);
-        comparison
-            .warnings
-            .extend(Disturbed::warning(disturbed, Some(letter)));
-    }
+    comparison.take_pairs(pairs);
     for (letter, names) in letters.into_iter().zip(unpaired) {
         comparison.take_unpaired(letter, names);
     }
-    for (letter, side) in letters.into_iter().zip([a, b]) {
-        match side {
-            Side::Results(data) => comparison.take_problems(letter, data),
-            Side::Foreign(output) => comparison.take_warnings(output),
-        }
-    }
+    comparison.take_notes(letters.into_iter().zip([a, b]));
     Ok(comparison)
 }
 
@@ -140,14 +130,20 @@ pub fn by(
     let mut comparison = Comparison::new(Compared::Setting(setting), sides, noise);
     let configurations =
         pairs::configurations_by_machine_and_build(&data, setting == Setting::Part);
-    let (pairs, unpaired) = by_setting::pairs(&configurations, setting, &data);
-    comparison.rows = rows::rows(&pairs, noise);
+    let by_setting::Matches {
+        pairs,
+        baselines,
+        unpaired,
+    } = by_setting::pairs(&configurations, setting, &data);
+    comparison.baseline = baselines.join(" or ");
     if pairs.iter().any(|pair| pair.directories_differ) {
         comparison.warnings.push(differs::DIRECTORIES.to_owned());
     }
     let mut delays = pairs.iter().filter_map(|pair| pair.delay_warning.clone());
     comparison.warnings.extend(delays.next());
-    comparison.take_notes(&pairs, unpaired, data);
+    comparison.take_pairs(pairs);
+    comparison.take_unpaired(A_AND_B[0], unpaired);
+    comparison.take_notes([(A_AND_B[0], Side::Results(data))]);
     Ok(comparison)
 }
 
@@ -162,7 +158,9 @@ pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, Analysi
     let mut comparison = Comparison::new(Compared::Halves, sides, noise);
     let (pairs, unpaired) =
         pairs::halves(&pairs::configurations_by_machine_and_build(&data, false));
-    comparison.rows = rows::corrected_together(&pairs, noise);
-    comparison.take_notes(&pairs, unpaired, data);
+
+    comparison.take_pairs(pairs);
+    comparison.take_unpaired(A_AND_B[0], unpaired);
+    comparison.take_notes([(A_AND_B[0], Side::Results(data))]);
     Ok(comparison)
 }

@@ -1,9 +1,8 @@
 //! Selects the configurations that are compared with each other.
 
-use super::disturbed::Disturbed;
 use super::setting::{Setting, configuration_name};
 use super::trial::{self, Trial};
-use crate::groups::pairing::same_trials;
+
 use crate::groups::settings::{Settings, WARM_UP, settings};
 use crate::input::data::Data;
 use crate::input::run::Run;
@@ -24,9 +23,10 @@ pub(super) struct Configuration {
     pub(super) system: String,
     /// Each trial that counts, with its number.
     trials: Vec<(u32, Trial)>,
+    /// The same for the trials that do not count.
+    left_out: Vec<(u32, Trial)>,
     /// All its runs, as indexes into [`Data::runs`].
     pub(super) runs: Vec<usize>,
-    pub(super) disturbed: Disturbed,
     /// The index of the first directory that was measured with the same machine and build
     /// ([`Run::machine_and_build`]); 0 if they are ignored.
     pub(super) machine_and_build: usize,
@@ -39,18 +39,41 @@ pub(super) struct Pair {
     pub(super) system: String,
     /// The names of the sides if they depend on the pair.
     pub(super) names: Option<Names>,
-    /// Whether both sides are the baseline, which measures the machine and the load generator.
-    pub(super) is_baseline: bool,
-    /// The trials of each side.
-    pub(super) sides: [Vec<Trial>; 2],
-    /// Whether trials with the same index are partners ([`crate::groups::pairing`]).
-    pub(super) is_paired: bool,
-    /// The disturbed runs, if both sides come from the same data.
-    pub(super) disturbed: Disturbed,
+    pub(super) subject: Subject,
+    /// The trials that count.
+    pub(super) counted: Trials,
+    /// These and the trials that do not count.
+    pub(super) all: Trials,
     /// Whether the trials of the two sides come from different directories.
     pub(super) directories_differ: bool,
     /// See [`Configuration::delay_warning`].
     pub(super) delay_warning: Option<String>,
+}
+
+/// What the sides of a pair measured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Subject {
+    /// Systems under test. Only these can regress.
+    Product,
+    /// `null`, which measures the machine and the load generator.
+    Null,
+    /// `null` on one side only.
+    Mixed,
+}
+
+/// The trials of two sides.
+#[derive(Debug)]
+pub(super) struct Trials {
+    pub(super) sides: [Vec<Trial>; 2],
+    /// Whether trials with the same index are partners ([`crate::groups::pairing`]).
+    pub(super) is_paired: bool,
+}
+
+impl Trials {
+    pub(super) fn new(mut sides: [Vec<Trial>; 2], is_paired: bool) -> Self {
+        trial::make_alike(&mut sides);
+        Trials { sides, is_paired }
+    }
 }
 
 /// The words for the sides of a pair in a sentence like "`subject` is faster `condition` than
@@ -73,14 +96,20 @@ impl Configuration {
             workload: workload.to_owned(),
             system: system.to_owned(),
             trials: (1..).zip(trials).collect(),
+            left_out: Vec::new(),
             runs: Vec::new(),
-            disturbed: Disturbed::default(),
             machine_and_build: 0,
         }
     }
 
-    pub(super) fn all(&self) -> Vec<Trial> {
-        self.trials.iter().map(|(_, trial)| trial.clone()).collect()
+    /// Returns the trials that count.
+    pub(super) fn counted(&self) -> Vec<Trial> {
+        selected(self.trials.iter(), |_| true)
+    }
+
+    /// Iterates over the trials that count, and then over the others.
+    fn all(&self) -> impl Iterator<Item = &(u32, Trial)> {
+        self.trials.iter().chain(&self.left_out)
     }
 
     pub(super) fn name(&self) -> String {
@@ -123,10 +152,16 @@ impl Configuration {
             workload: self.workload.clone(),
             system: self.system.clone(),
             names: None,
-            is_baseline: self.is_baseline(),
-            sides: [self.all(), other.all()],
-            is_paired: false,
-            disturbed: Disturbed::default(),
+            subject: match (self.is_baseline(), other.is_baseline()) {
+                (false, false) => Subject::Product,
+                (true, true) => Subject::Null,
+                _ => Subject::Mixed,
+            },
+            counted: Trials::new([self, other].map(Configuration::counted), false),
+            all: Trials::new(
+                [self, other].map(|side| selected(side.all(), |_| true)),
+                false,
+            ),
             directories_differ: true,
             delay_warning: self.delay_warning(other),
         }
@@ -169,6 +204,15 @@ impl Configuration {
         let same = others.iter().position(|other| self.is_same(other));
         same.or_else(only_similar)
     }
+}
+
+/// Returns the trials whose number is `wanted`.
+fn selected<'a>(
+    trials: impl Iterator<Item = &'a (u32, Trial)>,
+    wanted: impl Fn(u32) -> bool,
+) -> Vec<Trial> {
+    let trials = trials.filter(|(number, _)| wanted(*number));
+    trials.map(|(_, trial)| trial.clone()).collect()
 }
 
 /// Warns about twins whose trials differ in length, or whose delays differ in their mechanism.
@@ -250,8 +294,8 @@ fn grouped(
                     workload: row.workload.clone(),
                     system: String::new(),
                     trials: Vec::new(),
+                    left_out: Vec::new(),
                     runs: Vec::new(),
-                    disturbed: Disturbed::default(),
                     machine_and_build: machine_and_build(run),
                 });
                 found.last_mut().expect("it was just added")
@@ -260,11 +304,10 @@ fn grouped(
         configuration.runs.push(at);
     }
     for one in &mut found {
-        let all: Vec<&Run> = one.runs.iter().map(|at| &data.runs[*at]).collect();
-        let counted = same_trials(&[&all]).concat();
-        one.disturbed = Disturbed::among(&all, &counted);
+        let runs = || one.runs.iter().map(|at| &data.runs[*at]);
         let trial = |run: &Run| (run.any().trial, trial::of_run(run));
-        one.trials = counted.into_iter().map(trial).collect();
+        one.trials = runs().filter(|run| run.valid()).map(trial).collect();
+        one.left_out = runs().filter(|run| !run.valid()).map(trial).collect();
     }
     let rows: Vec<RunRow> = found.iter().filter_map(|one| one.row.clone()).collect();
     let all = with_settings(&rows);
@@ -407,7 +450,6 @@ pub(super) fn each_with_each(a: &[Configuration], b: &[Configuration]) -> Vec<Pa
     let of = |one: &Configuration, other: &Configuration| Pair {
         workload: arrow(&one.workload, &other.workload),
         system: arrow(&one.system, &other.system),
-        is_baseline: false,
         ..one.with(other)
     };
     a.iter()
@@ -432,20 +474,14 @@ pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String
             let odd = |trial: &(u32, Trial)| trial.0 % 2 == 1;
             one.trials.iter().any(odd) && !one.trials.iter().all(odd)
         });
-    let half = |one: &Configuration, odd: u32| {
-        let trials = one.trials.iter().filter(|trial| trial.0 % 2 == odd);
-        trials.map(|(_, trial)| trial.clone()).collect()
-    };
-    let pair = |one: &Configuration| Pair {
-        workload: one.workload.clone(),
-        system: one.system.clone(),
-        names: None,
-        is_baseline: false,
-        sides: [half(one, 1), half(one, 0)],
-        is_paired: false,
-        disturbed: one.disturbed.clone(),
-        directories_differ: false,
-        delay_warning: None,
+    let pair = |one: &Configuration| {
+        let halves = [1, 0].map(|rest| move |number: u32| number % 2 == rest);
+        Pair {
+            counted: Trials::new(halves.map(|half| selected(one.trials.iter(), half)), false),
+            all: Trials::new(halves.map(|half| selected(one.all(), half)), false),
+            directories_differ: false,
+            ..one.with(one)
+        }
     };
     let names = alone.into_iter().map(Configuration::name).collect();
     (several.into_iter().map(pair).collect(), names)

@@ -1,65 +1,132 @@
 //! Finds regressions: changes for the worse that are larger than a limit.
 //!
 //! A check that passes because it had no data would be worse than none. So everything that the first
-//! side measured must be judged, and the output of other tools must be complete; see
+//! side measured must be judged, and whatever could hide a regression makes the check incomplete; see
 //! [`Regressions::not_judged`].
 
 use std::collections::HashSet;
 
-use super::comparison::{Compared, Comparison};
-use super::judgement::Regressions;
-use super::pairs::name;
-use super::rows::{MetricRow, RowResult, Sample, Untestable};
-use super::write::change_and_interval;
-use crate::stats::{Better, MIN_TRIALS};
+use telegraft_loadgen::results::{Reason, Row as _, RunRow};
 
-/// Follows a regression that the test does not confirm once it is corrected for the number of rows.
-const CHANCE: &str = "; this may be chance, as one of many rows";
+use super::comparison::{Compared, Comparison};
+use super::correction::corrected;
+use super::judgement::{Judgement, Regressions};
+use super::pairs::{Subject, name};
+use super::rows::{MetricRow, RowResult, Sample, Untestable};
+use super::trial::Measure;
+use super::write::change_and_interval;
+use crate::stats::{ALPHA, Better, Interval, MIN_TRIALS, Verdict};
+
+/// A row does not pass if it may be this many times worse than the limit allows.
+const MOST_DOUBT: f64 = 2.0;
 
 impl Comparison {
-    /// Looks for rows whose whole 95 % interval is worse than the first side by more than `limit`, a
-    /// fraction: less than 1 − `limit` times the throughput, or more than 1 + `limit` times the
-    /// response time. The result is also in [`Comparison::json`].
+    /// Looks for rows that are worse than the first side by more than `limit`, a fraction: less than
+    /// 1 − `limit` times the throughput, or more than 1 + `limit` times the response time. The tests are
+    /// corrected for the number of rows, and allow for a change of the machine that `null` shows.
+    ///
+    /// From now on, [`Comparison::sentence`] and all output state the result. A noise threshold above
+    /// `limit` is lowered to it.
     pub fn find_regressions(&mut self, limit: f64) -> &Regressions {
-        let mut found = Regressions {
-            limit,
-            found: Vec::new(),
-            not_judged: Vec::new(),
-            judged: 0,
-            without_baseline: 0,
-            rows: Vec::new(),
-        };
-        for (at, row) in self.rows.iter().enumerate() {
-            let interval = row.ratio.and_then(|ratio| ratio.interval);
-            if let Some(interval) = interval {
-                found.judged += 1;
-                let regressed = match row.metric.better() {
-                    Better::Higher => interval.high < 1.0 - limit,
-                    Better::Lower => interval.low > 1.0 + limit,
-                };
-                if regressed {
-                    let what = change_and_interval(row);
-                    let (place, op) = (row.configuration(), &row.op);
-                    let measure = row.metric.shown();
-                    // Without the correction for many rows, some of them regress by accident.
-                    let chance = if row.differs() { "" } else { CHANCE };
-                    found
-                        .found
-                        .push(format!("{place}, {op} {measure}: {what}{chance}"));
-                    found.rows.push(at);
-                }
-            } else if self.must_be_judged(row) {
-                found.not_judged.push(self.why_not_judged(row));
-            } else {
-                found.without_baseline += 1;
-            }
+        if limit < self.noise {
+            self.noise = limit;
+            self.rows = self.rows_of(|pair| &pair.counted);
         }
+        let mut found = self.check(&self.rows, limit);
         found.not_judged.extend(self.vanished());
         found.not_judged.extend(self.gaps.iter().cloned());
+        found.not_judged.extend(self.failures());
+        if found.judgement() == Judgement::Passed && !self.invalid.is_empty() {
+            let with_all = self.check(&self.rows_of(|pair| &pair.all), limit);
+            let lines = with_all.found.iter().chain(&with_all.not_judged);
+            let marked = lines.map(|line| format!("with the runs that do not count, {line}"));
+            found.not_judged.extend(marked);
+        }
         // The rows of a configuration often have the same reason.
         let mut known = HashSet::new();
         found.not_judged.retain(|why| known.insert(why.clone()));
         self.regressions.insert(found)
+    }
+
+    /// Judges each row as it was measured, and again as if the machine had kept its speed. A row
+    /// regresses if both tests say so, and passes if neither does.
+    fn check(&self, rows: &[MetricRow], limit: f64) -> Regressions {
+        let mut found = Regressions::new(limit);
+        let machine = self.machine_change(rows);
+        let as_measured = beyond_limit(rows, limit, 1.0);
+        let on_same_machine = machine.map(|machine| beyond_limit(rows, limit, machine.speed));
+        for (at, row) in rows.iter().enumerate() {
+            if row.subject != Subject::Product {
+                continue;
+            }
+            let Some(interval) = row.ratio.and_then(|ratio| ratio.interval) else {
+                if self.must_be_judged(row) {
+                    found.not_judged.push(self.why_not_judged(row));
+                } else {
+                    found.without_baseline += 1;
+                }
+                continue;
+            };
+            let (place, measure) = (row.configuration(), row.measure.shown());
+            let line = format!(
+                "{place}, {} {measure}: {}",
+                row.op,
+                change_and_interval(row)
+            );
+            // The table must show the difference, too.
+            let is_worse = as_measured[at] && row.verdict() == Some(Verdict::Slower);
+            let machine_decides =
+                machine
+                    .zip(on_same_machine.as_ref())
+                    .is_some_and(|(machine, beyond)| {
+                        if machine.speed < 1.0 {
+                            is_worse && !beyond[at]
+                        } else {
+                            !is_worse && beyond[at]
+                        }
+                    });
+            if machine_decides {
+                found.blurred_by_machine += 1;
+            } else if is_worse {
+                found.judged += 1;
+                found.found.push(line);
+                found.rows.push(at);
+            } else if is_too_vague(row, interval, limit) {
+                let line = format!("{line} is too uncertain to pass; measure more trials");
+                found.not_judged.push(line);
+            } else {
+                found.judged += 1;
+            }
+        }
+        if let Some(machine) = machine.filter(|_| found.blurred_by_machine > 0) {
+            let count = found.blurred_by_machine;
+            let rows = if count == 1 { "row" } else { "rows" };
+            let effect = if machine.speed < 1.0 {
+                "explain"
+            } else {
+                "hide"
+            };
+            let change = self.machine_changed(machine);
+            let line = format!("{change}, which may {effect} a loss in {count} {rows}");
+            found.not_judged.insert(0, line);
+        }
+        found
+    }
+
+    /// Returns the runs of the second side that failed, and its rows that could not be read. Within one
+    /// set of directories, these are all runs and rows.
+    fn failures(&self) -> Vec<String> {
+        let is_new = |side: &str| self.what.is_inside() || side == self.letters[1];
+        let failed = self.invalid.iter();
+        let failed = failed.filter(|one| one.has_failed && is_new(one.side));
+        let unread = self.problems.iter().filter(|(side, problem)| {
+            let loses_run = problem.reason != Reason::HalfWrittenLine;
+            is_new(side) && problem.file.ends_with(RunRow::FILE) && loses_run
+        });
+        let failed = failed.map(|one| format!("{} failed: {}", one.run, one.why));
+        failed
+            .chain(unread.map(|(_, problem)| problem.to_string()))
+            .collect()
     }
 
     /// Whether the check is incomplete if this row cannot be judged.
@@ -69,7 +136,7 @@ impl Comparison {
     /// regression.
     fn must_be_judged(&self, row: &MetricRow) -> bool {
         let first = &row.sides[0];
-        first.typical.is_some() || self.foreign && first.count() > 0
+        first.estimate.is_some() || self.foreign && first.count() > 0
     }
 
     /// Returns why a row has no interval.
@@ -90,14 +157,14 @@ impl Comparison {
                 if in_b.peek().is_none() {
                     format!("{place}: no valid trials in {b}")
                 } else if self.foreign || in_b.any(|other| other.op == row.op) {
-                    format!("{place}, {} {}: not in {b}", row.op, row.metric.shown())
+                    format!("{place}, {} {}: not in {b}", row.op, row.measure.shown())
                 } else {
                     format!("{place}: no `{}` operations in {b}", row.op)
                 }
             }
             RowResult::Untestable(_) => {
                 let why = row.why(self.letters).unwrap_or_default();
-                format!("{place}, {} {}: {why}", row.op, row.metric.shown())
+                format!("{place}, {} {}: {why}", row.op, row.measure.shown())
             }
         }
     }
@@ -124,4 +191,37 @@ impl Comparison {
         }
         lines
     }
+}
+
+/// Returns the worst ratio that the limit allows if the machine's speed changed by the factor `speed`.
+fn bound(measure: Measure, limit: f64, speed: f64) -> f64 {
+    match measure {
+        Measure::OkPerS => (1.0 - limit) * speed,
+        Measure::P50 | Measure::P99 => (1.0 + limit) / speed,
+        Measure::Arrived => 1.0 - limit,
+    }
+}
+
+/// Returns for each row whether the corrected one-sided test puts it beyond its [`bound`].
+fn beyond_limit(rows: &[MetricRow], limit: f64, speed: f64) -> Vec<bool> {
+    let p = |row: &MetricRow| match row.subject {
+        Subject::Product => row.p_of_worse_than(bound(row.measure, limit, speed)),
+        Subject::Null | Subject::Mixed => None,
+    };
+    let is_significant = |p: Option<f64>| p.is_some_and(|p| p < ALPHA);
+    corrected(rows, p).into_iter().map(is_significant).collect()
+}
+
+/// Whether a row that is not shown to regress may still be far worse than the limit allows. A server
+/// that freezes in some trials looks like this. For a main row, one end of the interval is enough. Other
+/// rows need both, because a single stall makes the interval of a p99 wide.
+fn is_too_vague(row: &MetricRow, interval: Interval, limit: f64) -> bool {
+    let bound = bound(row.measure, limit, 1.0);
+    let is_far = |end: f64| match row.measure.better() {
+        Better::Higher => end < bound / MOST_DOUBT,
+        Better::Lower => end > bound * MOST_DOUBT,
+    };
+    let [low, high] = [interval.low, interval.high].map(is_far);
+    let is_noise = row.verdict() == Some(Verdict::WithinNoise);
+    !is_noise && (low && high || row.is_main && (low || high))
 }

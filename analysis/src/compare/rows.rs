@@ -1,36 +1,41 @@
 //! The rows of a comparison, with their tests.
 
-use super::pairs::{self, Names, Pair};
-use super::trial::{Metric, Trial, TrialValue};
+use telegraft_loadgen::results::SEEN;
+
+use super::correction::corrected;
+use super::pairs::{self, Names, Pair, Subject, Trials};
+use super::trial::{Measure, Trial, TrialValue};
 use crate::groups::metric::Figure;
 use crate::groups::pairing::{Difference, resolution};
 use crate::input::op::ALL;
-use crate::stats::{Estimate, Verdict, holm, judge};
+use crate::stats::{Better, Estimate, Verdict, judge};
 
-/// One metric of one operation on both sides.
+/// One measure of one operation on both sides.
 #[derive(Debug)]
 pub(super) struct MetricRow {
     /// The index of the row's pair.
     pub(super) pair: usize,
     /// [`Pair::names`].
     pub(super) names: Option<Names>,
-    /// [`Pair::is_baseline`].
-    pub(super) is_baseline: bool,
+    pub(super) subject: Subject,
     /// Whether the row covers all operations of its workload.
     pub(super) is_total: bool,
+    /// Whether the row is one of the few that sum up its configuration: the total rate, or without one
+    /// the total median; and the median and the share of deliveries.
+    pub(super) is_main: bool,
     pub(super) workload: String,
     /// The system, followed by what distinguishes the pair from others.
     pub(super) system: String,
     pub(super) op: String,
-    pub(super) metric: Metric,
+    pub(super) measure: Measure,
     pub(super) sides: [Sample; 2],
-    /// [`Pair::is_paired`].
+    /// [`Trials::is_paired`].
     pub(super) is_paired: bool,
     /// The second side divided by the first.
     pub(super) ratio: Option<Estimate>,
     /// The p-value; `None` if the row was not tested.
     pub(super) p: Option<f64>,
-    /// The p-value adjusted for the metrics of the operation, or for the whole table.
+    /// The p-value adjusted for the measures of the operation, or for the whole table.
     pub(super) adjusted_p: Option<f64>,
     /// The noise threshold: the requested one, or the resolution of the recorded values if that is
     /// coarser.
@@ -43,12 +48,14 @@ pub(super) struct MetricRow {
 pub(super) struct Sample {
     /// The value in each trial; `None` if the trial has no such operation.
     values: Vec<Option<TrialValue>>,
-    metric: Metric,
+    measure: Measure,
     figure: Figure,
     /// If the figure is beyond the timeout, the number of trials whose own percentile is, too.
     pub(super) beyond_timeout: usize,
     /// The figure of all trials; `None` if it is 0 or lies beyond the timeout.
-    pub(super) typical: Option<Estimate>,
+    pub(super) estimate: Option<Estimate>,
+    /// The mean length of the trials, if that of each is known.
+    pub(super) seconds: Option<f64>,
     /// The coarsest resolution of the trials' values ([`Reading::step`](super::trial::Reading)).
     step: f64,
 }
@@ -67,100 +74,104 @@ pub(super) enum Untestable {
     Missing(usize),
     /// Too many operations of a trial have no answer, so its percentile is unknown.
     BeyondTimeout,
-    /// The value is 0 in a trial, and so has no logarithm.
+    /// The figure is 0, or a percentile without a histogram is 0 in a trial. So there is no ratio.
     Zero(usize),
 }
 
-/// Returns all rows of all pairs, with the verdicts that a report has for them.
-pub(super) fn rows(pairs: &[Pair], noise: f64) -> Vec<MetricRow> {
-    let of_pair = |(at, pair)| of_pair(at, pair, noise);
+/// Returns all rows of all pairs, with the verdicts that a report has for them. `trials` selects those of a pair.
+pub(super) fn rows(pairs: &[Pair], trials: fn(&Pair) -> &Trials, noise: f64) -> Vec<MetricRow> {
+    let of_pair = |(at, pair)| of_pair(at, pair, trials(pair), noise);
     pairs.iter().enumerate().flat_map(of_pair).collect()
 }
 
-/// Returns all rows of all pairs, with their tests corrected for the whole table.
-pub(super) fn corrected_together(pairs: &[Pair], noise: f64) -> Vec<MetricRow> {
-    let mut rows = rows(pairs, noise);
-    let tested: Vec<f64> = rows.iter().filter_map(|row| row.p).collect();
-    let adjusted = holm(&tested);
-    let with_p = rows.iter_mut().filter(|row| row.p.is_some());
-    for (row, p) in with_p.zip(adjusted) {
-        row.adjusted_p = Some(p);
-    }
-    for row in &mut rows {
+/// Corrects the tests and the verdicts for the whole table.
+pub(super) fn correct_together(rows: &mut [MetricRow]) {
+    let adjusted = corrected(rows, |row| row.p);
+    for (row, p) in rows.iter_mut().zip(adjusted) {
+        row.adjusted_p = p;
         if let (Some(ratio), RowResult::Judged(verdict)) = (&row.ratio, &mut row.outcome) {
-            *verdict = judge(ratio, row.adjusted_p, row.metric.better(), row.noise);
+            *verdict = judge(ratio, p, row.measure.better(), row.noise);
         }
     }
-    rows
 }
 
-/// Returns each operation and metric that any of the trials has, with all operations together last.
-pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Metric)> {
-    let mut keys: Vec<(&str, Metric)> = Vec::new();
+/// Returns each operation and measure that any of the trials has, with all operations together after
+/// the single ones, and deliveries last.
+pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Measure)> {
+    let mut keys: Vec<(&str, Measure)> = Vec::new();
     for reading in trials.flatten() {
-        let key = (reading.op.as_str(), reading.metric);
+        let key = (reading.op.as_str(), reading.measure);
         if !keys.contains(&key) {
             keys.push(key);
         }
     }
-    keys.sort_by_key(|(op, _)| *op == ALL.as_str());
+    keys.sort_by_key(|(op, _)| (*op == SEEN, *op == ALL.as_str()));
     keys
 }
 
-/// Whether `op` covers all operations: it is their sum, or the only one.
-pub(super) fn is_total(op: &str, keys: &[(&str, Metric)]) -> bool {
-    op == ALL.as_str() || keys.iter().all(|(other, _)| *other == op)
+/// Whether `op` covers all operations: it is their sum, or the only one. Deliveries are no operations of the clients.
+pub(super) fn is_total(op: &str, keys: &[(&str, Measure)]) -> bool {
+    let is_alone = keys.iter().all(|(other, _)| *other == op || *other == SEEN);
+    op == ALL.as_str() || is_alone && op != SEEN
 }
 
-fn of_pair(at: usize, pair: &Pair, noise: f64) -> Vec<MetricRow> {
-    let keys = keys(pair.sides.iter().flatten());
-    let row = |(op, metric): &(&str, Metric)| {
-        let sides = [0, 1].map(|side| Sample::of(&pair.sides[side], op, *metric));
+fn of_pair(at: usize, pair: &Pair, trials: &Trials, noise: f64) -> Vec<MetricRow> {
+    let keys = keys(trials.sides.iter().flatten());
+    let row = |&(op, measure): &(&str, Measure)| {
+        let sides = trials
+            .sides
+            .each_ref()
+            .map(|side| Sample::of(side, op, measure));
+        let found = difference(sides.each_ref(), trials.is_paired, measure, noise);
+        let outcome = match untestable(&sides) {
+            Some(why) => RowResult::Untestable(why),
+            None => RowResult::Judged(found.map_or(Verdict::TooFewTrials, |found| found.verdict())),
+        };
+        let is_total = is_total(op, &keys);
+        let is_main = match measure {
+            Measure::OkPerS | Measure::Arrived => true,
+            Measure::P50 => !keys.contains(&(op, Measure::OkPerS)),
+            Measure::P99 => false,
+        };
         MetricRow {
             pair: at,
-            is_total: is_total(op, &keys),
-            ..row(pair, op, *metric, sides, noise)
+            names: pair.names.clone(),
+            subject: pair.subject,
+            is_total,
+            is_main: is_main && (is_total || op == SEEN),
+            workload: pair.workload.clone(),
+            system: pair.system.clone(),
+            op: op.to_owned(),
+            measure,
+            is_paired: trials.is_paired,
+            ratio: found.map(|found| found.ratio),
+            p: found.and_then(|found| found.p),
+            adjusted_p: found.and_then(|found| found.adjusted_p()),
+            noise: found.map_or(noise, |found| found.noise),
+            outcome,
+            sides,
         }
     };
     keys.iter().map(row).collect()
-}
-
-fn row(pair: &Pair, op: &str, metric: Metric, sides: [Sample; 2], noise: f64) -> MetricRow {
-    let found = difference(sides.each_ref(), pair.is_paired, metric, noise);
-    let outcome = match untestable(&sides) {
-        Some(why) => RowResult::Untestable(why),
-        None => RowResult::Judged(found.map_or(Verdict::TooFewTrials, |found| found.verdict())),
-    };
-    MetricRow {
-        pair: 0,
-        names: pair.names.clone(),
-        is_baseline: pair.is_baseline,
-        is_total: false,
-        workload: pair.workload.clone(),
-        system: pair.system.clone(),
-        op: op.to_owned(),
-        metric,
-        is_paired: pair.is_paired,
-        ratio: found.map(|found| found.ratio),
-        p: found.and_then(|found| found.p),
-        adjusted_p: found.and_then(|found| found.adjusted_p()),
-        noise: found.map_or(noise, |found| found.noise),
-        outcome,
-        sides,
-    }
 }
 
 /// Compares the second sample with the first. Other tools may record their values in coarser steps.
 fn difference(
     [a, b]: [&Sample; 2],
     is_paired: bool,
-    metric: Metric,
+    measure: Measure,
     noise: f64,
 ) -> Option<Difference> {
-    let least = a.typical?.value.min(b.typical?.value);
+    let least = a.estimate?.value.min(b.estimate?.value);
     let noise = noise.max(resolution(a.step.max(b.step), least));
     let (of, to) = (b.figure.known()?, a.figure.known()?);
-    Some(Difference::between(of, to, is_paired, metric, noise))
+    Some(Difference::between(
+        of,
+        to,
+        is_paired,
+        measure.metric(),
+        noise,
+    ))
 }
 
 /// A change that was tested alone.
@@ -173,15 +184,20 @@ pub(super) struct Tested {
 
 /// Tests the change between two samples as one of `tests` (Bonferroni). Returns `None` if they cannot be
 /// tested.
-pub(super) fn test([a, b]: [&Sample; 2], metric: Metric, noise: f64, tests: f64) -> Option<Tested> {
+pub(super) fn test(
+    [a, b]: [&Sample; 2],
+    measure: Measure,
+    noise: f64,
+    tests: f64,
+) -> Option<Tested> {
     let Difference {
         ratio, p, noise, ..
-    } = difference([a, b], false, metric, noise)?;
+    } = difference([a, b], false, measure, noise)?;
     let adjusted_p = (p? * tests).min(1.0);
     Some(Tested {
         ratio,
         adjusted_p,
-        verdict: judge(&ratio, Some(adjusted_p), metric.better(), noise),
+        verdict: judge(&ratio, Some(adjusted_p), measure.better(), noise),
     })
 }
 
@@ -193,7 +209,7 @@ fn untestable(sides: &[Sample; 2]) -> Option<Untestable> {
     } else if first(|sample| sample.beyond_timeout > 0).is_some() {
         Some(Untestable::BeyondTimeout)
     } else {
-        first(|sample| sample.typical.is_none()).map(Untestable::Zero)
+        first(|sample| sample.estimate.is_none()).map(Untestable::Zero)
     }
 }
 
@@ -216,6 +232,19 @@ impl MetricRow {
         matches!(self.verdict(), Some(Verdict::Faster | Verdict::Slower))
     }
 
+    /// Returns the one-sided p-value of the claim that the ratio is worse than `bound`; `None` if the row
+    /// was not tested.
+    pub(super) fn p_of_worse_than(&self, bound: f64) -> Option<f64> {
+        self.p?;
+        let [first, second] = self.sides.each_ref().map(|side| side.figure.known());
+        let (allowed, second) = (first?.times(bound), second?);
+        let is_paired = self.is_paired && allowed.trials() == second.trials();
+        let found = second.divided_by(&allowed, is_paired);
+        let is_worse = (found.ratio.value < 1.0) == (self.measure.better() == Better::Higher);
+        let tail = found.p? / 2.0;
+        Some(if is_worse { tail } else { 1.0 - tail })
+    }
+
     /// Returns why the row cannot be tested, if it cannot. `letters` are those of its sides.
     pub(super) fn why(&self, letters: [&str; 2]) -> Option<String> {
         let RowResult::Untestable(why) = self.outcome else {
@@ -223,7 +252,10 @@ impl MetricRow {
         };
         Some(match why {
             Untestable::Missing(side) => format!("not in {}", letters[side]),
-            Untestable::Zero(side) => format!("0 in a trial of {}", letters[side]),
+            Untestable::Zero(side) if self.sides[side].is_mean_of_percentiles() => {
+                format!("0 in a trial of {}", letters[side])
+            }
+            Untestable::Zero(side) => format!("0 in {}", letters[side]),
             Untestable::BeyondTimeout => {
                 let beyond = self.sides.iter().zip(letters);
                 let beyond = beyond.filter(|(sample, _)| sample.beyond_timeout > 0);
@@ -241,28 +273,38 @@ impl Sample {
     pub(super) fn of<'a>(
         trials: impl IntoIterator<Item = &'a Trial>,
         op: &str,
-        metric: Metric,
+        measure: Measure,
     ) -> Sample {
-        let (mut values, mut step) = (Vec::new(), 0.0_f64);
+        let (mut values, mut lengths, mut step) = (Vec::new(), Vec::new(), 0.0_f64);
         for trial in trials {
-            let reading = trial.iter().find(|r| r.op == op && r.metric == metric);
+            let reading = trial.iter().find(|r| r.op == op && r.measure == measure);
             step = step.max(reading.map_or(0.0, |reading| reading.step));
             values.push(reading.map(|reading| reading.value.clone()));
+            lengths.extend(reading.map(|reading| reading.seconds));
         }
-        Sample::new(values, metric, step)
+        let total: Option<f64> = lengths.iter().copied().sum();
+        #[allow(clippy::cast_precision_loss, reason = "trials are few")]
+        let seconds = total
+            .filter(|total| *total > 0.0)
+            .map(|total| total / lengths.len() as f64);
+        Sample {
+            seconds,
+            ..Sample::new(values, measure, step)
+        }
     }
 
-    fn new(values: Vec<Option<TrialValue>>, metric: Metric, step: f64) -> Sample {
+    fn new(values: Vec<Option<TrialValue>>, measure: Measure, step: f64) -> Sample {
         let present: Vec<&TrialValue> = values.iter().flatten().collect();
-        let figure = metric.pool(&present);
+        let figure = measure.metric().pool(&present);
         let beyond_timeout = match figure {
             Figure::BeyondTimeout => present.iter().filter(|it| it.known().is_none()).count(),
             _ => 0,
         };
         Sample {
-            typical: figure.known().map(crate::stats::Sample::estimate),
+            seconds: None,
+            estimate: figure.known().map(crate::stats::Sample::estimate),
             values,
-            metric,
+            measure,
             figure,
             beyond_timeout,
             step,
@@ -274,17 +316,27 @@ impl Sample {
         self.values.iter().flatten().count()
     }
 
+    /// Whether the figure is the geometric mean of the trials' percentiles, because histograms are missing.
+    pub(super) fn is_mean_of_percentiles(&self) -> bool {
+        let mut values = self.values.iter().flatten();
+        values.any(|value| matches!(value, TrialValue::Known(_)))
+    }
+
     /// Returns a sample with the trials of all these samples.
     pub(super) fn together(samples: &[&Sample]) -> Sample {
         let values = samples.iter().flat_map(|sample| &sample.values);
         let steps = samples.iter().map(|sample| sample.step);
-        let metric = samples
+        let measure = samples
             .first()
-            .map_or(Metric::OkPerS, |sample| sample.metric);
-        Sample::new(values.cloned().collect(), metric, steps.fold(0.0, f64::max))
+            .map_or(Measure::OkPerS, |sample| sample.measure);
+        Sample::new(
+            values.cloned().collect(),
+            measure,
+            steps.fold(0.0, f64::max),
+        )
     }
 
-    /// Returns the ratio to another sample; `None` if one of them has no typical trial.
+    /// Returns the ratio to another sample; `None` if one of them has no figure.
     pub(super) fn divided_by(&self, other: &Sample) -> Option<Estimate> {
         Some(
             self.figure
@@ -298,7 +350,7 @@ impl Sample {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compare::disturbed::Disturbed;
+
     use crate::compare::trial::Reading;
     use telegraft_loadgen::results::latency_histogram;
 
@@ -308,9 +360,10 @@ mod tests {
         let side = |us: u64| {
             let reading = Reading {
                 op: "send".to_owned(),
-                metric: Metric::P99,
+                measure: Measure::P99,
                 value: TrialValue::Known(us as f64),
                 step: 0.0,
+                seconds: None,
             };
             vec![vec![reading]; 5]
         };
@@ -319,13 +372,12 @@ mod tests {
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,
-            is_baseline: false,
-            sides: [side(a_us), side(b_us)],
-            is_paired: false,
-            disturbed: Disturbed::default(),
+            subject: Subject::Product,
+            counted: Trials::new([side(a_us), side(b_us)], false),
+            all: Trials::new([side(a_us), side(b_us)], false),
             directories_differ: true,
         };
-        rows(&[pair], 0.0).remove(0).outcome
+        rows(&[pair], |pair| &pair.counted, 0.0).remove(0).outcome
     }
 
     /// Values in neighbouring buckets may be almost equal.

@@ -15,13 +15,13 @@ use std::time::SystemTime;
 
 use super::comparison::{Compared, Comparison};
 use super::differs::{self, BothSides};
-use super::disturbed::Disturbed;
+
 use super::names;
-use super::pairs::{self, Configuration};
+use super::pairs::{self, Configuration, Pair, Trials};
 use super::rows::{self, MetricRow, Sample, Tested};
 use super::side::Side;
 use super::trend_rows::{Step, Trend, TrendRow, TrendSide};
-use super::trial::{Metric, Trial};
+use super::trial::{self, Measure, Trial};
 use crate::AnalysisError;
 use crate::input::data::Data;
 use crate::stats::Verdict;
@@ -83,12 +83,8 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     comparison.warnings.push(time.to_owned());
     compare(&mut comparison, &measured);
     warn(&mut comparison, &measured);
-    for (one, letter) in measured.into_iter().zip(LETTERS) {
-        match one.side {
-            Side::Results(data) => comparison.take_problems(letter, data),
-            Side::Foreign(output) => comparison.take_warnings(output),
-        }
-    }
+    let sides = measured.into_iter().map(|one| one.side);
+    comparison.take_notes(LETTERS.into_iter().zip(sides));
     Ok(comparison)
 }
 
@@ -122,8 +118,8 @@ impl MeasuredSide {
     }
 }
 
-/// Frees the memory of everything but the rows of `runs.csv`. Otherwise, the histograms of all sides
-/// would be in memory at the same time.
+/// Frees the memory of everything but the rows of `runs.csv`. The configurations keep the histograms
+/// that are compared.
 fn drop_measurements(data: &mut Data) {
     for run in &mut data.runs {
         run.latencies = BTreeMap::new();
@@ -160,9 +156,15 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     for one in &several {
         let ends = one.0[0].zip(one.0[last]);
         pair_of.push(ends.map(|_| pairs.len()));
-        pairs.extend(ends.map(|(first, last)| first.with(last)));
+        pairs.extend(ends.map(|(first, latest)| {
+            let trials = one.trials();
+            Pair {
+                counted: Trials::new([0, last].map(|at| trials[at].clone()), false),
+                ..first.with(latest)
+            }
+        }));
     }
-    comparison.rows = rows::corrected_together(&pairs, comparison.noise);
+    comparison.take_pairs(pairs);
 
     let mut found = Vec::new();
     for (one, pair) in several.iter().zip(pair_of) {
@@ -173,7 +175,7 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
         let name = measured[at].short.clone();
         name.unwrap_or_else(|| LETTERS[at].to_owned())
     };
-    comparison.short = [short(0), short(last)];
+    comparison.name_sides([short(0), short(last)]);
     let side = |(at, one): (usize, &MeasuredSide)| TrendSide {
         letter: LETTERS[at],
         name: one.name.clone(),
@@ -199,7 +201,7 @@ fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
             .values
             .iter()
             .enumerate()
-            .filter(|(_, sample)| sample.typical.is_some())
+            .filter(|(_, sample)| sample.estimate.is_some())
             .collect();
         let places = known.len().saturating_sub(1) as f64;
         let tests = if changed(row) {
@@ -212,7 +214,7 @@ fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
                 let samples: Vec<&Sample> = sides.iter().map(|(_, sample)| *sample).collect();
                 Sample::together(&samples)
             });
-            let tested = rows::test([&before, &after], row.metric, comparison.noise, tests)?;
+            let tested = rows::test([&before, &after], row.measure, comparison.noise, tests)?;
             matches!(tested.verdict, Verdict::Faster | Verdict::Slower).then_some(tested)
         };
         let mut ends = splits(&known, &test);
@@ -267,10 +269,6 @@ fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
             let warnings = differs::of_side(data, LETTERS[at]);
             comparison.warnings.extend(warnings);
         }
-        let disturbed = measured[at].configurations.iter().map(|one| &one.disturbed);
-        comparison
-            .warnings
-            .extend(Disturbed::warning(disturbed, Some(LETTERS[at])));
         let before = at.checked_sub(1).and_then(data);
         if let (Some(before), Some(after)) = (before, data(at)) {
             let both = BothSides {
@@ -321,25 +319,32 @@ impl<'a> ConfigurationOverTime<'a> {
         self.members().count()
     }
 
+    /// Returns the trials that count on each side.
+    fn trials(&self) -> Vec<Vec<Trial>> {
+        let of = |member: &Option<&Configuration>| {
+            member.map(Configuration::counted).unwrap_or_default()
+        };
+        let mut trials: Vec<Vec<Trial>> = self.0.iter().map(of).collect();
+        trial::make_alike(&mut trials);
+        trials
+    }
+
     /// Returns the rows of the configuration, without steps. `pair` is the index of its first and last
     /// side in the comparison's rows.
     fn rows(&self, comparison: &Comparison, pair: Option<usize>) -> Vec<TrendRow> {
         let (_, any) = self.members().next().expect("a series has a member");
-        let trials: Vec<Vec<Trial>> = self
-            .0
-            .iter()
-            .map(|member| member.map(Configuration::all).unwrap_or_default())
-            .collect();
+        let trials = self.trials();
         let keys = rows::keys(trials.iter().flatten());
-        let row = |(op, metric): &(&str, Metric)| {
-            let is_it =
-                |row: &MetricRow| pair == Some(row.pair) && row.op == *op && row.metric == *metric;
-            let values = trials.iter().map(|trials| Sample::of(trials, op, *metric));
+        let row = |(op, measure): &(&str, Measure)| {
+            let is_it = |row: &MetricRow| {
+                pair == Some(row.pair) && row.op == *op && row.measure == *measure
+            };
+            let values = trials.iter().map(|trials| Sample::of(trials, op, *measure));
             TrendRow {
                 workload: any.workload.clone(),
                 system: any.system.clone(),
                 op: (*op).to_owned(),
-                metric: *metric,
+                measure: *measure,
                 is_total: rows::is_total(op, &keys),
                 values: values.collect(),
                 change: comparison.rows.iter().position(is_it),

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use super::rows::{MetricRow, Sample, Tested};
-use super::trial::Metric;
+use super::trial::Measure;
 
 /// The values of all sides.
 #[derive(Debug)]
@@ -26,13 +26,13 @@ pub(super) struct TrendSide {
     pub(super) revision: Option<String>,
 }
 
-/// One metric of one operation over time.
+/// One measure of one operation over time.
 #[derive(Debug)]
 pub(super) struct TrendRow {
     pub(super) workload: String,
     pub(super) system: String,
     pub(super) op: String,
-    pub(super) metric: Metric,
+    pub(super) measure: Measure,
     /// [`MetricRow::is_total`].
     pub(super) is_total: bool,
     /// The trials of each side.

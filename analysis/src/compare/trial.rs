@@ -1,66 +1,147 @@
 //! The measurements of one trial.
 
-pub(super) use crate::groups::metric::{Metric, TrialValue};
-use crate::input::op::{ALL, Op};
-use crate::input::run::Run;
+use telegraft_loadgen::results::SEEN;
 
-/// One metric of one operation.
+use crate::groups::metric::Metric;
+pub(super) use crate::groups::metric::TrialValue;
+use crate::input::op::{ALL, Op, seen};
+use crate::input::run::{Run, missed};
+use crate::stats::Better;
+
+/// What a row compares.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Measure {
+    OkPerS,
+    P50,
+    P99,
+    /// The share of the deliveries that arrived. Only the operation `seen` has it.
+    Arrived,
+}
+
+/// One measure of one operation.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Reading {
     pub(super) op: String,
-    pub(super) metric: Metric,
+    pub(super) measure: Measure,
     pub(super) value: TrialValue,
     /// The resolution of the value if it is coarser than [`Metric::step`].
     pub(super) step: f64,
+    /// The length of the trial, if it is known.
+    pub(super) seconds: Option<f64>,
 }
 
 /// All measurements of one trial.
 pub(super) type Trial = Vec<Reading>;
 
-impl Metric {
-    /// The column of `runs.csv`, whose name includes the unit.
+impl Measure {
+    /// The metric whose statistics apply. A share is a quotient of two sums, like a rate.
+    pub(super) fn metric(self) -> Metric {
+        match self {
+            Measure::OkPerS | Measure::Arrived => Metric::OkPerS,
+            Measure::P50 => Metric::P50,
+            Measure::P99 => Metric::P99,
+        }
+    }
+
+    pub(super) fn better(self) -> Better {
+        self.metric().better()
+    }
+
+    pub(super) fn is_percentile(self) -> bool {
+        matches!(self, Measure::P50 | Measure::P99)
+    }
+
+    /// The name in JSON, which includes the unit.
     pub(super) fn key(self) -> &'static str {
         match self {
-            Metric::OkPerS => "ok_per_s",
-            Metric::P50 => "response_p50_us",
-            Metric::P99 => "response_p99_us",
+            Measure::OkPerS => "ok_per_s",
+            Measure::P50 => "response_p50_us",
+            Measure::P99 => "response_p99_us",
+            Measure::Arrived => "arrived_share",
         }
     }
 
     /// The name and unit for readers.
     pub(super) fn shown(self) -> &'static str {
         match self {
-            Metric::OkPerS => "ops/s",
-            Metric::P50 => "p50 ms",
-            Metric::P99 => "p99 ms",
+            Measure::OkPerS => "ops/s",
+            Measure::P50 => "p50 ms",
+            Measure::P99 => "p99 ms",
+            Measure::Arrived => "arrived %",
         }
     }
 
     /// Converts `value` to the unit that readers see.
     pub(super) fn in_shown_unit(self, value: f64) -> f64 {
         match self {
-            Metric::OkPerS => value,
-            Metric::P50 | Metric::P99 => value / 1000.0,
+            Measure::OkPerS => value,
+            Measure::P50 | Measure::P99 => value / 1000.0,
+            Measure::Arrived => value * 100.0,
+        }
+    }
+
+    /// Returns the value in a run; `None` if the measure does not apply to the operation.
+    #[allow(clippy::cast_precision_loss, reason = "counts stay below 2^52")]
+    fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
+        match (self, op.as_str() == SEEN) {
+            (Measure::Arrived, true) => {
+                let row = run.row(op)?;
+                let due = row.ok as f64 + missed(row) as f64;
+                (due > 0.0).then(|| TrialValue::Rate(row.ok as f64 / due, due))
+            }
+            // The rate of deliveries follows from that of sends.
+            (Measure::Arrived, false) | (Measure::OkPerS, true) => None,
+            _ => self.metric().of(run, op),
         }
     }
 }
 
 /// Returns the measurements of a run.
 pub(super) fn of_run(run: &Run) -> Trial {
+    let seen = seen();
     let mut operations: Vec<&Op> = run.operations().map(|row| &row.op).collect();
     if operations.len() > 1 {
         operations.push(ALL);
     }
+    operations.extend(run.row(&seen).map(|row| &row.op));
     let mut trial = Trial::new();
     for op in operations {
-        for metric in Metric::EACH {
-            trial.extend(metric.of(run, op).map(|value| Reading {
+        for measure in [
+            Measure::OkPerS,
+            Measure::P50,
+            Measure::P99,
+            Measure::Arrived,
+        ] {
+            trial.extend(measure.of(run, op).map(|value| Reading {
                 op: op.to_string(),
-                metric,
+                measure,
                 value,
                 step: 0.0,
+                seconds: Some(run.any().duration_s),
             }));
         }
     }
     trial
+}
+
+/// Replaces each histogram by its percentile if a trial of any side has no histogram. So no trial is
+/// left out, and the figures of all sides are of one kind.
+pub(super) fn make_alike(sides: &mut [Vec<Trial>]) {
+    let lacks_histogram = |reading: &Reading| {
+        reading.measure.is_percentile() && !matches!(reading.value, TrialValue::Histogram(..))
+    };
+    if !sides.iter().flatten().flatten().any(lacks_histogram) {
+        return;
+    }
+    for trial in sides.iter_mut().flatten() {
+        trial.retain_mut(|reading| match &reading.value {
+            TrialValue::Histogram(_, Some(own)) => {
+                reading.value = TrialValue::clone(own);
+                true
+            }
+            // No operation was due, so the trial has no percentile.
+            TrialValue::Histogram(_, None) => false,
+            _ => true,
+        });
+    }
 }

@@ -63,6 +63,11 @@ impl Sample {
         self.value
     }
 
+    /// Returns the figure that the same trials would give if each were `factor` times as large.
+    pub(crate) fn times(&self, factor: f64) -> Sample {
+        Sample::new(self.value * factor, self.influences.clone())
+    }
+
     pub(crate) fn trials(&self) -> usize {
         self.influences.len()
     }

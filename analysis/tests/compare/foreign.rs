@@ -157,7 +157,7 @@ fn failures_are_reported() {
                 [INSERT], 99thPercentileLatency(us), 0\n[INSERT], Return=ERROR, 100000\n";
     let comparison = compared(&[good], &[file(&dir, "bad", text)]);
     for (metric, why) in [
-        ("ok_per_s", "0 in a trial of B"),
+        ("ok_per_s", "0 in B"),
         ("response_p99_us", ">timeout in 1 of 1 of B"),
     ] {
         assert_eq!(row(&comparison, "YCSB", metric)["why"], why);
@@ -268,4 +268,17 @@ fn a_run_that_a_file_repeats_counts_once() {
     let text = words(&comparison);
     let warning = "runs (run 3) has the same content as runs (run 1)";
     assert!(text.contains(warning), "{text}");
+}
+
+#[test]
+fn a_rate_is_all_operations_over_all_time() {
+    let dir = tempfile::tempdir().unwrap();
+    let run = |seconds: u32| {
+        let (ms, rate) = (seconds * 1_000, 6_000 / seconds);
+        format!("[OVERALL], RunTime(ms), {ms}\n[OVERALL], Throughput(ops/sec), {rate}\n")
+    };
+    let runs = [file(&dir, "runs", &[1, 2, 12].map(run).concat())];
+    let comparison = compared(&runs, &runs);
+    assert_eq!(row(&comparison, "YCSB", "ok_per_s")["a"]["value"], 1_200.0);
+    assert!(words(&comparison).contains("(3 trials of 5 s each)"));
 }

@@ -30,14 +30,25 @@ pub(crate) struct Made {
     pub(crate) p99_us: f64,
     /// How many times as much p99 varies between trials as the throughput does.
     pub(crate) tail_varies: f64,
-    /// The trial whose p99 is beyond the timeout.
+    /// The trial with so many failures that the p99 of all trials is beyond the timeout.
     pub(crate) timed_out: Option<u32>,
     /// The trial that is invalid, because the generator was saturated.
     pub(crate) invalid: Option<u32>,
+    /// The deliveries, if they were measured.
+    pub(crate) seen: Option<Seen>,
     /// Ends the configuration's name.
     pub(crate) suffix: &'static str,
     /// Changes the row of each trial.
     pub(crate) change: fn(&mut RunRow),
+}
+
+/// Made-up deliveries, one for each send.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Seen {
+    /// How many times as long a delivery takes as a send.
+    pub(crate) slowdown: f64,
+    /// The share that arrives.
+    pub(crate) arrived: f64,
 }
 
 /// Sends to three replicas in a closed loop.
@@ -54,6 +65,7 @@ pub(crate) const SENDS: Made = Made {
     tail_varies: 20.0,
     timed_out: None,
     invalid: None,
+    seen: None,
     suffix: "",
     change: |_| {},
 };
@@ -146,20 +158,61 @@ impl Place {
     }
 }
 
+impl Seen {
+    fn row(self, send: &RunRow) -> RunRow {
+        let slower = |latency| LatencyUs::Known((us(latency) * self.slowdown) as u64);
+        let ok = (send.ok as f64 * self.arrived) as u64;
+        RunRow {
+            op: "seen".into(),
+            ok,
+            unfinished: send.ok - ok,
+            response_p50_us: slower(send.response_p50_us),
+            response_p99_us: slower(send.response_p99_us),
+            ..send.clone()
+        }
+    }
+}
+
+fn us(latency: LatencyUs) -> f64 {
+    match latency {
+        LatencyUs::Known(us) => us as f64,
+        LatencyUs::BeyondTimeout | LatencyUs::None => SENDS.p99_us,
+    }
+}
+
+/// Returns latencies with their counts, which have the percentiles of the row and are evenly spread between them.
+fn latencies(row: &RunRow) -> impl Iterator<Item = (u64, u64)> {
+    const STEPS: u64 = 1_000;
+    let (p50, p99, ok) = (us(row.response_p50_us), us(row.response_p99_us), row.ok);
+    (1..=STEPS).map(move |step| {
+        let share = step as f64 / STEPS as f64;
+        let us = p50 * (p99 / p50).powf((share - 0.5) / 0.49);
+        let up_to = |step: u64| (ok * step).div_ceil(STEPS);
+        (us.round() as u64, up_to(step) - up_to(step - 1))
+    })
+}
+
 impl Made {
     fn write(&self, dir: &ResultDir, trial: u32, place: &Place) {
         let mut row = self.row(trial, place);
         (self.change)(&mut row);
-        let mut histogram = latency_histogram();
-        // Comparisons read the percentiles of the row, and only the count of the histogram.
-        histogram.record_n(self.p50_us as u64, row.ok).unwrap();
-        let mut writer = dir.create_total_hlog(&row.run_id, place.at(trial)).unwrap();
-        let length = Duration::from_secs(DURATION_S.into());
-        writer
-            .write("send", Duration::ZERO, length, &histogram)
+        let seen = self.seen.map(|seen| seen.row(&row));
+        let rows: Vec<RunRow> = [row].into_iter().chain(seen).collect();
+        let mut writer = dir
+            .create_total_hlog(&rows[0].run_id, place.at(trial))
             .unwrap();
+        let length = Duration::from_secs(DURATION_S.into());
+        for row in &rows {
+            let mut histogram = latency_histogram();
+            for (us, count) in latencies(row) {
+                histogram.record_n(us, count).unwrap();
+            }
+            writer
+                .write(row.op.as_str(), Duration::ZERO, length, &histogram)
+                .unwrap();
+        }
         writer.finish().unwrap();
-        dir.append_run(&[row]).unwrap();
+        dir.append_run(&rows).unwrap();
     }
 
     fn row(&self, trial: u32, place: &Place) -> RunRow {
@@ -172,8 +225,9 @@ impl Made {
         let ok = (ok_per_s * f64::from(DURATION_S)).round() as u64;
         let latency = |us: f64| LatencyUs::Known(us.round() as u64);
         let (p50, mut p99) = (latency(self.p50_us / varies), latency(self.p99_us * tail));
+        let mut unknown = 0;
         if self.timed_out == Some(trial) {
-            p99 = LatencyUs::BeyondTimeout;
+            (p99, unknown) = (LatencyUs::BeyondTimeout, ok / 10);
         }
         let verdict = if self.invalid == Some(trial) {
             RunVerdict::GeneratorSaturated
@@ -209,8 +263,9 @@ impl Made {
             warmup_s: 1.0,
             duration_s: f64::from(DURATION_S),
             op: "send".into(),
-            attempts: ok,
+            attempts: ok + unknown,
             ok,
+            unknown,
             ok_per_s,
             response_p50_us: p50,
             response_p90_us: p99,

@@ -10,6 +10,7 @@
 )]
 
 mod foreign;
+mod gate;
 mod inside;
 mod lengths;
 mod made;
@@ -213,7 +214,8 @@ fn the_correction_covers_the_whole_table() {
         .copied()
         .min_by(|a, b| a.0.total_cmp(&b.0))
         .unwrap();
-    assert!((least.1 / least.0 - 7.0).abs() < 1e-12, "{least:?}");
+    // Three of the rows are main rows, and share half of the significance level.
+    assert!((least.1 / least.0 - 6.0).abs() < 1e-12, "{least:?}");
 }
 
 #[test]

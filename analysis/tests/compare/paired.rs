@@ -132,7 +132,7 @@ fn pairs_cancel_the_drift_of_the_machine() {
         (&row["paired"], &row["verdict"]),
         (&true.into(), &"slower".into())
     );
-    assert!(words(&comparison).contains("(4 pairs of trials)"));
+    assert!(words(&comparison).contains("(4 pairs of trials of 10 s)"));
 }
 
 #[test]
@@ -151,48 +151,38 @@ fn a_part_without_changes_is_compared_with_its_original() {
     assert_eq!(verdict(&by_part, "write-heavy", "ok_per_s"), "within-noise");
     assert!(labels(&by_part)[0].contains("heavy → telegraft-3-lanes-write-heavy-again"));
     let by_mailbox = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-    assert!(words(&by_mailbox).contains("(5 pairs of trials)"));
+    assert!(words(&by_mailbox).contains("(10 trials of 10 s, then 5 trials of 10 s)"));
 }
 
 #[test]
-fn disturbed_trials_are_left_out_while_enough_remain() {
+fn disturbed_trials_count_and_get_one_warning() {
     let dir = tempfile::tempdir().unwrap();
     let calm = Made {
         mailbox: "fifo",
         ..SENDS
     };
-    for (trials, compared, fate) in [
-        (5, 4, "it is left out"),
+    let disturbed = Made {
+        change: |row| row.machine_stolen = (row.trial == 2).then_some(0.3),
+        ..SENDS
+    };
+    let later = directory(&dir, "later", &AFTER, std::slice::from_ref(&disturbed));
+    let suite = directory(&dir, "suite", &BEFORE, &[disturbed, calm]);
+    let both = "from 1 run of A, 1 run of B; such runs count";
+    for (comparison, expected) in [
         (
-            3,
-            3,
-            "too few others remain, so the comparison includes 1 of them",
+            compare::by(&suite, Setting::Mailbox, NOISE),
+            "from 1 run; such runs count",
         ),
+        (compare::sides(&suite, &later, NOISE), both),
+        (compare::trend(&[suite, later], NOISE), both),
     ] {
-        let disturbed = Made {
-            trials,
-            change: |row| row.machine_stolen = (row.trial == 2).then_some(0.3),
-            ..SENDS
-        };
-        let suite = directory(
-            &dir,
-            &format!("a{trials}"),
-            &BEFORE,
-            &[disturbed, calm.clone()],
-        );
-        let by = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
-        assert_eq!(row(&by, "write-heavy", "ok_per_s")["b"]["trials"], compared);
-        assert!(words(&by).contains(&format!("from 1 run; {fate}")));
-
-        let later = directory(&dir, &format!("b{trials}"), &AFTER, &[SENDS]);
-        let sides = compare::sides(&suite, &later, NOISE).unwrap();
+        let comparison = comparison.unwrap();
         assert_eq!(
-            row(&sides, "write-heavy", "ok_per_s")["a"]["trials"],
-            compared
+            row(&comparison, "write-heavy", "ok_per_s")["a"]["trials"],
+            5
         );
-        let trend = compare::trend(&[suite, later], NOISE).unwrap();
-        for text in [words(&sides), words(&trend)] {
-            assert!(text.contains(&format!("from 1 run of A; {fate}")), "{text}");
-        }
+        let text = words(&comparison);
+        assert!(text.contains(expected), "{text}");
+        assert_eq!(text.matches("virtual machine").count(), 1, "{text}");
     }
 }

@@ -7,7 +7,7 @@ use crate::directory;
 use crate::made::{AFTER, BEFORE, Made, SENDS};
 
 /// Compares two directories with these configurations.
-fn compared(before: &[Made], after: &[Made]) -> Comparison {
+pub(crate) fn compared(before: &[Made], after: &[Made]) -> Comparison {
     let dir = tempfile::tempdir().unwrap();
     let before = directory(&dir, "before", &BEFORE, before);
     let after = directory(&dir, "after", &AFTER, after);
@@ -15,7 +15,7 @@ fn compared(before: &[Made], after: &[Made]) -> Comparison {
 }
 
 /// Varies so little that its intervals are about 1.4 % wide.
-fn steady() -> Made {
+pub(crate) fn steady() -> Made {
     Made {
         tail_varies: 1.0,
         ..SENDS
@@ -23,7 +23,7 @@ fn steady() -> Made {
 }
 
 #[test]
-fn a_regression_lies_beyond_the_limit_with_its_whole_interval() {
+fn a_regression_is_significantly_beyond_the_limit() {
     let throughput = |factor: f64| Made {
         ok_per_s: 5_000.0 * factor,
         ..steady()

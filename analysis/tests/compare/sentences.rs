@@ -105,7 +105,8 @@ fn changes_of_null_are_not_the_answer() {
         &[cluster.clone(), null.clone()],
         &[faster(&cluster, 1.2), faster(&null, 2.0)],
     );
-    let expected = "after handles 20 % more operations a second than before in write-heavy.";
+    let expected = "after handles 20 % more operations a second than before in write-heavy; null changed too, \
+                    so the machine may be the cause.";
     assert_eq!(found, expected);
     let alone = sentence(std::slice::from_ref(&null), &[faster(&null, 2.0)]);
     assert_eq!(alone, "after is 2 times as fast as before in write-heavy.");

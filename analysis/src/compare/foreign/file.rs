@@ -16,7 +16,11 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
     content.warnings.extend(summaries.warnings);
     content.runs.sort_by_key(|run| run.line);
 
-    let has_figures = |run: &ToolRun| run.operations.iter().any(|op| !op.readings().is_empty());
+    let has_figures = |run: &ToolRun| {
+        run.operations
+            .iter()
+            .any(|op| !op.readings(true).is_empty())
+    };
     if !content.runs.iter().any(has_figures) {
         return Err(unsupported
             .map_or(Reason::UnknownFormat, Reason::Unsupported)

@@ -1,6 +1,6 @@
 //! The results of one kind of operation, in the form that all tools share.
 
-use crate::compare::trial::{Metric, Reading, TrialValue};
+use crate::compare::trial::{Measure, Reading, TrialValue};
 
 /// The results of one kind of operation.
 #[derive(Clone, Debug, PartialEq)]
@@ -8,6 +8,8 @@ pub(super) struct Operation {
     pub(super) name: String,
     /// Successful operations per second, if the tool reports them by operation.
     pub(super) ok_per_s: Option<f64>,
+    /// The length of the run, if the tool printed it.
+    pub(super) seconds: Option<f64>,
     /// The fraction that failed.
     pub(super) failed: f64,
     /// The number of operations in the run's mix; 0 if other operations include them.
@@ -19,28 +21,34 @@ pub(super) struct Operation {
 
 impl Operation {
     /// Returns the measurements that are compared. Failures count as slower than all other
-    /// operations, as in Telegraft's own runs.
-    pub(super) fn readings(&self) -> Vec<Reading> {
-        let reading = |metric, value, step| Reading {
+    /// operations, as in Telegraft's own runs. The rate has the weight of its run's length
+    /// if `is_weighted`, and otherwise that of a second.
+    pub(super) fn readings(&self, is_weighted: bool) -> Vec<Reading> {
+        let reading = |measure, value, step| Reading {
             op: self.name.clone(),
-            metric,
+            measure,
             value,
             step,
+            seconds: self.seconds,
         };
+        let weight = self.seconds.filter(|_| is_weighted).unwrap_or(1.0);
         let throughput = self.ok_per_s.iter();
         let throughput =
-            throughput.map(|ok| reading(Metric::OkPerS, TrialValue::Rate(*ok, 1.0), 0.0));
-        let latencies = [(Metric::P50, self.p50, 0.5), (Metric::P99, self.p99, 0.01)];
+            throughput.map(|ok| reading(Measure::OkPerS, TrialValue::Rate(*ok, weight), 0.0));
+        let latencies = [
+            (Measure::P50, self.p50, 0.5),
+            (Measure::P99, self.p99, 0.01),
+        ];
         let latencies = latencies
             .into_iter()
-            .filter_map(|(metric, latency, above)| {
+            .filter_map(|(measure, latency, above)| {
                 let latency = latency?;
                 let value = if self.failed > above {
                     TrialValue::BeyondTimeout
                 } else {
                     TrialValue::Known(latency.us)
                 };
-                Some(reading(metric, value, latency.step_us))
+                Some(reading(measure, value, latency.step_us))
             });
         throughput.chain(latencies).collect()
     }

@@ -1,8 +1,9 @@
 //! Changes in words.
 
 use crate::compare::rows::{MetricRow, RowResult, Untestable};
+use crate::compare::trial::Measure;
 use crate::number::{Number, plain};
-use crate::stats::{Better, Interval, Verdict};
+use crate::stats::{Interval, Verdict};
 
 /// From this ratio on, "1.5 times" is easier to understand than "50 % more".
 const TIMES: f64 = 1.5;
@@ -84,19 +85,19 @@ pub(super) fn no_difference(row: &MetricRow) -> &'static str {
 /// Returns the change of a row, for example `12 % slower` or `1.5 times as long`.
 pub(super) fn change(row: &MetricRow) -> String {
     let amount = row.ratio.map(|ratio| Amount::of(ratio.value));
-    amount.map_or(String::new(), |amount| {
-        compared(amount, row.metric.better())
-    })
+    amount.map_or(String::new(), |amount| compared(amount, row.measure))
 }
 
-fn compared(amount: Amount, better: Better) -> String {
-    match (better, amount) {
-        (Better::Higher, Amount::Times(n)) => format!("{n} times as fast"),
-        (Better::Higher, Amount::More(n)) => format!("{n} % faster"),
-        (Better::Higher, Amount::Less(n)) => format!("{n} % slower"),
-        (Better::Lower, Amount::Times(n)) => format!("{n} times as long"),
-        (Better::Lower, Amount::More(n)) => format!("{n} % longer"),
-        (Better::Lower, Amount::Less(n)) => format!("{n} % shorter"),
+fn compared(amount: Amount, measure: Measure) -> String {
+    let [times, more, less] = match measure {
+        Measure::OkPerS => ["as fast", "faster", "slower"],
+        Measure::P50 | Measure::P99 => ["as long", "longer", "shorter"],
+        Measure::Arrived => ["as many", "more", "fewer"],
+    };
+    match amount {
+        Amount::Times(n) => format!("{n} times {times}"),
+        Amount::More(n) => format!("{n} % {more}"),
+        Amount::Less(n) => format!("{n} % {less}"),
     }
 }
 
@@ -127,7 +128,7 @@ pub(crate) fn change_and_interval(row: &MetricRow) -> String {
             format!(" ({low} to {high} %)")
         }
     };
-    compared(amount, row.metric.better()) + &between
+    compared(amount, row.measure) + &between
 }
 
 /// Returns the decimals of percentages in an interval of ratios that is this wide.

@@ -45,6 +45,7 @@ impl Comparison {
             "setting": setting,
             "a": self.sides[0],
             "b": self.sides[1],
+            "baseline": self.baseline,
             "confidence": CONFIDENCE,
             "alpha": ALPHA,
             "noise": self.noise,
@@ -57,7 +58,7 @@ impl Comparison {
             }),
             "not_judged": regressions.map(|found| &found.not_judged),
             "trend": self.trend.as_ref().map(trend),
-            "warnings": self.warnings,
+            "warnings": self.all_warnings(),
             "differs": self.differs,
             "unpaired": unpaired.collect::<Vec<Value>>(),
             "invalid": invalid.collect::<Vec<Value>>(),
@@ -72,7 +73,7 @@ impl Comparison {
             "workload": row.workload,
             "system": row.system,
             "op": row.op,
-            "metric": row.metric.key(),
+            "metric": row.measure.key(),
             "a": side(a),
             "b": side(b),
             "ratio": row.ratio.map(estimate),
@@ -109,7 +110,7 @@ fn trend(trend: &Trend) -> Value {
             "workload": row.workload,
             "system": row.system,
             "op": row.op,
-            "metric": row.metric.key(),
+            "metric": row.measure.key(),
             "values": row.values.iter().map(side).collect::<Vec<Value>>(),
             "first_step": row.steps.first().map(|step| letter(step.at)),
             "steps": steps.collect::<Vec<Value>>(),
@@ -133,9 +134,10 @@ fn key(verdict: Verdict) -> &'static str {
 
 fn side(sample: &Sample) -> Value {
     let mut value = sample
-        .typical
+        .estimate
         .map_or_else(|| json!({"value": null}), estimate);
     value["trials"] = json!(sample.count());
+    value["trial_s"] = json!(sample.seconds);
     value["trials_beyond_timeout"] = json!(sample.beyond_timeout);
     value
 }

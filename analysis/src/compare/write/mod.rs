@@ -2,12 +2,14 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `sentence.rs`, `change.rs` | the result in one sentence, and changes in words |
+//! | `sentence.rs`, `check.rs` | the result in one sentence, without and with a check for regressions |
+//! | `change.rs` | changes in words |
 //! | `terminal.rs`, `layout.rs` | text with 80 columns |
 //! | `table.rs`, `plot.rs`, `page.rs` | a Markdown page with its table and its plot |
 //! | `json.rs` | JSON |
 
 mod change;
+mod check;
 mod json;
 mod layout;
 mod page;
@@ -18,9 +20,44 @@ mod terminal;
 
 pub(super) use change::change_and_interval;
 
+use telegraft_loadgen::results::SEEN;
+
 use super::comparison::{Compared, Comparison};
+use super::rows::{MetricRow, Sample};
 
 impl Comparison {
+    /// Whether the terminal lists a row. It leaves out single operations that only repeat their total.
+    fn is_listed(&self, at: usize) -> bool {
+        let row = &self.rows[at];
+        let is_its_total = |other: &&MetricRow| {
+            other.pair == row.pair && other.is_total && other.measure == row.measure
+        };
+        let total = || self.rows.iter().find(is_its_total);
+        let has_regressed = self
+            .regressions
+            .iter()
+            .any(|found| found.rows.contains(&at));
+        row.is_total
+            || row.op == SEEN
+            || has_regressed
+            || row.differs() && row.verdict() != total().and_then(MetricRow::verdict)
+    }
+
+    /// Returns the facts that may invalidate the comparison, beginning with a change of the machine.
+    fn all_warnings(&self) -> Vec<String> {
+        let machine = self.machine_change(&self.rows);
+        let machine = machine.map(|change| self.machine_changed(change));
+        machine.into_iter().chain(self.warnings.clone()).collect()
+    }
+
+    /// Explains the percentiles of trials without histograms, if there are any.
+    fn without_histograms(&self) -> Option<&'static str> {
+        let mut samples = self.rows.iter().flat_map(|row| &row.sides);
+        samples.any(Sample::is_mean_of_percentiles).then_some(
+            "Where a trial has no histogram, p50 and p99 are geometric means of the trials' percentiles.",
+        )
+    }
+
     /// Lists what the table does not contain, and why. Names at most this many configurations in a line,
     /// and counts the others.
     fn left_out(&self, most_names: usize) -> Vec<String> {
@@ -41,7 +78,7 @@ impl Comparison {
             }
             lines.push(format!("{why}: {}", names.join("; ")));
         }
-        let inside = matches!(self.what, Compared::Setting(_) | Compared::Halves);
+        let inside = self.what.is_inside();
         let of = |side: &str| {
             if inside {
                 String::new()

@@ -68,7 +68,7 @@ impl Comparison {
         }
         parts.push(self.legend_of_page());
         parts.extend(self.other_differences().iter().map(paragraph));
-        let warnings = self.warnings.iter();
+        let warnings = self.all_warnings().into_iter();
         parts.push(list(warnings.map(|warning| format!("{MARK} {warning}"))));
         if !self.is_empty() {
             let table = self.table();
@@ -112,10 +112,17 @@ impl Comparison {
     fn legend_of_page(&self) -> String {
         let Some(trend) = &self.trend else {
             let [a, b] = &self.sides;
-            return Text::plain(format!("A: {a} · B: {b}")).markdown();
+            let text = match self.what {
+                Compared::Setting(_) => self.legend_of_setting(),
+                _ => format!("A: {a} (baseline) · B: {b}"),
+            };
+            return Text::plain(text).markdown();
         };
         list(trend.sides.iter().map(|side| {
             let mut text = format!("{}: {}", side.letter, side.name);
+            if side.letter == self.letters[0] {
+                text += " (baseline)";
+            }
             if let Some(started) = side.started {
                 text += &format!(", started {} UTC", minute(started));
             }

@@ -4,7 +4,7 @@ use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
 use crate::compare::rows::Sample;
 use crate::compare::trend_rows::{Trend, TrendRow};
-use crate::compare::trial::Metric;
+use crate::compare::trial::Measure;
 use crate::plots::sweep::DrawnEstimate;
 use crate::plots::trend::{self, Measurement, Series};
 use crate::plots::{Heading, Plot};
@@ -38,14 +38,16 @@ impl Comparison {
 }
 
 fn of_configuration(trend: &Trend, rows: &[TrendRow]) -> Series {
-    let changes = |metric| {
-        let row = rows.iter().find(|row| row.is_total && row.metric == metric);
+    let changes = |measure| {
+        let row = rows
+            .iter()
+            .find(|row| row.is_total && row.measure == measure);
         row.map_or_else(|| vec![None; trend.sides.len()], |row| changes(&row.values))
     };
     Series {
         label: name(&rows[0].workload, &rows[0].system),
-        throughput_percent: changes(Metric::OkPerS),
-        p99_percent: changes(Metric::P99),
+        throughput_percent: changes(Measure::OkPerS),
+        p99_percent: changes(Measure::P99),
     }
 }
 

@@ -1,12 +1,14 @@
 //! The result of a comparison in one sentence.
 
+use telegraft_loadgen::results::SEEN;
+
 use super::change::Amount;
 use crate::compare::comparison::{Compared, Comparison};
-use crate::compare::pairs::Names;
+use crate::compare::pairs::{Names, Subject};
 use crate::compare::rows::MetricRow;
 use crate::compare::setting::Setting;
-use crate::compare::trend_rows::{Step, Trend, TrendRow};
-use crate::compare::trial::Metric;
+use crate::compare::trend_rows::{Trend, TrendRow};
+use crate::compare::trial::Measure;
 use crate::number::plain;
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
@@ -33,10 +35,14 @@ enum State {
 
 impl Comparison {
     /// Returns the result in one sentence. It names the largest difference, the largest one in the
-    /// other direction, and how many other configurations differ.
+    /// other direction, and how many other configurations differ. After
+    /// [`Comparison::find_regressions`], it states the judgement instead.
     pub fn sentence(&self) -> String {
         if self.is_empty() {
             return self.nothing();
+        }
+        if let Some(found) = &self.regressions {
+            return self.sentence_of_check(found);
         }
         if self.what == Compared::Halves {
             return self.halves();
@@ -81,17 +87,22 @@ impl Comparison {
             // The sentence already speaks of all configurations without a difference.
             None => others.filter(|g| g.state() == State::Unknown).collect(),
         };
-        text + &self.others(&others) + "."
+        text += &self.others(&others);
+        let names_product = first.is_some_and(|row| row.subject == Subject::Product);
+        if names_product && self.machine_change(&self.rows).is_some() {
+            text += "; null changed too, so the machine may be the cause";
+        }
+        text + "."
     }
 
-    /// Returns the rows of each configuration. The baseline is left out, because it says something about the
+    /// Returns the rows of each configuration. `null` is left out, because it says something about the
     /// machine only; unless there is nothing else.
     fn groups(&self) -> Vec<ConfigurationRows<'_>> {
-        let only_baseline = self.rows.iter().all(|row| row.is_baseline);
+        let only_null = self.rows.iter().all(|row| row.subject == Subject::Null);
         let rows: Vec<&MetricRow> = self
             .rows
             .iter()
-            .filter(|row| only_baseline || !row.is_baseline)
+            .filter(|row| only_null || row.subject != Subject::Null)
             .collect();
         rows.chunk_by(|one, other| one.pair == other.pair)
             .map(|rows| ConfigurationRows {
@@ -164,10 +175,12 @@ impl Comparison {
             return self.too_few();
         }
         let alarms: Vec<&MetricRow> = self.rows.iter().filter(|row| row.differs()).collect();
-        let largest = alarms
-            .iter()
+        let listed = (0..self.rows.len()).filter(|at| self.is_listed(*at));
+        let largest = listed
+            .map(|at| &self.rows[at])
+            .filter(|row| row.differs())
             .filter_map(|row| row.ratio)
-            .map(|ratio| (ratio.value.ln().abs().exp() - 1.0) * 100.0)
+            .map(|ratio| (ratio.value - 1.0).abs() * 100.0)
             .fold(0.0, f64::max);
         let rows = if tested == 1 { "row" } else { "rows" };
         if alarms.is_empty() {
@@ -180,7 +193,7 @@ impl Comparison {
                 "Odd and even trials of the same configuration differ in {} of {tested} {rows}, so \
                  changes of up to {} % may be noise here.",
                 alarms.len(),
-                plain(largest.ceil())
+                plain(largest.round())
             )
         }
     }
@@ -188,37 +201,47 @@ impl Comparison {
     fn no_difference(&self) -> String {
         let [a, b] = &self.short;
         let mut text = match self.what {
-            Compared::Setting(setting) => {
-                format!(
-                    "No difference seen between the values of {}",
-                    setting.name()
-                )
-            }
+            Compared::Setting(_) => format!(
+                "No difference seen between {} and the other values",
+                self.baseline
+            ),
             _ => format!("No difference seen between {a} and {b}"),
         };
         // A value in between may still have been different.
         let steps = self.trend.iter().flat_map(|trend| {
-            let rows = trend.rows.iter();
-            rows.filter_map(move |row| Some((trend, row, row.steps.first()?)))
+            let rows = trend
+                .rows
+                .iter()
+                .filter(|row| row.is_total || row.op == SEEN);
+            rows.filter_map(move |row| {
+                // The sentence names two sides, so it has the ratio of their figures.
+                let after = row.steps.first()?.at;
+                let before = row.values[..after]
+                    .iter()
+                    .rposition(|side| side.estimate.is_some())?;
+                let ratio = row.values[after].divided_by(&row.values[before])?;
+                Some((row, [before, after].map(|at| &trend.sides[at]), ratio))
+            })
         });
-        let size = |row: &TrendRow, step: &Step| weight(row.metric, step.change.ratio);
-        let largest = steps.max_by(|(_, a, at), (_, b, bt)| size(a, at).total_cmp(&size(b, bt)));
-        if let Some((trend, row, step)) = largest {
+        let largest = steps.max_by(|(a, _, of_a), (b, _, of_b)| {
+            weight(a.measure, *of_a).total_cmp(&weight(b.measure, *of_b))
+        });
+        if let Some((row, [before, after], ratio)) = largest {
             let names = Names {
-                subject: trend.sides[step.at].short.clone(),
+                subject: after.short.clone(),
                 condition: String::new(),
-                other: trend.sides[step.at - 1].short.clone(),
+                other: before.short.clone(),
             };
-            let measure = Measure {
+            let changed = Changed {
                 op: &row.op,
                 is_total: row.is_total,
-                metric: row.metric,
-                ratio: step.change.ratio.value,
+                measure: row.measure,
+                ratio: ratio.value,
             };
             text += &format!(
                 ", but in between, {} {}{}",
                 names.subject,
-                verb(measure, Some(&names)),
+                verb(changed, Some(&names)),
                 self.place_of(&row.workload, &row.system)
             );
         }
@@ -226,7 +249,7 @@ impl Comparison {
     }
 
     /// For example `after handles 5 % more operations a second than before`.
-    fn finding(&self, row: &MetricRow) -> String {
+    pub(super) fn finding(&self, row: &MetricRow) -> String {
         let [a, b] = &self.short;
         let sides = || Names {
             subject: b.clone(),
@@ -239,7 +262,7 @@ impl Comparison {
 
     /// Returns the workload of a row, and its system if there are several: ` in chat (telegraft ×3)`.
     /// Other tools have no workloads.
-    fn place(&self, row: &MetricRow) -> String {
+    pub(super) fn place(&self, row: &MetricRow) -> String {
         match &row.names {
             Some(_) => format!(" in {}", row.workload),
             None => self.place_of(&row.workload, &row.system),
@@ -257,7 +280,7 @@ impl Comparison {
     }
 
     /// Names the first side of a trend at which the row's change is seen.
-    fn since(&self, row: &MetricRow) -> String {
+    pub(super) fn since(&self, row: &MetricRow) -> String {
         let of_row = |trend: &Trend| {
             let is_it = |one: &&TrendRow| {
                 let change = one.change.map(|at| &self.rows[at]);
@@ -329,7 +352,7 @@ impl Comparison {
 
     /// Whether the rows have different systems, so that a workload alone does not identify them.
     fn several_systems(&self) -> bool {
-        let mut systems = self.rows.iter().filter(|row| !row.is_baseline);
+        let mut systems = self.rows.iter().filter(|row| row.subject != Subject::Null);
         let first = systems.next().map(|row| &row.system);
         systems.any(|row| Some(&row.system) != first)
     }
@@ -360,35 +383,35 @@ impl<'a> ConfigurationRows<'a> {
     }
 }
 
-fn weight_of(row: &MetricRow) -> f64 {
-    row.ratio.map_or(0.0, |ratio| weight(row.metric, ratio))
+pub(super) fn weight_of(row: &MetricRow) -> f64 {
+    row.ratio.map_or(0.0, |ratio| weight(row.measure, ratio))
 }
 
-/// How much a metric changed, whatever the direction.
-fn weight(metric: Metric, ratio: Estimate) -> f64 {
+/// How much a measure changed, whatever the direction.
+fn weight(measure: Measure, ratio: Estimate) -> f64 {
     let change = ratio.value.ln().abs();
-    match metric {
-        Metric::OkPerS => change * THROUGHPUT_WEIGHT,
-        Metric::P50 | Metric::P99 => change,
+    match measure {
+        Measure::OkPerS | Measure::Arrived => change * THROUGHPUT_WEIGHT,
+        Measure::P50 | Measure::P99 => change,
     }
 }
 
 /// What changed how much.
 #[derive(Clone, Copy)]
-struct Measure<'a> {
+pub(super) struct Changed<'a> {
     op: &'a str,
     /// [`MetricRow::is_total`].
     is_total: bool,
-    metric: Metric,
+    measure: Measure,
     ratio: f64,
 }
 
-impl<'a> From<&'a MetricRow> for Measure<'a> {
+impl<'a> From<&'a MetricRow> for Changed<'a> {
     fn from(row: &'a MetricRow) -> Self {
-        Measure {
+        Changed {
             op: &row.op,
             is_total: row.is_total,
-            metric: row.metric,
+            measure: row.measure,
             ratio: row.ratio.map_or(1.0, |ratio| ratio.value),
         }
     }
@@ -396,22 +419,22 @@ impl<'a> From<&'a MetricRow> for Measure<'a> {
 
 /// Returns what the subject of the sentence does, for example `takes 10 % longer than before to answer
 /// a send (median)`. Without `names`, it is not said again what it is compared with.
-fn verb(measure: Measure<'_>, names: Option<&Names>) -> String {
+pub(super) fn verb(changed: Changed<'_>, names: Option<&Names>) -> String {
     let than = |word: &str| match names {
         Some(names) if names.condition.is_empty() => format!(" {word} {}", names.other),
         Some(names) => format!(" {} {word} {}", names.condition, names.other),
         None => String::new(),
     };
-    let amount = Amount::of(measure.ratio);
-    let percentile = match measure.metric {
-        Metric::OkPerS => {
-            let ops = if measure.is_total {
+    let amount = Amount::of(changed.ratio);
+    let percentile = match changed.measure {
+        Measure::OkPerS => {
+            let ops = if changed.is_total {
                 "operations".to_owned()
             } else {
-                plural(measure.op)
+                plural(changed.op)
             };
             return match amount {
-                Amount::Times(n) if measure.is_total => {
+                Amount::Times(n) if changed.is_total => {
                     format!("is {n} times as fast{}", than("as"))
                 }
                 Amount::Times(n) => {
@@ -421,10 +444,21 @@ fn verb(measure: Measure<'_>, names: Option<&Names>) -> String {
                 Amount::Less(n) => format!("handles {n} % fewer {ops} a second{}", than("than")),
             };
         }
-        Metric::P50 => "median",
-        Metric::P99 => "99th percentile",
+        Measure::Arrived => {
+            let share = "of the messages";
+            return match amount {
+                Amount::Times(n) => format!("delivers {n} times as many {share}{}", than("as")),
+                Amount::More(n) => format!("delivers {n} % more {share}{}", than("than")),
+                Amount::Less(n) => format!("delivers {n} % fewer {share}{}", than("than")),
+            };
+        }
+        Measure::P50 => "median",
+        Measure::P99 => "99th percentile",
     };
-    let answer = format!("to answer {} ({percentile})", plural(measure.op));
+    let answer = match changed.op {
+        SEEN => format!("until a message is seen ({percentile})"),
+        op => format!("to answer {} ({percentile})", plural(op)),
+    };
     match amount {
         Amount::Times(n) => format!("takes {n} times as long{} {answer}", than("as")),
         Amount::More(n) => format!("takes {n} % longer{} {answer}", than("than")),

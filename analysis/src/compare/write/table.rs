@@ -3,7 +3,7 @@
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::{MetricRow, RowResult, Sample};
 use crate::compare::trend_rows::{Step, Trend, TrendRow};
-use crate::compare::trial::Metric;
+use crate::compare::trial::Measure;
 use crate::number::{Number, plain};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
@@ -55,7 +55,7 @@ impl Comparison {
             None => {
                 for row in &self.rows {
                     let names = [row.workload.as_str(), &row.system, &row.op];
-                    let mut cells = first_cells(names, row.metric, row.sides.iter());
+                    let mut cells = first_cells(names, row.measure, row.sides.iter());
                     cells.extend(changes(row, self.letters));
                     table.row(cells);
                 }
@@ -66,7 +66,7 @@ impl Comparison {
 
     fn cells_of_trend(&self, trend: &Trend, row: &TrendRow) -> Vec<Cell> {
         let names = [row.workload.as_str(), &row.system, &row.op];
-        let mut cells = first_cells(names, row.metric, row.values.iter());
+        let mut cells = first_cells(names, row.measure, row.values.iter());
         match row.change {
             Some(at) => cells.extend(changes(&self.rows[at], self.letters)),
             None => cells.extend([const { Cell::Unknown }; 4]),
@@ -86,19 +86,9 @@ impl Comparison {
 
     fn caption(&self) -> Text {
         let [a, b] = self.letters;
-        let sides = match self.what {
-            Compared::Sides => "A and B are typical trials (geometric means)".to_owned(),
-            Compared::Trend => {
-                "The columns with letters are typical trials (geometric means)".to_owned()
-            }
-            Compared::Setting(setting) => format!(
-                "A and B are typical trials (geometric means) that differ in `{}`",
-                setting.name()
-            ),
-            Compared::Halves => {
-                "A and B are typical odd and even trials (geometric means)".to_owned()
-            }
-        };
+        let percentiles = self
+            .without_histograms()
+            .map_or(String::new(), |text| format!(" {text}"));
         let steps = if self.trend.is_some() {
             " A step is the place where the trials before and after it differ most clearly."
         } else {
@@ -106,13 +96,13 @@ impl Comparison {
         };
         let test = match self.what {
             Compared::Setting(_) => {
-                "the paired t-test on the logarithms of the trials (Welch's test between different \
-                 directories), times 3 for the measures of an operation"
+                "the paired t-test on the trials (Welch's test between different directories), times 3 for \
+                 the measures of an operation"
             }
-            _ => "Welch's test on the logarithms of the trials, adjusted by Holm for all rows",
+            _ => "Welch's test on the trials, corrected for the number of rows",
         };
         Text::parse(&format!(
-            "{sides}. Δ is the change from {a} to {b}, with its {} % interval. p comes from \
+            "A figure covers all trials that count.{percentiles} Δ is the change from {a} to {b}, with its {} % interval. p comes from \
              {test}. A difference is \
              seen if p < {ALPHA}, and is within noise if the whole interval lies within {} %. A test \
              needs {MIN_TRIALS} trials on each side.{steps} Throughput is compared only for closed \
@@ -126,19 +116,23 @@ impl Comparison {
 /// Returns the cells up to the values of all sides.
 fn first_cells<'a>(
     names: [&str; 3],
-    metric: Metric,
+    measure: Measure,
     sides: impl Iterator<Item = &'a Sample> + Clone,
 ) -> Vec<Cell> {
     let mut cells: Vec<Cell> = names.map(Cell::text).to_vec();
-    cells.push(Cell::text(metric.shown()));
-    let counts: Vec<String> = sides.clone().map(|side| side.count().to_string()).collect();
+    cells.push(Cell::text(measure.shown()));
+    let trials = |side: &Sample| match length(side) {
+        Some(length) => format!("{} × {length}", side.count()),
+        None => side.count().to_string(),
+    };
+    let counts: Vec<String> = sides.clone().map(trials).collect();
     let all_equal = counts.iter().all(|count| *count == counts[0]);
     cells.push(Cell::text(if all_equal {
         counts[0].clone()
     } else {
         counts.join(", ")
     }));
-    cells.extend(sides.map(|side| value(metric, side)));
+    cells.extend(sides.map(|side| value(measure, side)));
     cells
 }
 
@@ -152,29 +146,30 @@ fn changes(row: &MetricRow, letters: [&str; 2]) -> [Cell; 4] {
     [change, interval, p(row.adjusted_p), Cell::text(verdict)]
 }
 
-/// Returns the typical trial of a side.
-pub(super) fn value(metric: Metric, sample: &Sample) -> Cell {
+/// Returns the length of a side's trials, such as `0.35 s`.
+pub(super) fn length(sample: &Sample) -> Option<String> {
+    let rounded = Number::sig3(sample.seconds?).digits().parse().ok()?;
+    Some(format!("{} s", plain(rounded)))
+}
+
+/// Returns the figure of a side.
+pub(super) fn value(measure: Measure, sample: &Sample) -> Cell {
     if sample.beyond_timeout > 0 {
         return Cell::BeyondTimeout;
     }
-    let Some(typical) = sample.typical else {
+    let Some(estimate) = sample.estimate else {
         return Cell::Unknown;
     };
-    let shown = |value| metric.in_shown_unit(value);
-    let value = shown(typical.value);
-    let number = match typical.interval {
+    let shown = |value| measure.in_shown_unit(value);
+    let value = shown(estimate.value);
+    let number = match estimate.interval {
         Some(i) => Number::with_interval(value, shown(i.low), shown(i.high))[0],
         None => Number::sig3(value),
     };
-    // If trials vary little, limit the digits to what a reader needs.
-    let short = Number::sig3(value);
-    Cell::Number(if number.decimals > short.decimals + 1 {
-        short
-    } else {
-        // A very wide interval must leave the value one digit.
-        let decimals = number.decimals.max(short.decimals - 2);
-        Number { decimals, ..number }
-    })
+    // A reader needs three digits to check the change, and a fourth if trials vary little.
+    let least = Number::sig3(value).decimals;
+    let decimals = number.decimals.clamp(least, least + 1);
+    Cell::Number(Number { value, decimals })
 }
 
 /// Returns the change in percent, and its interval.

@@ -1,12 +1,14 @@
 //! Writes comparisons for terminals with 80 columns.
 
+use telegraft_loadgen::results::SEEN;
+
 use super::change::{change, no_difference, result};
 use super::layout::{Align, TableLine, WIDTH, shortened, table, width, wrapped};
-use super::table::value;
+use super::table::{length, value};
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::differs::minute;
 use crate::compare::pairs::name;
-use crate::compare::rows::MetricRow;
+use crate::compare::rows::Sample;
 use crate::compare::trend_rows::{Step, Trend, TrendRow};
 use crate::report::table::MARK;
 use crate::stats::Verdict;
@@ -46,7 +48,7 @@ impl Comparison {
                 text += &wrapped("", &line);
             }
         }
-        for warning in &self.warnings {
+        for warning in &self.all_warnings() {
             text += &wrapped(&format!("{MARK} "), warning);
         }
         let left_out = self.left_out(MOST_NAMES);
@@ -76,37 +78,43 @@ impl Comparison {
                     let revision = shortened(revision, LONGEST_REVISION);
                     line(side.letter, &side.short, &started, &revision)
                 }));
-                table(&[Align::Left; 4], &lines)
+                table(&[Align::Left; 4], &lines) + "A is the baseline.\n"
             }
-            (None, Compared::Setting(_)) => {
-                "A is left of the arrow, B is right of it.\n".to_owned()
-            }
-            (None, _) => wrapped("A: ", a) + &wrapped("B: ", b),
+            (None, Compared::Setting(_)) => wrapped("", &self.legend_of_setting()),
+            (None, _) => wrapped("A: ", &format!("{a} (baseline)")) + &wrapped("B: ", b),
         }
+    }
+
+    pub(super) fn legend_of_setting(&self) -> String {
+        format!(
+            "A is the baseline, {}, left of the arrow. B is right of it.",
+            self.baseline
+        )
     }
 
     fn table_of_sides(&self) -> String {
         let [a, b] = self.letters;
         let heads = ["", "", a, b, &format!("{b} compared with {a}")];
         let mut lines = vec![TableLine::Cells(heads.map(str::to_owned).to_vec())];
-        for rows in self.rows.chunk_by(|one, other| one.pair == other.pair) {
-            lines.push(TableLine::Heading(heading(rows)));
+        let places: Vec<usize> = (0..self.rows.len()).collect();
+        for places in places.chunk_by(|one, other| self.rows[*one].pair == self.rows[*other].pair) {
+            let rows = || places.iter().map(|at| &self.rows[*at]);
+            let sides = [0, 1].map(|side| fullest(rows().map(|row| &row.sides[side])));
+            let first = &self.rows[places[0]];
+            let trials = trials(&sides, first.is_paired);
+            lines.push(TableLine::Heading(format!(
+                "{} ({trials})",
+                first.configuration()
+            )));
             let mut above = "";
-            let total = |row: &MetricRow| {
-                let mut totals = rows.iter().filter(|other| other.is_total);
-                totals.find(|other| other.metric == row.metric)
-            };
-            let tells_more = |row: &&MetricRow| {
-                let total = total(row).and_then(MetricRow::verdict);
-                row.is_total || row.differs() && row.verdict() != total
-            };
-            for row in rows.iter().filter(tells_more) {
+            for at in places.iter().filter(|at| self.is_listed(**at)) {
+                let row = &self.rows[*at];
                 let [a, b] = &row.sides;
                 lines.push(TableLine::Cells(vec![
                     op(&row.op, above),
-                    row.metric.shown().to_owned(),
-                    value(row.metric, a).shown(),
-                    value(row.metric, b).shown(),
+                    row.measure.shown().to_owned(),
+                    value(row.measure, a).shown(),
+                    value(row.measure, b).shown(),
                     result(row, self.letters),
                 ]));
                 above = &row.op;
@@ -154,18 +162,23 @@ impl Comparison {
         };
         for rows in trend.rows.chunk_by(same) {
             let first = &rows[0];
-            lines.push(TableLine::Heading(name(&first.workload, &first.system)));
-            let verdict = |row: &TrendRow| self.rows.get(row.change?)?.verdict();
-            let differs = |row: &TrendRow| row.change.is_some_and(|at| self.rows[at].differs());
+            let of_side = |side: usize| fullest(rows.iter().map(|row| &row.values[side]));
+            let sides: Vec<&Sample> = (0..trend.sides.len())
+                .map(of_side)
+                .filter(|side| side.count() > 0)
+                .collect();
+            let name = name(&first.workload, &first.system);
+            lines.push(TableLine::Heading(format!(
+                "{name} ({})",
+                trials(&sides, false)
+            )));
             let tells_more = |row: &&TrendRow| {
-                let mut totals = rows.iter().filter(|other| other.is_total);
-                let total = totals.find(|other| other.metric == row.metric);
-                row.is_total || differs(row) && verdict(row) != total.and_then(verdict)
+                row.is_total || row.op == SEEN || row.change.is_some_and(|at| self.is_listed(at))
             };
             let mut above = "";
             for row in rows.iter().filter(tells_more) {
-                let names = [op(&row.op, above), row.metric.shown().to_owned()];
-                let of = |at: usize| value(row.metric, &row.values[at]).shown();
+                let names = [op(&row.op, above), row.measure.shown().to_owned()];
+                let of = |at: usize| value(row.measure, &row.values[at]).shown();
                 lines.push(cells(names, &of, self.result_of_trend(trend, row)));
                 above = &row.op;
             }
@@ -203,15 +216,19 @@ impl Comparison {
         if self.trend.is_none() && self.rows.iter().any(|row| row.adjusted_p.is_some()) {
             lines.push("In brackets: the range of the change, with 95 % confidence.".to_owned());
         }
-        let is_alone = matches!(self.what, Compared::Setting(_));
+        lines.extend(self.without_histograms().map(str::to_owned));
+        if self.rows.iter().any(|row| row.op == SEEN) {
+            lines.push("seen: the time from a send until a member has the message, and the share that ever arrived.".to_owned());
+        }
+        let is_alone = matches!(self.what, Compared::Setting(_)) && self.regressions.is_none();
         if is_alone && self.rows.iter().any(|row| row.pair > 0 && row.differs()) {
             lines.push(
                 "Each comparison is tested alone, so one of many may differ by chance.".to_owned(),
             );
         }
         let hidden = match &self.trend {
-            Some(trend) => trend.rows.iter().any(|row| !row.is_total),
-            None => self.rows.iter().any(|row| !row.is_total),
+            Some(trend) => trend.rows.iter().any(|row| !row.is_total && row.op != SEEN),
+            None => self.rows.iter().any(|row| !row.is_total && row.op != SEEN),
         };
         if hidden {
             lines.push(
@@ -231,18 +248,28 @@ impl Comparison {
     }
 }
 
-/// For example `chat: telegraft ×3 (5 trials each)`.
-fn heading(rows: &[MetricRow]) -> String {
-    let most = |side: usize| rows.iter().map(|row| row.sides[side].count()).max();
-    let [a, b] = [0, 1].map(|side| most(side).unwrap_or(0));
-    let trials = match (a, b) {
-        (1, 1) => "1 trial each".to_owned(),
-        (a, _) if rows[0].is_paired => format!("{a} pairs of trials"),
-        (a, b) if a == b => format!("{a} trials each"),
-        (a, b) => format!("{a} and {b} trials"),
+/// Returns the sample with the most trials. There must be one.
+fn fullest<'a>(samples: impl Iterator<Item = &'a Sample>) -> &'a Sample {
+    let fullest = samples.max_by_key(|sample| sample.count());
+    fullest.expect("a configuration has a row")
+}
+
+/// States the number and the length of the trials: `5 trials of 10 s each`.
+fn trials(sides: &[&Sample], is_paired: bool) -> String {
+    let of_side = |side: &&Sample| {
+        let length = length(side).map_or(String::new(), |length| format!(" of {length}"));
+        match side.count() {
+            1 => format!("1 trial{length}"),
+            count if is_paired => format!("{count} pairs of trials{length}"),
+            count => format!("{count} trials{length}"),
+        }
     };
-    let row = &rows[0];
-    format!("{} ({trials})", row.configuration())
+    let mut texts: Vec<String> = sides.iter().map(of_side).collect();
+    texts.dedup();
+    match texts.as_slice() {
+        [all] if !is_paired => format!("{all} each"),
+        texts => texts.join(", then "),
+    }
 }
 
 /// Returns the cell of an operation, which is empty if the row `above` has the same one.

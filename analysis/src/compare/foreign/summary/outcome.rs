@@ -50,6 +50,7 @@ pub(super) fn of(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
         operations: vec![Operation {
             name,
             ok_per_s: outcome.ok_per_s,
+            seconds: total.map(|total| total.us / US_PER_S),
             failed: outcome.failed,
             mix_count: summary.title_count.unwrap_or(0.0),
             p50: summary.p50,

@@ -6,10 +6,10 @@ mod ycsb;
 use super::file::parse;
 use super::run::ToolRun;
 use super::tool::Tool;
-use crate::compare::trial::{Metric, Reading};
+use crate::compare::trial::{Measure, Reading};
 
 /// Each value with its operation; `None` for unknown percentiles.
-type Values = Vec<(String, Metric, Option<f64>)>;
+type Values = Vec<(String, Measure, Option<f64>)>;
 
 /// Returns the tool and the values of a file with one run.
 fn read(text: &str) -> (Tool, Values) {
@@ -24,14 +24,14 @@ fn trials(text: &str) -> Vec<Values> {
 }
 
 fn values(run: &ToolRun) -> Values {
-    let readings = run.operations.iter().flat_map(|op| op.readings());
+    let readings = run.operations.iter().flat_map(|op| op.readings(true));
     let number = |reading: Reading| {
         // Removes the rounding error of a sum of fractions.
         let value = reading
             .value
             .known()
             .map(|value| (value * 1e6).round() / 1e6);
-        (reading.op, reading.metric, value)
+        (reading.op, reading.measure, value)
     };
     readings.map(number).collect()
 }
@@ -44,8 +44,8 @@ fn warnings(text: &str) -> String {
     all.map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
-fn of(op: &str, metric: Metric, value: impl Into<Option<f64>>) -> (String, Metric, Option<f64>) {
-    (op.to_owned(), metric, value.into())
+fn of(op: &str, measure: Measure, value: impl Into<Option<f64>>) -> (String, Measure, Option<f64>) {
+    (op.to_owned(), measure, value.into())
 }
 
 /// Returns the line and the reason of the error.
@@ -66,17 +66,17 @@ fn cut_off_output_is_never_misread() {
                 continue;
             }
             let found = read(cut).1;
-            for (op, metric, value) in &found {
-                let same = |other: &(String, Metric, Option<f64>)| {
+            for (op, measure, value) in &found {
+                let same = |other: &(String, Measure, Option<f64>)| {
                     let near = match (*value, other.2) {
                         (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
                         (value, other) => value == other,
                     };
-                    (op, metric) == (&other.0, &other.1) && near
+                    (op, measure) == (&other.0, &other.1) && near
                 };
-                assert!(whole.iter().any(same), "{op} {metric:?} {value:?}: {cut}");
+                assert!(whole.iter().any(same), "{op} {measure:?} {value:?}: {cut}");
             }
-            let lacks_p99 = |value| !found.contains(value) && value.1 == Metric::P99;
+            let lacks_p99 = |value| !found.contains(value) && value.1 == Measure::P99;
             assert!(
                 !whole.iter().any(lacks_p99) || !warnings(cut).is_empty(),
                 "{cut}"

@@ -212,6 +212,7 @@ impl<'a> YcsbPhase<'a> {
     /// Returns the phase's results, with `prefix` before the names of its operations.
     pub(super) fn to_run(&self, prefix: &str) -> ToolRun {
         let total = self.total();
+        let seconds = self.runtime_ms.map(|ms| ms / 1_000.0);
         let requests: Vec<&str> = self.requests().map(|section| section.name).collect();
         let (mut operations, mut warnings) = (Vec::new(), Vec::new());
         for section in self.compared() {
@@ -232,6 +233,7 @@ impl<'a> YcsbPhase<'a> {
             operations.push(Operation {
                 name,
                 ok_per_s: None,
+                seconds,
                 failed,
                 mix_count: counts.unwrap_or_default().all,
                 p50,
@@ -249,6 +251,7 @@ impl<'a> YcsbPhase<'a> {
         operations.push(Operation {
             name,
             ok_per_s,
+            seconds,
             failed: total.failed_share(),
             mix_count: 0.0,
             p50: None,

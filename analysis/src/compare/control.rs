@@ -1,0 +1,50 @@
+//! Tells from `null` whether the machine changed between two sides.
+//!
+//! `null` answers without a cluster, so its speed is that of the machine and the load generator.
+
+use super::comparison::{Compared, Comparison};
+use super::pairs::Subject;
+use super::rows::MetricRow;
+use super::trial::Measure;
+use crate::stats::Better;
+
+/// A change of `null`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct MachineChange<'a> {
+    /// The row that shows it most clearly.
+    pub(super) row: &'a MetricRow,
+    /// The speed of the second side over that of the first, at the end of its interval that is farther
+    /// from 1. It is the most that the machine can explain or hide.
+    pub(super) speed: f64,
+}
+
+impl Comparison {
+    /// Returns the change that `rows` show for `null`. Between the values of a setting, `null` is no
+    /// control, because the setting may change its speed too.
+    pub(super) fn machine_change<'a>(&self, rows: &'a [MetricRow]) -> Option<MachineChange<'a>> {
+        if matches!(self.what, Compared::Setting(_)) {
+            return None;
+        }
+        let controls = || {
+            let rows = rows.iter();
+            rows.filter(|row| row.subject == Subject::Null && row.is_main && row.is_total)
+        };
+        // The median of an open loop depends on how fast idle processors wake up, so rates come first.
+        let has_rate = controls().any(|row| row.measure == Measure::OkPerS && row.p.is_some());
+        let row = controls()
+            .filter(|row| row.differs() && (row.measure == Measure::OkPerS || !has_rate))
+            .min_by(|one, other| one.p.unwrap_or(1.0).total_cmp(&other.p.unwrap_or(1.0)))?;
+        let ratio = row.ratio?;
+        let ends = ratio.interval?;
+        let farther = if ratio.value < 1.0 {
+            ends.low
+        } else {
+            ends.high
+        };
+        let speed = match row.measure.better() {
+            Better::Higher => farther,
+            Better::Lower => 1.0 / farther,
+        };
+        Some(MachineChange { row, speed })
+    }
+}

@@ -1,0 +1,262 @@
+//! What keeps the check for regressions from false alarms and from false passes.
+
+use std::fs;
+use std::path::PathBuf;
+
+use telegraft_analysis::compare::{self, Comparison, Judgement, Setting};
+use telegraft_analysis::stats::NOISE;
+use telegraft_loadgen::results::{RunRow, RunVerdict};
+
+use crate::made::{AFTER, BEFORE, Made, Seen};
+use crate::regressions::{compared, steady};
+use crate::{directory, row, words};
+
+/// Checks at a limit of 5 %. Returns the judgement, and the sentence, which must agree with it.
+fn judged(mut comparison: Comparison) -> (Judgement, String) {
+    let judgement = comparison.find_regressions(0.05).judgement();
+    let beginning = match judgement {
+        Judgement::Passed => "The trials show no regression of more than 5 % against ",
+        Judgement::Regressed => "Regression of more than 5 %: ",
+        Judgement::Incomplete => "The check against ",
+    };
+    let text = words(&comparison);
+    assert!(text.starts_with(beginning), "{text}");
+    (judgement, comparison.sentence())
+}
+
+fn assert_judged(before: &[Made], after: &[Made], expected: Judgement, text: &str) {
+    let (judgement, sentence) = judged(compared(before, after));
+    assert_eq!(judgement, expected, "{sentence}");
+    assert!(sentence.contains(text), "{text}: {sentence}");
+}
+
+fn at_speed(made: &Made, speed: f64) -> Made {
+    Made {
+        ok_per_s: made.ok_per_s * speed,
+        p50_us: made.p50_us / speed,
+        p99_us: made.p99_us / speed,
+        ..made.clone()
+    }
+}
+
+fn null() -> Made {
+    Made {
+        system: "null",
+        replicas: 0,
+        ..steady()
+    }
+}
+
+#[test]
+fn a_row_that_fails_alone_may_be_chance_among_many() {
+    let lower = Made {
+        ok_per_s: 4_715.0,
+        ..steady()
+    };
+    let alone = std::slice::from_ref(&lower);
+    let finding = "after handles 5.7 % fewer operations a second than before";
+    assert_judged(&[steady()], alone, Judgement::Regressed, finding);
+
+    let others = [1, 2, 4, 5].map(|replicas| Made {
+        replicas,
+        ..steady()
+    });
+    let [before, after] = [steady(), lower].map(|first| [&[first], &others[..]].concat());
+    let caveat = "1 row is worse, but may be within the limit";
+    assert_judged(&before, &after, Judgement::Passed, caveat);
+}
+
+#[test]
+fn a_limit_below_the_noise_threshold_still_applies() {
+    let mut comparison = compared(&[steady()], &[at_speed(&steady(), 0.989)]);
+    assert!(comparison.sentence().starts_with("No difference seen"));
+    let judgement = comparison.find_regressions(0.0).judgement();
+    assert_eq!(judgement, Judgement::Regressed);
+    let row = row(&comparison, "write-heavy", "ok_per_s");
+    assert_eq!(row["verdict"], "slower");
+}
+
+#[test]
+fn null_tells_a_change_of_the_machine_from_a_regression() {
+    use Judgement::{Incomplete, Passed, Regressed};
+    let slower = "the machine changed: in after, null handles 40 % fewer operations a second in \
+                  write-heavy, which may explain a loss in 3 rows";
+    for (product, machine, expected, text) in [
+        (0.6, 0.6, Incomplete, slower),
+        (0.3, 0.6, Regressed, "70 % fewer"),
+        (0.6, 1.0, Regressed, "40 % fewer"),
+        (1.0, 0.6, Passed, "against before."),
+        (1.0, 1.4, Incomplete, "which may hide a loss in 3 rows"),
+        (0.8, 1.4, Regressed, "20 % fewer"),
+        (1.4, 1.4, Passed, "against before."),
+    ] {
+        let after = [at_speed(&steady(), product), at_speed(&null(), machine)];
+        assert_judged(&[steady(), null()], &after, expected, text);
+    }
+    let slow = [at_speed(&null(), 0.5)];
+    assert_judged(&[null()], &slow, Incomplete, "nothing could be judged");
+}
+
+#[test]
+fn the_system_that_ran_first_is_the_baseline() {
+    let dir = tempfile::tempdir().unwrap();
+    let system = |system, speed| Made {
+        system,
+        ..at_speed(&steady(), speed)
+    };
+    let by_system = |name, systems: &[Made]| {
+        let suite = directory(&dir, name, &BEFORE, systems);
+        compare::by(&suite, Setting::System, NOISE).unwrap()
+    };
+    let (old, new, null) = (
+        system("old", 1.0),
+        system("new", 0.5),
+        at_speed(&null(), 0.1),
+    );
+    let forwards = by_system("forwards", &[null.clone(), old.clone(), new.clone()]);
+    assert!(words(&forwards).contains("A is the baseline, system old,"));
+    let (_, sentence) = judged(forwards);
+    let expected = "new ×3 handles 50 % fewer operations a second than old ×3";
+    assert!(sentence.contains(expected), "{sentence}");
+
+    let (judgement, sentence) = judged(by_system("backwards", &[new, old, null]));
+    assert_eq!(judgement, Judgement::Passed, "{sentence}");
+    assert!(sentence.ends_with("against system new."), "{sentence}");
+}
+
+#[test]
+fn deliveries_are_judged() {
+    let delivering = |slowdown, arrived| {
+        [Made {
+            seen: Some(Seen { slowdown, arrived }),
+            ..steady()
+        }]
+    };
+    let prompt = delivering(1.0, 1.0);
+    assert_judged(&prompt, &prompt, Judgement::Passed, "");
+    let late = "takes 50 times as long as before until a message is seen (median)";
+    assert_judged(&prompt, &delivering(50.0, 1.0), Judgement::Regressed, late);
+    let lost = "delivers 90 % fewer of the messages";
+    assert_judged(&prompt, &delivering(1.0, 0.1), Judgement::Regressed, lost);
+    let unknown = "seen p99 ms: >timeout";
+    assert_judged(
+        &prompt,
+        &delivering(1.0, 0.98),
+        Judgement::Incomplete,
+        unknown,
+    );
+    let text = words(&compared(&prompt, &delivering(1.0, 0.1)));
+    assert!(text.contains("arrived % 100 10.0"), "{text}");
+}
+
+#[test]
+fn runs_that_do_not_count_never_help_a_check_pass() {
+    let of_ten = |change: fn(&mut RunRow)| {
+        [Made {
+            trials: 10,
+            change,
+            ..steady()
+        }]
+    };
+    let fine = of_ten(|_| {});
+    let one_saturated = of_ten(|row| {
+        if row.trial == 2 {
+            row.verdict = RunVerdict::GeneratorSaturated.into();
+            row.ok_per_s *= 0.7;
+        }
+    });
+    assert_judged(&fine, &one_saturated, Judgement::Passed, "");
+
+    let slow_ones_saturated = of_ten(|row| {
+        if row.trial > 3 {
+            row.verdict = RunVerdict::GeneratorSaturated.into();
+            row.ok_per_s *= 0.5;
+        }
+    });
+    let with_all = "with the runs that do not count, write-heavy: telegraft ×3, send ops/s: 35 %";
+    assert_judged(&fine, &slow_ones_saturated, Judgement::Incomplete, with_all);
+
+    let errors = of_ten(|row| {
+        if row.trial == 2 {
+            row.verdict = RunVerdict::Errors.into();
+        }
+    });
+    let audit = of_ten(|row| {
+        if row.trial == 2 {
+            row.audit = "a message is missing".into();
+        }
+    });
+    for failed in [errors, audit] {
+        assert_judged(&fine, &failed, Judgement::Incomplete, "heavy-t2 failed: ");
+        assert_judged(&failed, &fine, Judgement::Passed, "");
+    }
+}
+
+#[test]
+fn a_server_that_freezes_in_every_other_trial_does_not_pass() {
+    let freezing = Made {
+        trials: 10,
+        change: |row| {
+            if row.trial % 2 == 0 {
+                (row.attempts, row.ok, row.ok_per_s) = (0, 0, 0.0);
+                row.verdict = RunVerdict::NothingDue.into();
+            }
+        },
+        ..steady()
+    };
+    let comparison = compared(&[steady()], &[freezing]);
+    let row = row(&comparison, "write-heavy", "ok_per_s");
+    assert!((row["ratio"]["value"].as_f64().unwrap() - 0.5).abs() < 0.01);
+    let (judgement, sentence) = judged(comparison);
+    assert_eq!(judgement, Judgement::Incomplete);
+    assert!(sentence.contains("too uncertain to pass"), "{sentence}");
+}
+
+/// Compares [`steady`] with `after`, whose directory `damage` has changed.
+fn damaged(after: Made, damage: impl Fn(&PathBuf)) -> Comparison {
+    let dir = tempfile::tempdir().unwrap();
+    let before = directory(&dir, "before", &BEFORE, &[steady()]);
+    let after = directory(&dir, "after", &AFTER, &[after]);
+    damage(&after[0]);
+    compare::sides(&before, &after, NOISE).unwrap()
+}
+
+#[test]
+fn a_trial_without_its_histogram_counts_with_the_percentiles_of_its_row() {
+    let slow_at_first = Made {
+        change: |row| {
+            if row.trial == 1 {
+                row.response_p99_us = telegraft_loadgen::results::LatencyUs::Known(640_000);
+            }
+        },
+        ..steady()
+    };
+    let comparison = damaged(slow_at_first, |path| {
+        let log = "latency/telegraft-3-lanes-write-heavy-t1.total.hlog";
+        fs::remove_file(path.join(log)).unwrap();
+    });
+    // One of five trials takes 2⁵ times as long.
+    let row = row(&comparison, "write-heavy", "response_p99_us");
+    assert!((row["ratio"]["value"].as_f64().unwrap() - 2.0).abs() < 0.02);
+    assert!(words(&comparison).contains("geometric means"));
+    assert!(!words(&damaged(steady(), |_| {})).contains("geometric"));
+}
+
+#[test]
+fn an_unreadable_row_of_the_new_side_does_not_pass() {
+    let comparison = damaged(steady(), |path| {
+        let text = fs::read_to_string(path.join("runs.csv")).unwrap();
+        let text = text.replacen(",closed,64,", ",closed,many,", 1);
+        fs::write(path.join("runs.csv"), text).unwrap();
+    });
+    let (judgement, sentence) = judged(comparison);
+    assert_eq!(judgement, Judgement::Incomplete);
+    assert!(sentence.contains("runs.csv"), "{sentence}");
+}
+
+#[test]
+fn a_comparison_can_move_between_threads() {
+    let comparison = compared(&[steady()], &[steady()]);
+    let sentence = std::thread::spawn(move || comparison.sentence());
+    assert!(sentence.join().unwrap().starts_with("No difference seen"));
+}
