@@ -8,7 +8,7 @@
 //!
 //! ```sh
 //! proofs/bugs/check                                     # does every edit still fit the sources?
-//! proofs/bugs/cargo test -p telegraft-cluster           # runs cargo in the copy
+//! proofs/bugs/cargo test --test raft                    # runs cargo in the copy
 //! TELEGRAFT_KNOWN_BUG=sync-skipped proofs/bugs/cargo test --test cluster log_crashes
 //! scripts/known-bugs --help                             # measures how soon each bug is found
 //! ```
@@ -18,7 +18,7 @@
 //! - `known/NAME.toml` holds one bug: what it does, what should catch it, and its edits.
 //! - `switch.toml` holds the edits that the switch itself and the tests of the copy need.
 //! - `added/` holds files that only the copy has, under the path that they get there. The switch is
-//!   `added/cluster/src/known_bugs.rs`.
+//!   `added/cluster/raft/src/known_bugs.rs`.
 //!
 //! An edit replaces `find` by `replace` in `file`. `find` must occur there exactly once. The edits of
 //! `switch.toml` come first, then those of the bugs by name. Each applies to the text that the earlier
