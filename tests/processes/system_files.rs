@@ -169,7 +169,8 @@ async fn without_sessions_a_write_with_an_unknown_outcome_is_not_repeated() {
     };
     let _slot = slot().await;
     let bench = BENCH.replace("write-heavy", "send-only") + " --duration 1s";
-    project.run(&bench).await.exits_with(0);
+    let ended = project.run(&bench).await;
+    ended.exits_with(1).says(&["No run of mine counts"]);
     let results = project.results();
     let row = results.row("mine-1-send-only-t1", "send");
     assert!(row.unknown > 0 && row.ok > 0, "{row:?}");
