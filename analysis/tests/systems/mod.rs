@@ -163,7 +163,7 @@ fn delays_of_different_mechanisms_are_kept_apart_or_warned_of() {
     let by_system = compare::by(&mixed, Setting::System, NOISE).unwrap();
     assert_has(
         &by_system.terminal(),
-        "delays by proxies are compared with delays by replicas",
+        "delays by replicas are compared with delays by proxies",
     );
 }
 
