@@ -490,6 +490,27 @@ fn a_change_of_leader_counts_also_if_only_the_events_have_it() {
     assert_eq!(changes(), before + 1);
 }
 
+#[test]
+fn a_disk_that_stalls_by_itself_is_reported() {
+    let said = |count: u32| {
+        let copy = copy("well");
+        let path = copy.path().join("environment.json");
+        let stalls = format!(
+            r#"{{"fdatasync_stalls": {{"seconds": 1.5, "count": {count}, "median_us": 10200}},"#
+        );
+        fs::write(
+            &path,
+            fs::read_to_string(&path).unwrap().replacen('{', &stalls, 1),
+        )
+        .unwrap();
+        let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+        draft.report().markdown.contains(&format!(
+            "stood still {count} times in 1.50 s, for about 10.2 ms each"
+        ))
+    };
+    assert!(said(15) && !said(1));
+}
+
 /// Returns the summary of a run in `results/`.
 fn committed_summary(name: &str) -> report::Summary {
     let run = Path::new(env!("CARGO_MANIFEST_DIR"))

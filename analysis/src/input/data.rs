@@ -1,6 +1,8 @@
 //! Everything that was read of one result directory or several.
 
-use telegraft_loadgen::results::{Environment, ProbeRow, Problem, ResultsError, Testbed};
+use telegraft_loadgen::results::{
+    Environment, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
+};
 use telegraft_loadgen::suite::Workload;
 
 use crate::AnalysisError;
@@ -33,6 +35,8 @@ pub(crate) struct Source {
     pub(crate) workloads: Vec<Workload>,
     /// The machine and the build.
     pub(crate) environment: Option<Environment>,
+    /// The stalls of the idle disk, if they were measured.
+    pub(crate) sync_stalls: Option<SyncStalls>,
     /// The hosts, if the job had any.
     pub(crate) testbed: Option<Testbed>,
     /// The number of runs, or of shares of runs.

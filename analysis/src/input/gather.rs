@@ -65,6 +65,7 @@ impl Data {
             workloads: read.workloads(),
             suite: read.suite.take(),
             environment: read.environment.take(),
+            sync_stalls: read.sync_stalls,
             testbed: read.testbed.take(),
             runs: read.runs.len(),
             probes: std::mem::take(&mut read.probes),

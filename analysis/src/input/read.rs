@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use telegraft_loadgen::results::{
     ClusterRow, Environment, EventRow, IntervalRow, ProbeRow, Problem, ReadConsistency, ResultDir,
-    ResultsError, Row, RunRow, Shard, StageRow, Testbed,
+    ResultsError, Row, RunRow, Shard, StageRow, SyncStalls, Testbed,
 };
 use telegraft_loadgen::suite::{self, Overrides, Workload};
 
@@ -39,6 +39,8 @@ pub(crate) struct Directory {
     pub(crate) suite: Option<String>,
     /// The machine and the build.
     pub(crate) environment: Option<Environment>,
+    /// The stalls of the idle disk, if they were measured.
+    pub(crate) sync_stalls: Option<SyncStalls>,
     /// The hosts, if the job had any.
     pub(crate) testbed: Option<Testbed>,
     /// The runs, in the file's order.
@@ -131,6 +133,7 @@ impl Directory {
             dir,
             suite: None,
             environment: None,
+            sync_stalls: None,
             testbed: None,
             runs: Vec::new(),
             probes: Vec::new(),
@@ -142,6 +145,11 @@ impl Directory {
         };
         data.suite = data.text("suite.toml", ResultDir::read_suite);
         data.environment = data.text("environment.json", ResultDir::read_environment);
+        if data.environment.is_some() {
+            data.sync_stalls = data
+                .text("environment.json", ResultDir::read_sync_stalls)
+                .flatten();
+        }
         data.testbed = data.text("hosts.json", ResultDir::read_testbed).flatten();
         data.note_later_environments();
         data.read_runs();

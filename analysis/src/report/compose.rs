@@ -208,7 +208,9 @@ fn questions(context: &Context<'_>, summary: &Summary) -> Vec<Section> {
     let mut latency = Section::new("latency", "How long does an operation take?");
     latency.answer(answer(Question::Latency));
     latency.table(delivery::table(context));
-    latency.list(latency::findings(context));
+    let mut findings = latency::findings(context);
+    findings.extend(threats::stalling_disk(context));
+    latency.list(findings);
     latency.figures(figures::offered(context));
     latency.table(latency::response(context));
     latency.folded(

@@ -156,6 +156,7 @@ pub(super) fn limits(context: &Context<'_>) -> Vec<Text> {
     found.extend(spread(context));
     found.extend(generator(context));
     found.extend(lateness(context));
+    found.extend(stalling_disk(context));
     found.extend(young(context));
     found.extend(machine_and_build(context));
     if !stress_alone(context) {
@@ -384,6 +385,22 @@ fn lateness(context: &Context<'_>) -> Option<Text> {
             sig3(LATE_SHARE * 100.0)
         ))
     })
+}
+
+/// Reports a disk that stalls even without load, if replicas synced to it.
+pub(super) fn stalling_disk(context: &Context<'_>) -> Option<Text> {
+    let syncs_here = |run: &&Run| is_local(run) && run.any().durability == LogStorage::Fsync;
+    let runs = context.data.runs.iter().filter(syncs_here);
+    let mut probes = runs.filter_map(|run| context.data.sources[run.source].sync_stalls);
+    // A single stall may be an accident.
+    let stalls = probes.find(|stalls| stalls.count() > 1)?;
+    Some(Text::plain(format!(
+        "This disk stalls by itself: a bare loop of syncs stood still {} times in {} s, for about {} ms each. Such stalls can set \
+         the p99 of every system that syncs.",
+        stalls.count(),
+        sig3(stalls.seconds()),
+        sig3(stalls.median_us()? / 1e3)
+    )))
 }
 
 fn young(context: &Context<'_>) -> Option<Text> {

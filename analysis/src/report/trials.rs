@@ -16,7 +16,7 @@ use crate::number::{plain, sig3, spread};
 const STALL_MS: f64 = 100.0;
 
 /// A stall is at least so many times as long as the median response time of the best trial.
-const STALL_MEDIANS: f64 = 40.0;
+const STALL_MEDIANS: f64 = 20.0;
 
 /// For example `20 trials of 0.35 s`; `None` if no trial counts.
 pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {

@@ -106,7 +106,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             .map(|(name, rate)| format!("{name} {rate}"))
             .collect();
         let text = format!(
-            "Operations a second with {} each ({}): {}",
+            "Operations a second on {} ({}): {}",
             Setting::Replicas.phrase(usual.any()),
             mix(context, usual),
             listed(&rates, "and")
