@@ -4,17 +4,17 @@ use std::path::PathBuf;
 
 use telegraft_loadgen::driver::Programs;
 use telegraft_loadgen::jobs::bench::{self, Job, Outcome};
-use telegraft_loadgen::suite::{Overrides, System, Tls};
+use telegraft_loadgen::suite::{Overrides, System};
 
 use crate::agent::HostArgs;
-use crate::args::{self, LoadArgs, ReplicaArgs};
+use crate::args::{self, LoadArgs};
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
 use crate::help::{self, heading};
+use crate::options::{self, ReplicaOptions, SecurityOptions};
 use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
 use crate::runtime;
-use crate::sweep::{self, Lists};
 use crate::tracing_setup;
 
 const EXAMPLES: &str = "\
@@ -75,7 +75,7 @@ Examples:
 /// workloads get a few trials of that length.
 #[derive(Debug, clap::Args)]
 #[command(
-    mut_args = sweep::take_list,
+    mut_args = options::for_bench,
     after_help = format!("{}\n\n{}", help::suite_names(), help::workload_names()),
     after_long_help = format!(
         "{EXAMPLES}\n\n{}\n\n{}\n\n{}",
@@ -89,8 +89,6 @@ pub(crate) struct Args {
     #[arg(default_value = "default")]
     suite: String,
     #[command(flatten)]
-    lists: Lists,
-    #[command(flatten)]
     runs: SuiteArgs,
     /// List the runs and how long they take, without running them.
     #[arg(long, help_heading = heading::RUNS, conflicts_with = "ReportArgs")]
@@ -101,19 +99,17 @@ pub(crate) struct Args {
         value_name = "DIR",
         help_heading = heading::RUNS,
         conflicts_with_all = [
-            "suite", "SuiteArgs", "RunArgs", "rate", "record", "replay", "columns", "busiest",
-            "speed", "ReplicaArgs", "ConditionArgs", "explain", "out",
+            "suite", "SuiteArgs", "duration", "warmup", "seed", "record", "replay", "columns",
+            "busiest", "speed", "network", "explain", "out",
         ]
     )]
     resume: Option<PathBuf>,
     #[command(flatten)]
     load: LoadArgs,
     #[command(flatten)]
-    cluster: ReplicaArgs,
-    /// Whether clients and replicas use TLS [default: on with --hosts].
-    #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER, value_parser = args::tls())]
-    #[arg(conflicts_with_all = ["resume", "system_file"])]
-    tls: Option<Tls>,
+    cluster: ReplicaOptions,
+    #[command(flatten)]
+    security: SecurityOptions,
     #[command(flatten)]
     hosts: HostArgs,
     #[command(flatten)]
@@ -152,7 +148,7 @@ struct ProgramArgs {
     ///
     /// Repeat the option for several programs. Other systems run only if --systems names them. --resume needs the option
     /// again. docs/your-system.md describes the file and the three HTTP routes.
-    #[arg(long, value_name = "FILE", conflicts_with = "mailbox")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["mailbox", "tls"])]
     system_file: Vec<PathBuf>,
     /// Program of etcd. By default, it is looked up in PATH.
     #[arg(long, value_name = "FILE")]
@@ -253,17 +249,19 @@ impl Args {
             let system = args::system_file(path)?;
             systems.get_or_insert_default().push(system);
         }
+        let mut overrides = Overrides {
+            systems,
+            replicas: self.runs.replicas,
+            workloads: self.runs.workload,
+            trials: self.runs.trials,
+            ..self.load.overrides()
+        };
+        self.cluster.set_in(&mut overrides);
+        self.security.set_in(&mut overrides);
+        self.conditions.set_in(&mut overrides);
         Ok(Job {
             suite: self.suite,
-            overrides: self.lists.added_to(Overrides {
-                systems,
-                replicas: self.runs.replicas,
-                workloads: self.runs.workload,
-                trials: self.runs.trials,
-                ..self
-                    .cluster
-                    .overrides(self.conditions, self.load.overrides())
-            }),
+            overrides,
             out: self.output.out,
             resume: self.resume,
             record,

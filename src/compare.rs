@@ -2,14 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::ValueEnum;
 use telegraft_analysis::compare::{self, Comparison, Judgement, MOST_SIDES, Regressions, Setting};
 use telegraft_analysis::stats::NOISE;
 use telegraft_cluster::say;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
-use crate::output;
+use crate::{options, output};
 
 const EXAMPLE: &str = "\
 Examples:
@@ -55,12 +54,12 @@ pub(crate) struct Args {
     /// Compare the values of this setting within the directories.
     #[arg(
         long,
-        value_enum,
         value_name = "SETTING",
+        value_parser = options::setting(),
         conflicts_with = "halves",
         help_heading = "What to compare"
     )]
-    by: Option<SettingArg>,
+    by: Option<Setting>,
     /// Compare odd with even trials, to see how much equal runs differ.
     #[arg(long, help_heading = "What to compare")]
     halves: bool,
@@ -89,59 +88,6 @@ pub(crate) struct Args {
     out: Option<PathBuf>,
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum SettingArg {
-    /// How replicas queue their messages: lanes, fifo.
-    Mailbox,
-    /// How fresh reads are: linearizable, lease, local.
-    Consistency,
-    /// Whether writes are synced to disk: fsync, none.
-    Durability,
-    /// What was measured. The baseline is the first system that bench was given.
-    System,
-    /// The number of replicas: 1, 3, 5.
-    Replicas,
-    /// Which replicas the clients talk to: leader, any, round-robin.
-    Targets,
-    /// How sends and reads reach the replicas: http, websocket.
-    Transport,
-    /// Whether clients and replicas use TLS: off, on.
-    Tls,
-    /// The number of clients.
-    Clients,
-    /// The rate of open loops.
-    Rate,
-    /// The size of messages.
-    MessageBytes,
-    /// The added round trip between replicas.
-    Rtt,
-    /// The shortest time of a sync to disk.
-    SyncTime,
-    /// Parts of a suite that repeat a configuration: what noise looks like.
-    Part,
-}
-
-impl From<SettingArg> for Setting {
-    fn from(arg: SettingArg) -> Setting {
-        match arg {
-            SettingArg::Mailbox => Setting::Mailbox,
-            SettingArg::Consistency => Setting::Consistency,
-            SettingArg::Durability => Setting::Durability,
-            SettingArg::System => Setting::System,
-            SettingArg::Replicas => Setting::Replicas,
-            SettingArg::Targets => Setting::Targets,
-            SettingArg::Transport => Setting::Transport,
-            SettingArg::Tls => Setting::Tls,
-            SettingArg::Clients => Setting::Clients,
-            SettingArg::Rate => Setting::Rate,
-            SettingArg::MessageBytes => Setting::MessageBytes,
-            SettingArg::Rtt => Setting::Rtt,
-            SettingArg::SyncTime => Setting::SyncTime,
-            SettingArg::Part => Setting::Part,
-        }
-    }
-}
-
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let mut comparison = compare(&args)?;
     let regressions = args
@@ -167,7 +113,7 @@ fn compare(args: &Args) -> Result<Comparison, Failure> {
     let directories: Vec<Vec<PathBuf>> = args.directories.iter().map(|d| split(d)).collect();
     let Percent(noise) = args.noise;
     let comparison = match (args.by, args.halves, directories.as_slice()) {
-        (Some(setting), _, all) => compare::by(&all.concat(), setting.into(), noise),
+        (Some(setting), _, all) => compare::by(&all.concat(), setting, noise),
         (None, true, all) => compare::halves(&all.concat(), noise),
         (None, false, [a, b]) => compare::sides(a, b, noise),
         (None, false, [] | [_]) => {

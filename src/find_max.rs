@@ -12,10 +12,11 @@ use telegraft_loadgen::suite::System;
 use telegraft_loadgen::workload::units::parse_duration;
 
 use crate::agent::HostArgs;
-use crate::args::{self, Format, ReplicaArgs, RunArgs};
+use crate::args::{self, Format, RunArgs};
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
 use crate::help::{self, heading};
+use crate::options::{ConditionOptions, ReplicaOptions};
 use crate::output::OutputArgs;
 use crate::publish::{self, ReportArgs};
 use crate::tracing_setup;
@@ -69,7 +70,7 @@ pub(crate) struct Args {
     #[arg(default_value_t = 3, value_parser = args::replicas)]
     replicas: usize,
     #[command(flatten)]
-    cluster: ReplicaArgs,
+    cluster: ReplicaOptions,
     #[command(flatten)]
     conditions: ConditionArgs,
     #[command(flatten)]
@@ -87,7 +88,8 @@ pub(crate) struct Args {
     /// Addresses of all replicas of a running cluster, instead of new ones.
     #[arg(long, value_name = "URL,…", help_heading = heading::CLUSTER)]
     #[arg(value_delimiter = ',', value_parser = parse_target)]
-    #[arg(conflicts_with_all = ["replicas", "ReplicaArgs", "ConditionArgs", "hosts"])]
+    #[arg(conflicts_with_all = ["replicas", "network", "hosts"])]
+    #[arg(conflicts_with_all = ReplicaOptions::ids().chain(ConditionOptions::ids()))]
     target: Vec<String>,
     /// Use TLS and the token in this directory, which `telegraft certs` has made.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER, requires = "target")]
@@ -176,11 +178,12 @@ fn exit(outcome: &Outcome) -> Exit {
 
 impl Args {
     fn job(self) -> Result<Job, Failure> {
+        let mut overrides = self.run.overrides();
+        self.cluster.set_in(&mut overrides);
+        self.conditions.set_in(&mut overrides);
         Ok(Job {
             workload: self.workload,
-            overrides: self
-                .cluster
-                .overrides(self.conditions, self.run.overrides()),
+            overrides,
             slo_p99: self.search.slo_p99,
             start_per_s: self.search.start_rate,
             max_per_s: self.search.max_rate,

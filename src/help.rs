@@ -12,6 +12,7 @@ pub(crate) mod heading {
     pub(crate) const RUNS: &str = "What to run";
     pub(crate) const LOAD: &str = "Load";
     pub(crate) const CLUSTER: &str = "Cluster";
+    pub(crate) const CONDITIONS: &str = "Conditions";
     pub(crate) const NETWORK: &str = "Network";
     pub(crate) const OUTPUT: &str = "Output";
 }

@@ -30,11 +30,11 @@ mod cli;
 mod conditions;
 mod exit;
 mod help;
+mod options;
 mod output;
 mod publish;
 mod retention;
 mod runtime;
-mod sweep;
 mod tracing_setup;
 
 use std::process::ExitCode;

@@ -166,7 +166,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let threads = args.http_threads.map(usize::from);
     let http = runtime::http(threads.unwrap_or_else(|| node::http_threads(1)))?;
     let mut env = Env::system().map_err(NodeError::Randomness)?;
-    Conditions::from(args.conditions).apply(&mut env);
+    Conditions::from(&args.conditions).apply(&mut env);
     let runtime = runtime::node()?;
     let joined = if args.join.is_empty() {
         None

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+pub(crate) use telegraft_loadgen::workload::with_commas as group;
+
 /// The significant digits of a measurement without an interval.
 const DIGITS: i32 = 3;
 
@@ -123,19 +125,6 @@ pub(crate) fn plain(value: f64) -> String {
 /// Returns a count with all digits: `12,345`.
 pub(crate) fn count(value: u64) -> String {
     group(&value.to_string())
-}
-
-/// Adds commas between thousands.
-pub(crate) fn group(number: &str) -> String {
-    let (whole, rest) = number.split_at(number.find('.').unwrap_or(number.len()));
-    let mut text = String::new();
-    for (at, digit) in whole.chars().enumerate() {
-        if at > 0 && (whole.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text + rest
 }
 
 /// Returns the median, the minimum and the maximum; none without values.

@@ -14,8 +14,8 @@ use telegraft_history::{Completion, Consistency, Op, Writer};
 use telegraft_loadgen::jobs::stress::StressVerdict;
 use telegraft_loadgen::plan::{Kind, Step};
 use telegraft_loadgen::results::{
-    ClusterRow, Environment, EventRow, IntervalRow, LaterEnvironment, ProbeRow, Row, RunRow,
-    StageRow,
+    ClusterRow, Environment, EventRow, IntervalRow, LaterEnvironment, ProbeRow, Row, RunLine,
+    RunRow, StageRow,
 };
 use telegraft_loadgen::workload::trace::Recording;
 
@@ -106,7 +106,7 @@ fn is_of(kind: &str, value: &str) -> bool {
 fn the_page_has_the_columns_of_the_csv_files() {
     let peers = "results/20261226T072253Z-peers";
     let search = "analysis/tests/data/search";
-    check_columns::<RunRow>(&[peers, search]);
+    check_columns::<RunLine>(&[peers, search]);
     check_columns::<IntervalRow>(&[peers]);
     check_columns::<ClusterRow>(&[peers]);
     check_columns::<StageRow>(&[peers]);

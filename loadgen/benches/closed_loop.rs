@@ -35,6 +35,7 @@ use telegraft_loadgen::engine::world::Checks;
 use telegraft_loadgen::engine::{DRAIN, Stop};
 use telegraft_loadgen::jobs::run::{Run, Scenario, Site};
 use telegraft_loadgen::results::{LogStorage, ReplicaMailbox, ResultDir};
+use telegraft_loadgen::settings::Added;
 use telegraft_loadgen::suite::{Overrides, System, load_workload};
 use telegraft_loadgen::workload::plan::Share;
 use tokio::net::{TcpListener, TcpStream};
@@ -154,6 +155,7 @@ impl Setting {
             client_rtt: Duration::ZERO,
             tls: telegraft_loadgen::suite::Tls::Off,
             hosts: Vec::new(),
+            added: Added::default(),
             clock_offset_s: None,
             trial: 1,
             seed: 1,

@@ -23,6 +23,7 @@
 //! | `csv_reader`, `stop` | CSV files as people save them; the signal that ends a load early |
 //! | `workload` | what clients do and when: settings, plans, random draws, recordings |
 //! | `driver` | the systems: how each starts, sends and reads, and what it promises |
+//! | `settings` | the table of settings, from which options, keys, columns and phrases follow |
 //! | `launch` | the processes of a cluster, and their links |
 //! | [`suite`] | the files that say which systems run which workloads |
 //! | [`results`] | the result files |
@@ -54,6 +55,8 @@ mod launch;
 pub mod results;
 #[doc(hidden)]
 pub mod scrape;
+#[doc(hidden)]
+pub mod settings;
 mod stop;
 pub mod suite;
 #[doc(hidden)]

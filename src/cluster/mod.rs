@@ -145,7 +145,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         segment_bytes: None,
         http_threads: args.http_threads.map(usize::from),
         retention: args.retention.into(),
-        conditions: args.conditions.into(),
+        conditions: (&args.conditions).into(),
         program: None,
     };
     // Each replica would print the same error.

@@ -178,7 +178,7 @@ async fn stages_and_recordings_run_whole_unless_the_user_gives_a_duration() {
         (&["bench", &ramp], "1s + 13s", &[]),
         (&["bench", &endless], "1s + 22s", &[]),
         (&["bench", "--workload", &ramp], "300ms + 13s", &[]),
-        (&["bench", &day], "1s + 30", &[]),
+        (&["bench", &day], "1s + 31s", &[]),
         (&["bench", &timed], "1s + 10s", &[stages, recording]),
         (&["load", &ramp], "13s", &[]),
         (&["load", &ramp, "--duration", "5s"], "5s", &[stages]),

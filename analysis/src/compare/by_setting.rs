@@ -2,36 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_loadgen::results::RunRow;
+use telegraft_loadgen::results::{NOTHING, RunLine};
+use telegraft_loadgen::settings::{Setting, Topic};
 
 use super::pairs::{
     Configuration, Names, Pair, RowWithSettings, Trials, arrow, distinction, system, with_settings,
 };
-use super::setting::Setting;
 use super::trial;
 use crate::groups::pairing::{are_pairs, same_trials};
-use crate::groups::settings::NOTHING;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::{asked_for_same_reads, is_baseline};
 use crate::number::plain;
-
-/// The settings that have a column in `runs.csv`.
-const COLUMNS: [Setting; 13] = [
-    Setting::Mailbox,
-    Setting::Consistency,
-    Setting::Durability,
-    Setting::System,
-    Setting::Replicas,
-    Setting::Targets,
-    Setting::Clients,
-    Setting::Rate,
-    Setting::MessageBytes,
-    Setting::Rtt,
-    Setting::SyncTime,
-    Setting::Transport,
-    Setting::Tls,
-];
 
 /// The result of [`pairs`].
 pub(super) struct Matches {
@@ -79,7 +61,7 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     {
         let value = match setting {
             // Their units say what they are.
-            Setting::Clients | Setting::Rate | Setting::MessageBytes => setting.value(row),
+            _ if setting.is_load() => setting.value(row),
             _ => format!("{} {}", setting.name(), setting.value(row)),
         };
         if !baselines.contains(&value) {
@@ -151,7 +133,7 @@ fn trials(sides: &[Vec<&Run>]) -> Trials {
 
 /// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`, `with
 /// mailbox fifo` and `with lanes`.
-fn names(from: &RunRow, to: &RunRow, setting: Setting, distinction: &str) -> Names {
+fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &str) -> Names {
     let distinction = match distinction.strip_prefix(", ") {
         Some(distinction) => format!(" ({distinction})"),
         None => String::new(),
@@ -173,8 +155,8 @@ fn names(from: &RunRow, to: &RunRow, setting: Setting, distinction: &str) -> Nam
         condition: match setting {
             Setting::Replicas if value == "1" => "with 1 replica".to_owned(),
             Setting::Replicas => format!("with {value} replicas"),
-            Setting::Clients | Setting::Rate | Setting::MessageBytes => format!("with {value}"),
-            _ => format!("with {} {value}", setting.shown_as()),
+            _ if setting.is_load() => format!("with {value}"),
+            _ => format!("with {} {value}", setting.definition().label),
         },
         other: format!("with {}", setting.value(from)),
     }
@@ -202,20 +184,18 @@ fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bo
         }
         let values = [a, b].map(|row| which.value(row));
         let is_none = |value: &String| match which {
-            Setting::Replicas | Setting::Rtt | Setting::SyncTime => with_baseline,
+            Setting::Replicas => with_baseline,
+            _ if which.definition().topic == Topic::Conditions => with_baseline,
             _ => by_system && value == NOTHING,
         };
         which == setting || values[0] == values[1] || values.iter().any(is_none)
     };
-    let rest = |row: &RunRow| {
+    let rest = |row: &RunLine| {
         let load = (row.workload.clone(), row.arrival.clone());
         let connections = (setting != Setting::Clients).then_some(row.connections);
         // Measured durations differ in their last digits, so they are compared as printed.
         let times = (row.warmup_s, plain(row.duration_s));
-        let network = [row.jitter_us, row.bandwidth_bytes_per_s];
-        let network = network.map(|condition| condition.filter(|_| !with_baseline).unwrap_or(0));
-        let client_rtt = row.client_rtt_us.unwrap_or(0);
-        (load, connections, times, network, client_rtt)
+        (load, connections, times)
     };
-    COLUMNS.into_iter().all(same) && rest(a) == rest(b)
+    Setting::ALL.into_iter().all(same) && rest(a) == rest(b)
 }

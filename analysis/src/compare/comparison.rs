@@ -1,12 +1,12 @@
 //! The result of a comparison.
 
-use telegraft_loadgen::results::{Problem, RunRow, RunVerdict};
+use telegraft_loadgen::results::{Problem, RunLine, RunVerdict};
+use telegraft_loadgen::settings::Setting;
 
 use super::differs;
 use super::judgement::Regressions;
 use super::pairs::{Pair, Trials};
 use super::rows::{self, MetricRow};
-use super::setting::Setting;
 use super::side::Side;
 use super::trend_rows::Trend;
 use crate::input::data::Data;
@@ -186,7 +186,7 @@ impl Comparison {
 /// Whether a run has another flaw than an overloaded generator or an interruption.
 fn has_failed(run: &Run) -> bool {
     use RunVerdict::{GeneratorSaturated, Interrupted, ScheduleMissed};
-    let is_excused = |row: &RunRow| {
+    let is_excused = |row: &RunLine| {
         let mut excuses = [GeneratorSaturated, ScheduleMissed, Interrupted].into_iter();
         row.counts() || excuses.any(|excuse| row.verdict == excuse)
     };

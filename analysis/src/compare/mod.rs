@@ -7,7 +7,7 @@
 //! | `foreign/` | the same for the output of other tools |
 //! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
 //! | `rows.rs`, `correction.rs` | the tests, and their correction for the number of rows |
-//! | `comparison.rs`, `setting.rs` | the result of a comparison, and the settings to compare |
+//! | `comparison.rs` | the result of a comparison |
 //! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
 //! | `control.rs`, `differs.rs` | a change of the machine that `null` shows, and other differences between the sides |
@@ -30,7 +30,6 @@ mod names;
 mod pairs;
 mod regressions;
 mod rows;
-mod setting;
 mod side;
 mod trend;
 mod trend_rows;
@@ -48,7 +47,8 @@ use side::Side;
 
 pub use comparison::Comparison;
 pub use judgement::{Judgement, Regressions};
-pub use setting::Setting;
+#[doc(inline)]
+pub use telegraft_loadgen::settings::Setting;
 pub use trend::{MOST_SIDES, trend};
 
 /// Compares `b` with `a`. Each side is a list of result directories (or of directories that contain

@@ -1,21 +1,21 @@
 //! Selects the configurations that are compared with each other.
 
-use super::setting::{Setting, configuration_name};
 use super::trial::{self, Trial};
 
-use crate::groups::settings::{Settings, WARM_UP, settings};
+use crate::groups::settings::{Aspect, Settings, settings};
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
 use crate::number::plain;
-use telegraft_loadgen::results::RunRow;
+use telegraft_loadgen::results::RunLine;
+use telegraft_loadgen::settings::Setting;
 
 /// A configuration and its valid trials. Without any, it remains, so that the comparison can name it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     /// A row of `runs.csv` with the configuration's settings; `None` if another tool, such as `hey`,
     /// measured it.
-    pub(super) row: Option<RunRow>,
+    pub(super) row: Option<RunLine>,
     pub(super) workload: String,
     /// The configuration's label, for example `telegraft ×3, mailbox lanes`. It has the settings that
     /// differ between configurations with the same workload, system and replicas, and the directory
@@ -122,7 +122,7 @@ impl Configuration {
 
     fn is_baseline(&self) -> bool {
         let row = self.row.as_ref();
-        row.is_some_and(is_baseline)
+        row.is_some_and(|row| is_baseline(row))
     }
 
     fn delay_by(&self) -> Option<&str> {
@@ -180,7 +180,7 @@ impl Configuration {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
         };
-        let same = |(one, other): (_, (&str, String))| one == other || other.0 == WARM_UP;
+        let same = |(one, other): (_, (Aspect, String))| one == other || other.0 == Aspect::WarmUp;
         (&a.workload, system(a)) == (&b.workload, system(b))
             && (self.length() != other.length() || delays_differ(a, b))
             && settings(a).into_iter().zip(settings(b)).all(same)
@@ -283,7 +283,7 @@ fn grouped(
                         && other.system == row.system
                         && other.replicas == row.replicas
                         && delay_by(other) == delay_by(row)
-                        && (!by_part || configuration_name(other) == configuration_name(row))
+                        && (!by_part || other.configuration_name() == row.configuration_name())
                 })
         };
         let configuration = match found.iter_mut().find(same) {
@@ -309,7 +309,7 @@ fn grouped(
         one.trials = runs().filter(|run| run.valid()).map(trial).collect();
         one.left_out = runs().filter(|run| !run.valid()).map(trial).collect();
     }
-    let rows: Vec<RunRow> = found.iter().filter_map(|one| one.row.clone()).collect();
+    let rows: Vec<RunLine> = found.iter().filter_map(|one| one.row.clone()).collect();
     let all = with_settings(&rows);
     let places: Vec<(String, usize)> = found
         .iter()
@@ -342,7 +342,7 @@ fn grouped(
 }
 
 /// For example `telegraft ×3`.
-pub(super) fn system(row: &RunRow) -> String {
+pub(super) fn system(row: &RunLine) -> String {
     match row.replicas {
         0 => row.system.to_string(),
         n => format!("{} ×{n}", row.system),
@@ -350,10 +350,10 @@ pub(super) fn system(row: &RunRow) -> String {
 }
 
 /// A row of a configuration with its [`settings`].
-pub(super) type RowWithSettings<'a> = (&'a RunRow, Settings);
+pub(super) type RowWithSettings<'a> = (&'a RunLine, Settings);
 
 pub(super) fn with_settings<'a>(
-    rows: impl IntoIterator<Item = &'a RunRow>,
+    rows: impl IntoIterator<Item = &'a RunLine>,
 ) -> Vec<RowWithSettings<'a>> {
     let rows = rows.into_iter();
     rows.map(|row| (row, settings(row))).collect()
@@ -363,7 +363,7 @@ pub(super) fn with_settings<'a>(
 /// others with the same workload, system and replicas. If only the hash differs, returns
 /// `, configuration HASH`.
 pub(super) fn distinction(
-    row: &RunRow,
+    row: &RunLine,
     all: &[RowWithSettings<'_>],
     except: Option<Setting>,
 ) -> String {
@@ -375,10 +375,8 @@ pub(super) fn distinction(
     let mut text = String::new();
     for (at, (name, value)) in settings(row).into_iter().enumerate() {
         let differs = |(_, other): &&RowWithSettings<'_>| other[at].1 != value;
-        // Each client has its own connection, unless the workload says otherwise.
-        let is_implied = name == "connections" && row.connections == row.clients;
-        let is_compared = except.is_some_and(|setting| setting.shown_as() == name);
-        if !is_implied && !is_compared && others.iter().any(differs) {
+        let is_compared = except.map(Aspect::Of) == Some(name);
+        if !name.is_implied(row) && !is_compared && others.iter().any(differs) {
             text += &format!(", {name} {value}");
         }
     }
@@ -423,8 +421,9 @@ fn difference_from_similar(one: &Configuration, of: &[Configuration]) -> String 
     else {
         return String::new();
     };
-    let all = |row: &RunRow| {
-        let mut all = settings(row).to_vec();
+    let all = |row: &RunLine| {
+        let all = settings(row).into_iter();
+        let mut all: Vec<_> = all.map(|(it, value)| (it.name(), value)).collect();
         all.push(("duration (s)", plain(row.duration_s)));
         all
     };

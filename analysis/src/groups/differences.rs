@@ -1,7 +1,10 @@
 //! Finds configurations that differ in few settings.
 
+use telegraft_loadgen::results::NOTHING;
+use telegraft_loadgen::settings::Setting;
+
 use crate::groups::group::Group;
-use crate::groups::settings::NOTHING;
+use crate::groups::settings::Aspect;
 use crate::input::system::{asked_for_same_reads, delays_differ};
 
 /// Returns the settings in which two groups differ, with both values. None if workload, system,
@@ -10,7 +13,7 @@ use crate::input::system::{asked_for_same_reads, delays_differ};
 pub(crate) fn differing(
     one: &Group<'_>,
     other: &Group<'_>,
-) -> Option<Vec<(&'static str, String, String)>> {
+) -> Option<Vec<(Aspect, String, String)>> {
     let same_place = one.runs[0].machine_and_build == other.runs[0].machine_and_build;
     let (own, others) = (one.any(), other.any());
     let same_system = (&own.workload, &own.system, own.replicas)
@@ -30,8 +33,8 @@ pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
 /// Whether two clusters did the same under the same conditions, on different systems.
 pub(crate) fn same_but_system(one: &Group<'_>, other: &Group<'_>) -> bool {
     let (own, others) = (one.any(), other.any());
-    let follows_from_system = |(name, one, other): &(&str, String, String)| {
-        (*name == "consistency" && asked_for_same_reads(own, others))
+    let follows_from_system = |(name, one, other): &(Aspect, String, String)| {
+        (*name == Aspect::Of(Setting::Consistency) && asked_for_same_reads(own, others))
             || one == NOTHING
             || other == NOTHING
     };
@@ -43,7 +46,7 @@ pub(crate) fn same_but_system(one: &Group<'_>, other: &Group<'_>) -> bool {
         && changed(one, other).iter().all(follows_from_system)
 }
 
-fn changed(one: &Group<'_>, other: &Group<'_>) -> Vec<(&'static str, String, String)> {
+fn changed(one: &Group<'_>, other: &Group<'_>) -> Vec<(Aspect, String, String)> {
     let pairs = one.settings.iter().zip(&other.settings);
     pairs
         .filter(|((_, own), (_, others))| own != others)

@@ -6,18 +6,17 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::rc::Rc;
 
-use telegraft_loadgen::results::{
-    ArrivalModel, Latencies, LatencyUs, OrOther, RunRow, SERVICE_SUFFIX,
-};
+use telegraft_loadgen::results::{Latencies, LatencyUs, OrOther, RunLine, RunRow, SERVICE_SUFFIX};
+use telegraft_loadgen::settings::Setting;
 use telegraft_loadgen::suite::System;
 
 use super::metric::{Figure, Metric};
 use super::pairing::same_trials;
-use super::settings::{ARRIVAL, CLIENTS, CLOSED, Settings, setting_text, settings};
+use super::settings::{CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{ConfigurationKey, Run, missed};
-use crate::input::system::{USUAL_TRANSPORT, delay_label, is_baseline, tls, transport};
+use crate::input::system::{delay_label, is_baseline};
 use crate::stats::{self, Estimate};
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
@@ -61,7 +60,7 @@ impl<'a> Group<'a> {
     }
 
     /// Returns a row, for the columns that are equal in all of them.
-    pub(crate) fn any(&self) -> &'a RunRow {
+    pub(crate) fn any(&self) -> &'a RunLine {
         self.runs[0].any()
     }
 
@@ -301,7 +300,7 @@ fn share_trials(groups: &mut [Group<'_>]) {
 
 /// Sets the labels of groups with the same workload, system and replicas. A label has the settings
 /// that differ from the first group, which is the suite's own configuration. It also has the rate
-/// if any rates differ, and the directory if machine or build differ.
+/// and each added setting if any of their values differ, and the directory if machine or build differ.
 fn label_groups(groups: &mut [Group<'_>], data: &Data) {
     let mut similar: BTreeMap<(&str, &OrOther<System>, usize), Vec<usize>> = BTreeMap::new();
     for (at, group) in groups.iter().enumerate() {
@@ -316,15 +315,17 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
             .collect();
         let place = |at: usize| groups[at].runs[0].machine_and_build;
         let elsewhere = similar.iter().any(|at| place(*at) != place(similar[0]));
-        let rates = all.iter().any(|one| one[ARRIVAL] != all[0][ARRIVAL]);
         for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
-            for (setting, (name, value)) in all[nth].iter().enumerate() {
-                let differs = all[nth][setting] != all[0][setting];
-                // Each client has its own connection, unless the workload says otherwise.
-                let own = *name == "connections" && *value == all[nth][CLIENTS].1;
-                if (differs && !own) || (setting == ARRIVAL && rates) {
-                    label += &format!(", {}", setting_text(name, value));
+            for (column, (aspect, value)) in all[nth].iter().enumerate() {
+                let differs = |other: &Settings| other[column].1 != *value;
+                let is_named = if aspect.is(|it| it == Setting::Rate || it.is_added()) {
+                    all.iter().any(differs)
+                } else {
+                    differs(&all[0]) && !aspect.is_implied(groups[*at].any())
+                };
+                if is_named {
+                    label += &format!(", {}", aspect.label(value));
                 }
             }
             let rows = similar.iter().map(|other| groups[*other].any());
@@ -346,26 +347,14 @@ pub(crate) fn baseline_of<'g, 'a>(
     group: &Group<'_>,
     groups: &'g [Group<'a>],
 ) -> Option<&'g Group<'a>> {
-    type Load<'r> = (
-        &'r str,
-        &'r OrOther<ArrivalModel>,
-        usize,
-        usize,
-        Option<u64>,
-        u64,
-        [&'r str; 2],
-    );
-    fn load(row: &RunRow) -> Load<'_> {
-        (
-            &row.workload,
-            &row.arrival,
-            row.clients,
-            row.message_bytes,
-            row.target_rate_per_s.map(f64::to_bits),
-            row.client_rtt_us.unwrap_or(0),
-            [transport(row).unwrap_or(USUAL_TRANSPORT), tls(row)],
-        )
-    }
+    let load = |row: &RunLine| {
+        let own = Setting::further().filter(|it| it.is_load());
+        // A system with a protocol of its own is compared with the baseline over HTTP.
+        let on_the_way = [Setting::ClientRtt, Setting::Transport, Setting::Tls].into_iter();
+        let named = own.chain(on_the_way.filter(|it| it.is_unusual(row)));
+        let values: Vec<_> = named.map(|it| (it, it.of(row))).collect();
+        (row.workload.clone(), row.arrival.clone(), values)
+    };
     groups
         .iter()
         .filter(|other| other.is_baseline() && !group.is_baseline())

@@ -144,17 +144,20 @@ mod tests {
     use super::*;
 
     fn run(generator_busy: f64, machine_busy: f64) -> Run {
-        Run::new(vec![RunRow {
-            arrival: ArrivalModel::Closed.into(),
-            verdict: RunVerdict::Valid.into(),
-            duration_s: 10.0,
-            replicas: 3,
-            promises: Some(Promises::of(&[Promise::Stores, Promise::Metrics])),
-            response_mean_us: Some(100.0),
-            generator_busy: Some(generator_busy),
-            machine_busy: Some(machine_busy),
-            ..RunRow::default()
-        }])
+        Run::new(vec![
+            RunRow {
+                arrival: ArrivalModel::Closed.into(),
+                verdict: RunVerdict::Valid.into(),
+                duration_s: 10.0,
+                replicas: 3,
+                promises: Some(Promises::of(&[Promise::Stores, Promise::Metrics])),
+                response_mean_us: Some(100.0),
+                generator_busy: Some(generator_busy),
+                machine_busy: Some(machine_busy),
+                ..RunRow::default()
+            }
+            .into(),
+        ])
     }
 
     /// The processes test the other resources.

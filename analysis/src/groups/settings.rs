@@ -1,105 +1,110 @@
 //! The settings of a configuration, as names with values.
 
-use telegraft_loadgen::results::{ArrivalModel, RunRow};
+use std::fmt;
 
-use crate::input::system::{USUAL_TLS, USUAL_TRANSPORT, tls, transport};
+use telegraft_loadgen::results::{ArrivalModel, RunLine};
+use telegraft_loadgen::settings::Setting;
+
 use crate::number::plain;
 
-/// The names and values of [`settings`].
-pub(crate) type Settings = [(&'static str, String); 11 + CONDITIONS.len()];
+/// Something that describes a configuration, besides its workload, system and replicas. It is displayed as its name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Aspect {
+    Of(Setting),
+    Connections,
+    WarmUp,
+}
 
-/// The names of the settings for a slower network and disk than the machine has.
-pub(crate) const CONDITIONS: [&str; 5] = [
-    ADDED_RTT,
-    ADDED_JITTER,
-    BANDWIDTH,
-    SYNC_TIME,
-    ADDED_CLIENT_RTT,
+/// Each aspect of a configuration, with its value.
+pub(crate) type Settings = Vec<(Aspect, String)>;
+
+/// The aspects that come first, and that a report names even if they have their defaults.
+const ALWAYS_NAMED: [Aspect; 9] = [
+    Aspect::Of(Setting::Durability),
+    Aspect::Of(Setting::Consistency),
+    Aspect::Of(Setting::Mailbox),
+    Aspect::Of(Setting::Targets),
+    Aspect::Of(Setting::Rate),
+    Aspect::Of(Setting::Clients),
+    Aspect::Connections,
+    Aspect::Of(Setting::MessageBytes),
+    Aspect::WarmUp,
 ];
-pub(crate) const ADDED_RTT: &str = "added rtt";
-pub(crate) const ADDED_JITTER: &str = "added jitter";
-pub(crate) const BANDWIDTH: &str = "bandwidth limit";
-pub(crate) const SYNC_TIME: &str = "least sync time";
-pub(crate) const ADDED_CLIENT_RTT: &str = "added client rtt";
 
-/// The value of such a setting without a condition.
-pub(crate) const NO_CONDITION: &str = "none";
+impl Aspect {
+    pub(crate) fn all() -> impl Iterator<Item = Aspect> {
+        let others = Setting::further().map(Aspect::Of);
+        let others = others.filter(|aspect| aspect.is_optional());
+        ALWAYS_NAMED.into_iter().chain(others)
+    }
 
-/// The value of a setting that the system does not have, such as the mailbox of the baseline.
-pub(crate) const NOTHING: &str = "-";
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Aspect::Of(setting) => setting.definition().label,
+            Aspect::Connections => "connections",
+            Aspect::WarmUp => "warm-up (s)",
+        }
+    }
 
-/// The name of the setting for how requests reach the replicas.
-pub(crate) const TRANSPORT: &str = "transport";
+    /// Returns its key in CSV files.
+    pub(crate) fn key(self) -> &'static str {
+        match self {
+            Aspect::Of(Setting::Rate) | Aspect::Connections => self.name(),
+            Aspect::Of(setting) => setting.key(),
+            Aspect::WarmUp => "warmup_s",
+        }
+    }
 
-/// The name of the setting for encryption.
-pub(crate) const TLS: &str = "tls";
+    pub(crate) fn value(self, row: &RunLine) -> String {
+        match self {
+            Aspect::Of(setting) => setting.text(row),
+            Aspect::Connections => row.connections.to_string(),
+            Aspect::WarmUp => plain(row.warmup_s),
+        }
+    }
 
-/// Whether readers assume this value of a setting, so that a report need not name it.
-pub(crate) fn is_assumed(name: &str, value: &str) -> bool {
-    match name {
-        TRANSPORT => value == USUAL_TRANSPORT,
-        TLS => value == USUAL_TLS,
-        _ => value == NO_CONDITION && CONDITIONS.contains(&name),
+    /// Whether it is a setting with this property.
+    pub(crate) fn is(self, property: impl Fn(Setting) -> bool) -> bool {
+        matches!(self, Aspect::Of(setting) if property(setting))
+    }
+
+    /// Whether a report names it only if it does not have its default.
+    pub(crate) fn is_optional(self) -> bool {
+        !ALWAYS_NAMED.contains(&self)
+    }
+
+    /// Whether readers assume this value, so that a report need not name it.
+    pub(crate) fn is_assumed(self, value: &str) -> bool {
+        self.is_optional() && self.is(|setting| setting.is_usual_text(value))
+    }
+
+    /// Whether the other aspects imply it: each client has its own connection, unless the workload says otherwise.
+    pub(crate) fn is_implied(self, row: &RunLine) -> bool {
+        self == Aspect::Connections && row.connections == row.clients
+    }
+
+    /// Returns a value for a label. The name is left out if the value is clear without it.
+    pub(super) fn label(self, value: &str) -> String {
+        use Setting::{Clients, Consistency, Mailbox, Rate, Transport};
+        match self {
+            Aspect::Of(Consistency | Mailbox | Transport) => value.to_owned(),
+            Aspect::Of(Rate) => value.replace("open at", "at"),
+            Aspect::Of(Clients) if value == "1" => "1 client".to_owned(),
+            Aspect::Of(Clients) | Aspect::Connections => format!("{value} {self}"),
+            _ => format!("{self} {value}"),
+        }
     }
 }
 
-/// The name of the setting for the time before measuring begins.
-pub(crate) const WARM_UP: &str = "warm-up (s)";
-
-/// Returns a setting for a label. The name is left out if the value is clear without it.
-pub(super) fn setting_text(name: &str, value: &str) -> String {
-    match name {
-        "consistency" | "mailbox" | TRANSPORT => value.to_owned(),
-        "arrival" => value.replace("open at", "at"),
-        "clients" if value == "1" => "1 client".to_owned(),
-        "clients" | "connections" => format!("{value} {name}"),
-        _ => format!("{name} {value}"),
+impl fmt::Display for Aspect {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
     }
 }
-
-/// The index of the arrival in [`settings`].
-pub(super) const ARRIVAL: usize = 4;
-/// The index of the clients in [`settings`].
-pub(super) const CLIENTS: usize = 5;
 
 /// Returns the settings of a configuration, without workload, system and replicas.
-pub(crate) fn settings(row: &RunRow) -> Settings {
-    let rate = row.bandwidth_bytes_per_s;
-    #[allow(clippy::cast_precision_loss, reason = "no connection is that fast")]
-    let rate = rate.map(|rate| format!("{} MB/s", plain(rate as f64 / 1e6)));
-    [
-        ("durability", row.durability.to_string()),
-        ("consistency", row.consistency.to_string()),
-        ("mailbox", row.mailbox.to_string()),
-        ("targets", row.targets.to_string()),
-        (
-            "arrival",
-            match row.target_rate_per_s {
-                Some(rate) => format!("{} at {} ops/s", row.arrival, plain(rate)),
-                None => row.arrival.to_string(),
-            },
-        ),
-        ("clients", row.clients.to_string()),
-        ("connections", row.connections.to_string()),
-        ("message bytes", row.message_bytes.to_string()),
-        (WARM_UP, plain(row.warmup_s)),
-        (ADDED_RTT, delay(row.rtt_us)),
-        (ADDED_JITTER, delay(row.jitter_us)),
-        (BANDWIDTH, rate.unwrap_or_else(|| NO_CONDITION.to_owned())),
-        (SYNC_TIME, delay(row.sync_time_us)),
-        (ADDED_CLIENT_RTT, delay(row.client_rtt_us)),
-        (TRANSPORT, transport(row).unwrap_or(NOTHING).to_owned()),
-        (TLS, tls(row).to_owned()),
-    ]
-}
-
-/// Returns an added delay as the value of a setting.
-#[allow(clippy::cast_precision_loss, reason = "conditions are below a second")]
-pub(crate) fn delay(us: Option<u64>) -> String {
-    match us {
-        None | Some(0) => NO_CONDITION.to_owned(),
-        Some(us) => format!("{} ms", plain(us as f64 / 1e3)),
-    }
+pub(crate) fn settings(row: &RunLine) -> Settings {
+    Aspect::all().map(|it| (it, it.value(row))).collect()
 }
 
 /// The arrival of a closed loop, whose throughput depends on the system. Other loads have a given rate.

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use telegraft_loadgen::results::{
     ClusterRow, Environment, EventRow, IntervalRow, ProbeRow, Problem, ReadConsistency, ResultDir,
-    ResultsError, Row, RunRow, Shard, StageRow, SyncStalls, Testbed,
+    ResultsError, Row, RunLine, RunRow, Shard, StageRow, SyncStalls, Testbed,
 };
 use telegraft_loadgen::suite::{self, Overrides, Workload};
 
@@ -243,10 +243,10 @@ impl Directory {
         let mut suites: Vec<String> = Vec::new();
         let (mut skipped, mut rows) = (SkippedRows::new(RunRow::FILE), 0_u64);
         let runs = &mut self.runs;
-        let read = self.dir.for_each(|line, mut row: RunRow| {
+        let read = self.dir.for_each(|line, mut row: RunLine| {
             rows += 1;
             // Older results have the consistency that the reads asked for.
-            if super::system::has_only_local_reads(&row) {
+            if row.has_only_local_reads() {
                 row.consistency = ReadConsistency::Local.into();
             }
             // Any suite may end with a stress run.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use telegraft_loadgen::results::{
-    AuditResult, EventKind, EventRow, Latencies, LogStorage, OrOther, RunRow, RunVerdict, SEEN,
-    StageRow, Word as _,
+    AuditResult, EventKind, EventRow, Latencies, LogStorage, OrOther, RunLine, RunRow, RunVerdict,
+    SEEN, StageRow, Word as _,
 };
 use telegraft_loadgen::suite::System;
 
@@ -27,7 +27,7 @@ pub(crate) struct Run {
     /// The run's name. If several directories have a run of this name, it starts with the directory.
     pub(crate) name: String,
     /// One row for each operation; at least one.
-    pub(crate) rows: Vec<RunRow>,
+    pub(crate) rows: Vec<RunLine>,
     /// The latencies of each tag that could be read.
     pub(crate) latencies: BTreeMap<String, Latencies>,
     /// The sums over the replicas' seconds, if the replicas were scraped.
@@ -66,7 +66,7 @@ pub(crate) type ConfigurationKey<'a> = (
 
 impl Run {
     /// Returns a run with these rows, at least one, and nothing else.
-    pub(crate) fn new(rows: Vec<RunRow>) -> Run {
+    pub(crate) fn new(rows: Vec<RunLine>) -> Run {
         Run {
             name: rows[0].run_id.clone(),
             rows,
@@ -115,13 +115,13 @@ impl Run {
     }
 
     /// Returns one of the rows, for the columns that are equal in all of them.
-    pub(crate) fn any(&self) -> &RunRow {
+    pub(crate) fn any(&self) -> &RunLine {
         &self.rows[0]
     }
 
     /// Returns the row of an operation.
     pub(crate) fn row(&self, op: &Op) -> Option<&RunRow> {
-        self.rows.iter().find(|row| row.op == *op)
+        self.rows.iter().find(|row| row.op == *op).map(|row| &**row)
     }
 
     /// Whether the audit found nothing wrong, or was skipped.
@@ -154,7 +154,7 @@ impl Run {
 
     /// Whether the run is whole, and neither its verdict nor its audit found anything wrong.
     pub(crate) fn valid(&self) -> bool {
-        self.whole() && self.audit_fine() && self.rows.iter().all(RunRow::counts)
+        self.whole() && self.audit_fine() && self.rows.iter().all(|row| row.counts())
     }
 
     /// The run's directory and trial number. Runs that agree in both ran side by side.
@@ -211,7 +211,7 @@ impl Run {
     pub(crate) fn total(&self, count: impl Fn(&RunRow) -> u64) -> u64 {
         match self.row(ALL) {
             Some(all) => count(all),
-            None => sum(self.rows.iter().map(count)),
+            None => sum(self.rows.iter().map(|row| count(row))),
         }
     }
 
@@ -236,7 +236,8 @@ impl Run {
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
         let alone = self.rows.len() == 1;
         let is_single = |row: &RunRow| row.op != *ALL && row.op.as_str() != SEEN;
-        self.rows.iter().filter(move |row| alone || is_single(row))
+        let rows = self.rows.iter().map(|row| &**row);
+        rows.filter(move |row| alone || is_single(row))
     }
 
     /// Returns the latencies of an operation, with the number that missed. None if its histogram is missing.

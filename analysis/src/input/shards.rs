@@ -197,11 +197,13 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
         ..runs[0].clone()
     };
     run.start = runs.iter().filter_map(|run| run.start).min();
-    let rows: Vec<RunRow> = ops
+    let rows: Vec<_> = ops
         .into_iter()
         .filter_map(|op| {
             let rows: Vec<&RunRow> = runs.iter().filter_map(|run| run.row(op)).collect();
-            merged_row(&rows, &run, window_s)
+            let mut line = run.any().clone();
+            *line = merged_row(&rows, &run, window_s)?;
+            Some(line)
         })
         .collect();
     if !rows.is_empty() {

@@ -1,6 +1,6 @@
 //! What a row says about its system. Reports decide by this, and never by a system's name.
 
-use telegraft_loadgen::results::{DelayBy, Promise, ReadConsistency, RunRow, Word as _};
+use telegraft_loadgen::results::{DelayBy, Promise, ReadConsistency, RunLine, RunRow, Word as _};
 use telegraft_loadgen::suite::System;
 
 /// Whether the system stores nothing. It measures the machine, HTTP and the load generator.
@@ -18,38 +18,11 @@ pub(crate) fn has_system_file(row: &RunRow) -> bool {
     row.promises().has(Promise::Numbers) && !row.promises().has(Promise::Metrics)
 }
 
-/// Returns how the requests reached the system; `None` if it has a protocol of its own.
-pub(crate) fn transport(row: &RunRow) -> Option<&str> {
-    let speaks_http = is_baseline(row) || row.promises().has(Promise::Numbers);
-    match &row.transport {
-        Some(transport) => Some(transport.as_str()),
-        // Older results have no such column.
-        None => speaks_http.then_some(USUAL_TRANSPORT),
-    }
-}
-
-/// The transport that readers assume.
-pub(crate) const USUAL_TRANSPORT: &str = "http";
-
-/// Returns whether clients and replicas used TLS: `on` or `off`.
-pub(crate) fn tls(row: &RunRow) -> &str {
-    // Older results have no such column.
-    row.tls.as_ref().map_or(USUAL_TLS, |tls| tls.as_str())
-}
-
-/// The TLS setting that readers assume.
-pub(crate) const USUAL_TLS: &str = "off";
-
-/// Whether the system has one kind of reads, whatever a suite asks for.
-pub(crate) fn has_only_local_reads(row: &RunRow) -> bool {
-    !is_baseline(row) && !row.promises().has(Promise::FreshReads)
-}
-
 /// Whether two systems may have been asked for the same reads. A row has the consistency that
 /// its reads got.
 pub(crate) fn asked_for_same_reads(one: &RunRow, other: &RunRow) -> bool {
     let replaces = |got: &RunRow, asked: &RunRow| {
-        has_only_local_reads(got)
+        got.has_only_local_reads()
             || (asked.consistency == ReadConsistency::Lease
                 && got.consistency == ReadConsistency::Linearizable
                 && !is_baseline(got)
@@ -83,7 +56,7 @@ pub(crate) fn has_proxies(row: &RunRow) -> bool {
 /// Returns `, delayed by proxies` if one of the `others` got its delay from another mechanism.
 pub(crate) fn delay_label<'a>(
     row: &RunRow,
-    mut others: impl Iterator<Item = &'a RunRow>,
+    mut others: impl Iterator<Item = &'a RunLine>,
 ) -> String {
     let mechanism = delay_by(row).filter(|_| others.any(|other| delays_differ(row, other)));
     mechanism.map_or(String::new(), |name| format!(", delayed by {name}"))

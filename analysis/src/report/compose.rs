@@ -1,5 +1,7 @@
 //! Composes the sections of a report.
 
+use telegraft_loadgen::settings::Setting;
+
 use super::cells::warning;
 use super::conditions::conditions;
 use super::context::Context;
@@ -8,7 +10,6 @@ use super::results::{
     actors, consistency, delivery, efficiency, failover, find_max, floor, growth, latency,
     replicas, settings, slos, speed, stages, stress, systems,
 };
-use super::setting::Setting;
 use super::summary::{Question, Summary};
 use super::text::Text;
 use super::varied::Varied;

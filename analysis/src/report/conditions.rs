@@ -1,11 +1,12 @@
 //! The conditions under which numbers were measured, in a line or two.
 
-use telegraft_loadgen::results::Environment;
+use telegraft_loadgen::results::{Environment, NOTHING};
+use telegraft_loadgen::settings::Setting;
 
 use super::hosts;
 use super::lists::listed;
 use super::text::one_line;
-use crate::groups::settings::{CONDITIONS, NOTHING, TLS, TRANSPORT, is_assumed, settings};
+use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
 use crate::input::system::has_proxies;
@@ -20,23 +21,11 @@ pub(super) fn conditions(data: &Data, runs: &[&Run]) -> String {
 /// Returns the settings and the machine as separate lines.
 pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
     let mut parts = Vec::new();
-    for name in [
-        "durability",
-        "consistency",
-        "mailbox",
-        "clients",
-        "message bytes",
-    ]
-    .into_iter()
-    .chain(CONDITIONS)
-    .chain([TRANSPORT, TLS])
-    {
-        let value = of_runs(runs, |run| {
-            let found = settings(run.any()).into_iter().find(|(n, _)| *n == name);
-            found.map_or(String::new(), |(_, value)| value)
-        });
-        if !value.is_empty() && !is_assumed(name, &value) {
-            parts.push(format!("{name} {value}"));
+    let is_listed = |setting| !matches!(setting, Setting::Targets | Setting::Rate);
+    for aspect in Aspect::all().filter(|aspect| aspect.is(is_listed)) {
+        let value = of_runs(runs, |run| aspect.value(run.any()));
+        if !value.is_empty() && !aspect.is_assumed(&value) {
+            parts.push(format!("{aspect} {value}"));
         }
     }
     if runs.iter().any(|run| has_proxies(run.any())) {

@@ -1,11 +1,11 @@
 //! The data that all parts of a report are made from.
 
+use telegraft_loadgen::settings::Setting;
 use telegraft_loadgen::suite::Workload;
 
 use super::cells::why_not;
 use super::conditions::conditions;
 use super::lists::distinct;
-use super::setting::Setting;
 use super::table::{Column, MARK, Table};
 use super::text::Text;
 use super::trials;
@@ -202,6 +202,7 @@ impl<'a> Context<'a> {
                     !has_system_file(row),
                     !is_default(row),
                     row.replicas != USUAL_REPLICAS,
+                    Setting::further().any(|it| it.is_added() && it.is_unusual(row)),
                 )
             };
             // The first one of equal rank.

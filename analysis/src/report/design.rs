@@ -2,17 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_loadgen::results::Environment;
+use telegraft_loadgen::results::{Environment, NOTHING};
 
 use super::conditions::{each_once, processor};
 use super::context::Context;
 use super::lists::{distinct, listed};
 use super::table::{Cell, Column, Table};
 use super::text::Text;
-use crate::groups::settings::{
-    ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, BANDWIDTH, NOTHING, SYNC_TIME, TLS, TRANSPORT,
-    is_assumed, settings,
-};
+use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
@@ -37,25 +34,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         Column::text("workload", "workload"),
         Column::text("system", "system"),
     ];
-    const SETTINGS: [Column; 16] = [
-        Column::text("durability", "durability"),
-        Column::text("consistency", "consistency"),
-        Column::text("mailbox", "mailbox"),
-        Column::text("targets", "targets"),
-        Column::text("arrival", "arrival"),
-        Column::text("clients", "clients"),
-        Column::text("connections", "connections"),
-        Column::text("message_bytes", "message bytes"),
-        Column::text("warmup_s", "warm-up (s)"),
-        Column::text("rtt", ADDED_RTT),
-        Column::text("jitter", ADDED_JITTER),
-        Column::text("bandwidth", BANDWIDTH),
-        Column::text("sync_time", SYNC_TIME),
-        Column::text("client_rtt", ADDED_CLIENT_RTT),
-        Column::text("transport", TRANSPORT),
-        Column::text("tls", TLS),
-    ];
-    columns.extend(SETTINGS);
+    columns.extend(Aspect::all().map(|it| Column::text(it.key(), it.name())));
     columns.extend([
         Column::text("duration_s", "counted (s)"),
         Column::text("trials", "trials"),
@@ -69,7 +48,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         };
         let replicas = (row.replicas > 0).then_some(row.replicas as u64);
         let mut cells = vec![Cell::text(&row.workload), Cell::System(system, replicas)];
-        cells.extend(settings(row).map(|(_, value)| Cell::Text(value)));
+        cells.extend(group.settings.iter().map(|(_, value)| Cell::text(value)));
         let durations = spread(group.runs.iter().map(|run| run.any().duration_s));
         cells.push(Cell::Text(durations.map_or(String::new(), |durations| {
             let (min, max) = (plain(durations.min), plain(durations.max));
@@ -138,9 +117,10 @@ fn take_common(table: &mut Table) -> Vec<String> {
         let clients = table.columns.iter().position(|c| c.key == "clients");
         let own = column.key == "connections"
             && clients.is_some_and(|other| table.rows.iter().all(|row| row[at] == row[other]));
+        let optional = Aspect::all().find(|it| it.is_optional() && it.key() == column.key);
         match values.as_slice() {
-            [value] if is_assumed(column.head, value) => {}
-            [] if column.head == TRANSPORT => {}
+            [value] if optional.is_some_and(|it| it.is_assumed(value)) => {}
+            [] if optional.is_some() => {}
             [value] if !own => common.push(format!("{} {value}", column.head)),
             _ if own => {}
             _ => {

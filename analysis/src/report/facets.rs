@@ -1,9 +1,10 @@
 //! Distributes the curves of a plot over panels, so that no panel has too many lines.
 
+use telegraft_loadgen::settings::Setting;
+
 use super::colours;
 use super::context::Context;
 use super::lists::distinct;
-use super::setting::Setting;
 use crate::groups::group::Group;
 use crate::input::system::is_default;
 use crate::plots::{Colour, MOST_LINES};

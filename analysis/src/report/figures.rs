@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use telegraft_loadgen::settings::Setting;
+
 use super::cells::{count_f64, heading, latency_in_plot, ms, numbered};
 use super::colours;
 use super::context::Context;
@@ -9,9 +11,9 @@ use super::document::Figure;
 use super::lists::evenly;
 use super::phrases::whole;
 use super::results::stages;
-use super::setting::Setting;
 use crate::groups::differences::differing;
 use crate::groups::group::Group;
+use crate::groups::settings::Aspect;
 use crate::plots::{self, Colour, MOST_LINES};
 
 /// The maximum number of workloads with a plot of percentiles.
@@ -174,7 +176,10 @@ fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<RateCurve<'c, 'a>> {
         };
         let same = |curve: &&mut RateCurve<'_, '_>| {
             let changed = differing(group, curve.groups[0]);
-            changed.is_some_and(|d| d.iter().all(|(name, ..)| *name == "arrival"))
+            changed.is_some_and(|d| {
+                d.iter()
+                    .all(|(name, ..)| *name == Aspect::Of(Setting::Rate))
+            })
         };
         match curves.iter_mut().find(same) {
             Some(curve) => {

@@ -3,10 +3,10 @@
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde_json::Value;
-use telegraft_loadgen::results::{LatencyUs, RunRow, SERVICE_SUFFIX};
+use telegraft_loadgen::results::{LatencyUs, SERVICE_SUFFIX};
+use telegraft_loadgen::settings::Setting;
 
 use crate::groups::group::{Group, PER_MILLE, groups};
-use crate::groups::settings::settings;
 use crate::input::data::Data;
 use crate::input::op::Op;
 use crate::input::run::Run;
@@ -172,14 +172,16 @@ fn value<T: Serialize>(row: &T) -> Value {
 }
 
 fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
-    let row: &'a RunRow = group.any();
+    let row = group.any();
     let operation = |op: &'a Op| OperationJson {
         op: op.as_str(),
         latencies: group.latencies(op, "").map(|found| found.operations()),
         response_ms: percentiles(group, op, ""),
         service_ms: percentiles(group, op, SERVICE_SUFFIX),
     };
-    let settings = settings(row).into_iter();
+    // An added setting is listed only if it does not have its default.
+    let is_left_out = |setting: Setting| setting.is_added() && !setting.is_unusual(row);
+    let settings = group.settings.iter().filter(|(it, _)| !it.is(is_left_out));
     ConfigurationJson {
         workload: &row.workload,
         system: group.system(),
@@ -187,7 +189,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
         config_hash: &row.config_hash,
         settings: Named(
             settings
-                .map(|(name, value)| (name.to_owned(), value))
+                .map(|(name, value)| (name.to_string(), value.clone()))
                 .collect(),
         ),
         runs: group.runs.iter().map(|run| run.name.as_str()).collect(),

@@ -7,7 +7,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `compose.rs` | puts the parts of a report together |
-//! | `setting.rs`, `varied.rs` | which settings were varied, which decides what a report begins with |
+//! | `varied.rs` | which settings were varied, which decides what a report begins with |
 //! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
@@ -39,7 +39,6 @@ mod phrases;
 mod reproduce;
 mod results;
 mod runs;
-mod setting;
 mod summary;
 mod sweep_figures;
 pub(crate) mod table;

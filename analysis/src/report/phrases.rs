@@ -2,6 +2,7 @@
 
 use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::{Operation, OrOther};
+use telegraft_loadgen::settings::Setting;
 use telegraft_loadgen::suite::Workload;
 
 use crate::groups::group::Group;
@@ -11,7 +12,6 @@ use crate::input::system::{is_baseline, is_default};
 use crate::number::plain;
 use crate::report::context::Context;
 use crate::report::lists::listed;
-use crate::report::setting::Setting;
 use crate::report::trials;
 use crate::stats::{Interval, MIN_TRIALS};
 

@@ -35,7 +35,7 @@ const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
 
 /// Returns the distinct values of a column in a run's rows.
 fn distinct_values<'a>(run: &'a Run, value: impl Fn(&'a RunRow) -> &'a str) -> String {
-    unusual_values(run.rows.iter().map(value), "")
+    unusual_values(run.rows.iter().map(|row| value(row)), "")
 }
 
 /// The results of the runs that have SLOs.
@@ -79,7 +79,8 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
     let mut table = Table::new("validity", Text::parse(VALIDITY_CAPTION), &columns);
     let mut measured = false;
     for run in &context.data.runs {
-        let longest = |value: fn(&RunRow) -> Option<u64>| run.rows.iter().filter_map(value).max();
+        let longest =
+            |value: fn(&RunRow) -> Option<u64>| run.rows.iter().filter_map(|row| value(row)).max();
         let found = [
             longest(|row| row.schedule_lag_p99_us),
             longest(|row| row.queue_p99_us),

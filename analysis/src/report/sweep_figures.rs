@@ -1,5 +1,8 @@
 //! The plots of throughput and response time by a varied setting.
 
+use telegraft_loadgen::results::SettingValue;
+use telegraft_loadgen::settings::Setting;
+
 use super::cells::heading;
 use super::context::Context;
 use super::document::Figure;
@@ -7,7 +10,6 @@ use super::facets::Facets;
 use super::lists::distinct;
 use super::phrases::whole;
 use super::results::latency;
-use super::setting::{Setting, SettingValue};
 use super::text::Text;
 use super::trials;
 use super::varied::{Varied, by_value};
@@ -196,7 +198,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
         let names = self.setting.names();
         let input = sweep::Sweep {
             heading: heading(
-                format!("{name}-{}", self.setting.file_name()),
+                format!("{name}-{}", self.setting.name()),
                 format!("{title} by {}", names.title),
             ),
             what: format!("{alt} by {}", names.title),

@@ -2,7 +2,9 @@
 
 use std::cmp::{Ordering, Reverse};
 
-use super::setting::{Setting, SettingValue};
+use telegraft_loadgen::results::SettingValue;
+use telegraft_loadgen::settings::{Setting, Topic};
+
 use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;
 use crate::input::system::{delays_differ, is_default};
@@ -21,7 +23,7 @@ pub(crate) struct Varied {
     pub(crate) is_swept: bool,
 }
 
-/// Returns the settings with several values. The swept ones come first: the systems, then the settings with
+/// Returns the settings with several values. The swept ones come first: what is measured, then the settings with
 /// the most values, and the replicas last, because nearly every suite varies them.
 pub(super) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
     let only_baseline = groups.iter().all(Group::is_baseline);
@@ -46,8 +48,8 @@ pub(super) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
     found.sort_by_key(|varied| {
         (
             !varied.is_swept,
-            varied.setting != Setting::System,
             varied.setting == Setting::Replicas,
+            varied.setting.definition().topic != Topic::Subject,
             Reverse(varied.curves.iter().map(Vec::len).max()),
             !varied.setting.is_delay(),
         )
@@ -98,7 +100,9 @@ fn curves(
     curves.retain(|curve| curve.len() > 1);
     for curve in &mut curves {
         curve.sort_by(|one, other| {
+            let rank = |at: &usize| Setting::ALL[nth].rank(groups[*at].any());
             by_value(values[*one][nth].as_ref(), values[*other][nth].as_ref())
+                .then(rank(one).total_cmp(&rank(other)))
         });
     }
     curves

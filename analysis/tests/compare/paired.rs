@@ -28,6 +28,9 @@ fn apply_suffix(row: &mut RunRow) {
             ("bytes", Ok(n)) => row.message_bytes = n.into(),
             ("rtt", Ok(n)) => row.rtt_us = Some(n.into()),
             ("sync", Ok(n)) => row.sync_time_us = Some(n.into()),
+            ("jitter", Ok(n)) => row.jitter_us = Some(n.into()),
+            ("megabytes", Ok(n)) => row.bandwidth_bytes_per_s = Some(u64::from(n) * 1_000_000),
+            ("far", Ok(n)) => row.client_rtt_us = Some(n.into()),
             _ => continue,
         }
         row.config_hash += &two.concat();
@@ -82,7 +85,7 @@ fn the_answer_of_a_sweep_is_not_about_null() {
 }
 
 #[test]
-fn rates_sizes_and_sync_times_are_compared() {
+fn rates_sizes_and_conditions_are_compared() {
     let dir = tempfile::tempdir().unwrap();
     let open = |suffix| Made {
         arrival: "open",
@@ -92,6 +95,9 @@ fn rates_sizes_and_sync_times_are_compared() {
         SENDS,
         swept("-bytes-4096", 100.0),
         swept("-sync-2000", 100.0),
+        swept("-jitter-500", 100.0),
+        swept("-megabytes-10", 100.0),
+        swept("-far-3000", 100.0),
         open("-rate-2000"),
         open("-rate-500"),
     ];
@@ -103,6 +109,9 @@ fn rates_sizes_and_sync_times_are_compared() {
             "128-byte messages → 4,096-byte messages",
         ),
         (Setting::SyncTime, "none → 2 ms"),
+        (Setting::Jitter, "none → 0.5 ms"),
+        (Setting::Bandwidth, "none → 10 MB/s"),
+        (Setting::ClientRtt, "none → 3 ms"),
     ] {
         let labels = labels(&compare::by(&suite, setting, NOISE).unwrap());
         assert!(

@@ -13,9 +13,10 @@ use super::environment::Environment;
 use super::error::{Problem, ResultsError};
 use super::hlog::{Hlog, HlogInterval, HlogRest, HlogWriter};
 use super::lock::DirectoryLock;
-use super::rows::{ClusterRow, EventRow, IntervalRow, ProbeRow, RunRow, StageRow};
+use super::rows::{ClusterRow, EventRow, IntervalRow, ProbeRow, RunLine, RunRow, StageRow};
 use super::table::{self, Row, Rows};
 use super::{SCHEMA_VERSION, read, utc};
+use crate::settings::Added;
 
 /// The most directories of one suite that can be created in one second.
 const MAX_SAME_SECOND: u32 = 100;
@@ -157,7 +158,23 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn append_run(&self, rows: &[RunRow]) -> Result<(), ResultsError> {
-        table::append(&self.path, rows)
+        match self.append_run_with(rows, &Added::default()) {
+            // An earlier version may have begun the file, without the columns of added settings.
+            Err(error @ ResultsError::Unreadable(_)) => {
+                table::append(&self.path, rows).map_err(|_| error)
+            }
+            appended => appended,
+        }
+    }
+
+    /// Does the same as [`append_run`](ResultDir::append_run) for a run that names added settings.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    #[doc(hidden)]
+    pub fn append_run_with(&self, rows: &[RunRow], added: &Added) -> Result<(), ResultsError> {
+        let line = |row: &RunRow| RunLine::new(row.clone(), added.clone());
+        table::append(&self.path, &rows.iter().map(line).collect::<Vec<_>>())
     }
 
     /// Appends the rows of one run to `intervals.csv`.

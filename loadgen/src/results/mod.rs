@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `directory.rs` | a result directory |
 //! | `rows/`, `keywords.rs` | the rows of the CSV files, and the words in their columns |
+//! | `wording.rs` | the settings of a recorded run, in the words of reports |
 //! | `table.rs`, `read.rs` | writing and reading the CSV files |
 //! | `hlog/` | the histogram logs |
 //! | `latencies.rs` | histograms in little memory |
@@ -31,6 +32,7 @@ mod resume;
 mod rows;
 mod table;
 pub mod utc;
+mod wording;
 
 pub use directory::ResultDir;
 pub(crate) use disk::PROBE_FILE;
@@ -50,10 +52,14 @@ pub use keywords::{
 pub use latencies::{Buckets, Latencies};
 pub use later::LaterEnvironment;
 pub use resume::Recorded;
+#[doc(hidden)]
+pub use rows::RunLine;
 pub use rows::{
     ClusterRow, EventRow, IntervalRow, LatencyUs, ProbeRow, RunRow, Shard, StageRow, Tenths,
 };
 pub use table::{BadValue, Row, Rows};
+#[doc(hidden)]
+pub use wording::{NOTHING, SettingValue};
 
 pub use crate::driver::{Promise, Promises};
 pub use crate::workload::SEEN;

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use super::directory::{ResultDir, sync_directory};
 use super::error::{Problem, Reason, ResultsError};
 use super::keywords::{Operation, RunVerdict};
-use super::rows::{ClusterRow, EventRow, IntervalRow, RunRow, StageRow};
+use super::rows::{ClusterRow, EventRow, IntervalRow, RunLine, RunRow, StageRow};
 use super::table::Row;
 use crate::csv_reader::{Cause, Wrong};
 
@@ -57,7 +57,7 @@ impl Recorded {
             changed: Vec::new(),
             problems: Vec::new(),
         };
-        reader.read(|row: &RunRow| &row.run_id);
+        reader.read(|row: &RunLine| &row.run_id);
         reader.read(|row: &IntervalRow| &row.run_id);
         reader.read(|row: &ClusterRow| &row.run_id);
         reader.read(|row: &StageRow| &row.run_id);

@@ -1,16 +1,14 @@
 //! A slower network and disk than the machine has, so that results can be told for other places.
 
 use std::num::NonZeroU64;
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
-use telegraft_cluster::testbed::conditions::{
-    Conditions as ClusterConditions, MAX_ROUND_TRIP, MAX_SYNC_TIME, MIN_BYTES_PER_S, Network,
-};
+use telegraft_cluster::testbed::conditions::{Conditions as ClusterConditions, Network};
 
 use super::document::{Invalid, Item, Table};
-use super::sweep;
+use super::{Overrides, sweep};
+use crate::settings::Setting;
 use crate::workload::names::UnknownName;
 
 /// What the systems and the clients of a suite pretend to have.
@@ -100,26 +98,22 @@ impl ConditionOverrides {
     }
 }
 
-/// The bandwidth of a connection, in bytes a second. No machine's own network carries more than the highest one.
-pub(super) const BANDWIDTH: RangeInclusive<usize> = MIN_BYTES_PER_S as usize..=4_000_000_000;
-
 const NETWORK_EXAMPLE: &str =
     "a distance, as \"region\", or a table, as { rtt = \"10ms\", jitter = \"1ms\" }";
 
-/// Reads the conditions of a suite or a part. What its table does not mention is that of `inherited`.
-pub(super) fn read(table: &Table<'_>, inherited: Conditions) -> Result<Conditions, Invalid> {
-    let network = table.read("network", network)?;
-    let sync_time = sweep::single(table, "sync_time", |item| {
-        item.duration(Duration::ZERO..=MAX_SYNC_TIME)
-    })?;
-    let client_rtt = table.read("client_rtt", round_trip)?;
-    Ok(Conditions {
-        cluster: ClusterConditions {
-            network: network.unwrap_or(inherited.cluster.network),
-            sync_time: sync_time.unwrap_or(inherited.cluster.sync_time),
-        },
-        client_rtt: client_rtt.unwrap_or(inherited.client_rtt),
-    })
+/// The settings in the table `network`.
+const NETWORK: [Setting; 3] = [Setting::Rtt, Setting::Jitter, Setting::Bandwidth];
+
+/// Reads the network of a suite or a part, and applies its `singles`. What neither mentions is that of `inherited`.
+pub(super) fn read(
+    table: &Table<'_>,
+    singles: &Overrides,
+    mut inherited: Conditions,
+) -> Result<Conditions, Invalid> {
+    if let Some(network) = table.read("network", network)? {
+        inherited.cluster.network = network;
+    }
+    Ok(singles.conditions.applied_to(inherited))
 }
 
 fn network(item: &Item<'_>) -> Result<Network, Invalid> {
@@ -127,15 +121,13 @@ fn network(item: &Item<'_>) -> Result<Network, Invalid> {
         return Ok(item.name::<Distance>("distance")?.network());
     }
     let table = item.table(NETWORK_EXAMPLE)?;
-    table.only(&["rtt", "jitter", "bandwidth"])?;
-    let bandwidth = table.read("bandwidth", |item| item.bytes(BANDWIDTH, " bytes a second"))?;
-    Ok(Network {
-        round_trip: table.read("rtt", round_trip)?.unwrap_or_default(),
-        jitter: table.read("jitter", round_trip)?.unwrap_or_default(),
-        bytes_per_s: bandwidth.and_then(|rate| NonZeroU64::new(rate as u64)),
-    })
-}
-
-fn round_trip(item: &Item<'_>) -> Result<Duration, Invalid> {
-    item.duration(Duration::ZERO..=MAX_ROUND_TRIP)
+    table.only(&NETWORK.map(Setting::key))?;
+    let mut parts = Overrides::default();
+    for setting in NETWORK {
+        if let Some(item) = table.get(setting.key()) {
+            parts.set(setting, &[sweep::value(setting, &item)?]);
+        }
+    }
+    let conditions = parts.conditions.applied_to(Conditions::default());
+    Ok(conditions.cluster.network)
 }

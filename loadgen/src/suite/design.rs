@@ -1,18 +1,21 @@
 //! The configurations of a suite: every system with every replica count, workload and swept value, and
 //! then those of the suite's parts.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
+use super::fields::Assignment;
 use super::sweep::Combination;
 use super::{
-    Conditions, ListenOn, Overrides, Setting, Suite, SuiteError, Sweep, System, Targets, Tls,
-    Transport, Workload, overrides,
+    Conditions, ListenOn, Overrides, Suite, SuiteError, Sweep, System, Targets, Tls, Transport,
+    Workload, overrides,
 };
 use crate::driver::Promise;
+use crate::settings::Added;
 use crate::workload::bounds::MAX_RUNS;
 
 /// Further configurations of a suite, with settings of their own: an `[[also]]` table.
@@ -128,6 +131,13 @@ impl Suite {
     /// # Errors
     /// There are too many runs, or an error of [`Part::workloads_as_run`].
     pub fn configurations(&self) -> Result<Vec<Configuration>, SuiteError> {
+        Ok(self.configurations_and_added()?.0)
+    }
+
+    /// Returns its configurations, and the added settings of each by its name.
+    pub(crate) fn configurations_and_added(
+        &self,
+    ) -> Result<(Vec<Configuration>, BTreeMap<String, Added>), SuiteError> {
         let product = Product {
             suite: self,
             part: None,
@@ -139,16 +149,21 @@ impl Suite {
             mailbox: self.mailbox,
             conditions: self.conditions,
         };
-        let mut configurations = product.configurations(&self.workloads)?;
+        let mut all = product.configurations(&self.workloads)?;
         for part in &self.also {
-            configurations.extend(part.configurations(self)?);
+            all.extend(part.configurations(self)?);
+        }
+        let (mut configurations, mut by_name) = (Vec::new(), BTreeMap::new());
+        for (configuration, added) in all {
+            by_name.insert(configuration.name.clone(), added);
+            configurations.push(configuration);
         }
         if let Some(short) = self.short {
             short.apply(&mut configurations);
         }
         let trials = configurations.iter().map(|each| u64::from(each.trials));
         self.check_runs(trials.sum())?;
-        Ok(configurations)
+        Ok((configurations, by_name))
     }
 
     fn check_runs(&self, runs: u64) -> Result<(), SuiteError> {
@@ -169,7 +184,7 @@ impl Suite {
             .chain([&mut self.sweep])
             .filter(|sweep| sweep.tls().is_none())
         {
-            sweep.add([Setting::Tls(Tls::On)]);
+            sweep.add([Assignment::Tls(Tls::On)]);
         }
     }
 
@@ -188,7 +203,10 @@ impl Suite {
 
 impl Part {
     /// Returns the configurations that it adds to a suite.
-    pub(super) fn configurations(&self, suite: &Suite) -> Result<Vec<Configuration>, SuiteError> {
+    pub(super) fn configurations(
+        &self,
+        suite: &Suite,
+    ) -> Result<Vec<(Configuration, Added)>, SuiteError> {
         let product = Product {
             suite,
             part: Some(&self.name),
@@ -252,7 +270,10 @@ struct Product<'a> {
 }
 
 impl Product<'_> {
-    fn configurations(&self, workloads: &[Workload]) -> Result<Vec<Configuration>, SuiteError> {
+    fn configurations(
+        &self,
+        workloads: &[Workload],
+    ) -> Result<Vec<(Configuration, Added)>, SuiteError> {
         if self.sweep.size() > 1 {
             // Long lists could fill the memory before their runs are counted.
             let others = (workloads.len() * self.replicas.len()) as u64;
@@ -276,7 +297,7 @@ impl Product<'_> {
                 for replicas in counts {
                     for combination in &combinations {
                         let one = self.configuration(workload, *system, *replicas, combination);
-                        configurations.push(one?);
+                        configurations.push((one?, combination.changes.sweep.added()));
                     }
                 }
             }

@@ -13,11 +13,12 @@ use super::{
     Conditions, Overrides, Short, Stress, Suite, SuiteError, Sweep, System, Workload, conditions,
     overrides, parts, read, short, stages, stress, sweep,
 };
+use crate::settings::Setting;
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
 
-/// The keys of a suite's file that are not tables.
-const KEYS: [&str; 15] = [
+/// The keys of a suite's file that are neither tables nor in the table of settings.
+const KEYS: [&str; 11] = [
     "name",
     "description",
     "nonce",
@@ -28,23 +29,16 @@ const KEYS: [&str; 15] = [
     "duration",
     "trials",
     "seed",
-    "durability",
-    "mailbox",
     "network",
-    "sync_time",
-    "client_rtt",
 ];
 /// The tables of a suite's file.
 const TABLES: [&str; 4] = [INLINE, parts::KEY, short::KEY, stress::KEY];
-/// Further keys of a suite's file, which replace settings of its workloads or its network.
-const SWEPT_ONLY: [&str; 7] = [
-    "clients",
-    "rate",
-    "message_bytes",
-    "rtt",
-    "consistency",
-    "transport",
-    "tls",
+/// The settings whose single values are fields of a [`Suite`].
+const OWN: [Setting; 4] = [
+    Setting::Durability,
+    Setting::Mailbox,
+    Setting::SyncTime,
+    Setting::ClientRtt,
 ];
 
 /// The default time before measuring begins.
@@ -143,7 +137,8 @@ pub(crate) fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded
 /// The error with its file and line. For a suite of several workloads it lists them.
 pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, SuiteError> {
     overrides::check(overrides)?;
-    if overrides.sweep != Sweep::default() {
+    let mut lists = overrides.sweep.lists();
+    if lists.any(|(setting, list)| list.len() > 1 || !setting.is_added()) {
         let message = "one workload is wanted here: only a suite can sweep a setting";
         return Err(SuiteError::Override(message.to_owned()));
     }
@@ -167,6 +162,7 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
     suite.durability = overrides.durability.unwrap_or(suite.durability);
     suite.mailbox = overrides.mailbox.unwrap_or(suite.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
+    suite.sweep.apply(overrides);
     if overrides.duration.is_none() {
         stages::lengthen(&mut suite)?;
     }
@@ -200,9 +196,13 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
 
 /// Counts the top-level keys that only a suite can have, and those that only a workload can have.
 fn distinctive_keys(table: &Table<'_>) -> (usize, usize) {
-    let of_suite =
-        |key: &str| TABLES.contains(&key) || KEYS.contains(&key) && !read::KEYS.contains(&key);
-    let is_swept = |key: &str| table.get("workloads").is_some() && SWEPT_ONLY.contains(&key);
+    let of_suite = |key: &str| {
+        let is_own = KEYS.contains(&key) || OWN.map(Setting::key).contains(&key);
+        TABLES.contains(&key) || is_own && !read::KEYS.contains(&key)
+    };
+    let is_swept = |key: &str| {
+        table.get("workloads").is_some() && sweep::with_keys(&OWN).any(|it| it.key() == key)
+    };
     let of_workload = |key: &str| {
         !is_swept(key) && (key == "clients" || read::KEYS.contains(&key) && !KEYS.contains(&key))
     };
@@ -322,7 +322,8 @@ fn suite(
 
 /// Reads all of a suite's file except its workloads and parts.
 fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Suite, Invalid> {
-    let known: Vec<&str> = KEYS.into_iter().chain(SWEPT_ONLY).chain(TABLES).collect();
+    let of_settings = sweep::with_keys(&OWN).map(Setting::key);
+    let known: Vec<&str> = KEYS.into_iter().chain(of_settings).chain(TABLES).collect();
     table.only(&known)?;
     let name = match table.get("name") {
         Some(item) => {
@@ -349,8 +350,7 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         item.duration(MIN_DURATION..=MAX_DURATION)
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
-    let durability = sweep::single(table, "durability", |item| item.name("durability"))?;
-    let mailbox = sweep::single(table, "mailbox", |item| item.name("mailbox"))?;
+    let (sweep, singles) = Sweep::read(table, &Sweep::default(), &OWN)?;
     // The suite of a result directory may name a system file's system. The overrides replace that list.
     let systems = match &overrides.systems {
         Some(given) if given.iter().any(|system| system.file().is_some()) => None,
@@ -366,14 +366,10 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         duration: duration.unwrap_or(DURATION),
         trials: table.read("trials", trials)?.unwrap_or(1),
         seed: seed.unwrap_or(1),
-        durability: durability.unwrap_or_default(),
-        mailbox: mailbox.unwrap_or_default(),
-        conditions: conditions::read(table, Conditions::default())?,
-        sweep: Sweep::read(
-            table,
-            &Sweep::default(),
-            &["durability", "mailbox", "sync_time"],
-        )?,
+        durability: singles.durability.unwrap_or_default(),
+        mailbox: singles.mailbox.unwrap_or_default(),
+        conditions: conditions::read(table, &singles, Conditions::default())?,
+        sweep,
         short: table.read(short::KEY, Short::read)?,
         stress: table.read(stress::KEY, Stress::read)?,
         also: Vec::new(),

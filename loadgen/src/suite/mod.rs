@@ -11,6 +11,7 @@ mod conditions;
 mod design;
 mod document;
 mod explain;
+mod fields;
 mod forecast;
 mod hosts_file;
 mod listed;
@@ -36,6 +37,7 @@ pub(crate) use design::configuration_name;
 pub use design::{Configuration, Part, in_turn};
 pub use explain::explain;
 pub(crate) use explain::goals;
+pub use fields::Assignment as Setting;
 #[doc(hidden)]
 pub use hosts_file::{Host, HostList};
 pub(crate) use load::{Loaded, load_described};
@@ -44,7 +46,7 @@ pub use outline::outline;
 pub use short::Short;
 pub(crate) use stages::needed_for_stages;
 pub use stress::Stress;
-pub use sweep::{Setting, Sweep};
+pub use sweep::Sweep;
 #[doc(hidden)]
 pub use system_file::load_system;
 use telegraft_cluster::http::Consistency;
@@ -53,6 +55,7 @@ use telegraft_cluster::node::Mailbox;
 pub use write::resolved_text;
 
 pub use crate::driver::System;
+use crate::settings;
 use crate::workload::names;
 use crate::workload::trace::Columns;
 pub use crate::workload::{
@@ -123,11 +126,12 @@ impl Overrides {
             ("--replay", self.trace.is_some()),
         ];
         let given = options.into_iter().filter(|(_, is_given)| *is_given);
-        let swept = self
-            .sweep
-            .lists()
-            .filter(|list| !matches!(list, [Setting::Tls(_)]))
-            .map(|list| list[0].key().replace('_', "-"));
+        // Where `Overrides` has no field, a list of one stands for a single value.
+        let lists = self.sweep.lists();
+        let swept = lists
+            .filter(|(setting, _)| setting.definition().option.is_some())
+            .filter(|(setting, list)| list.len() > 1 || *setting < settings::Setting::Tls)
+            .map(|(setting, _)| setting.name());
         let given = given.map(|(option, _)| option.to_owned());
         given.chain(swept.map(|name| format!("--{name}"))).collect()
     }

@@ -6,14 +6,12 @@ use std::path::{self, Path};
 use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
-use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
-use super::conditions::BANDWIDTH;
 use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
-use super::{Overrides, Setting, Suite, SuiteError, Sweep, Targets, Transport};
+use super::{Overrides, Suite, SuiteError, Targets, Transport};
+use crate::settings::{self, Setting};
 use crate::workload::bounds::{
-    BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEED, MESSAGE_BYTES, MIN_DURATION, MIN_RATE,
-    REPLICAS, SPEED, TRIALS,
+    BUSIEST, MAX_DURATION, MAX_SEED, MIN_DURATION, REPLICAS, SPEED, TRIALS,
 };
 use crate::workload::names::check_plain;
 use crate::workload::trace::Selection;
@@ -26,21 +24,19 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
         let message = "--replay replaces the workloads: it cannot be used with --workload";
         return Err(SuiteError::Override(message.to_owned()));
     }
-    if overrides.trace.is_some() && overrides.rate.is_some() {
+    if overrides.trace.is_some() && (overrides.rate.is_some() || overrides.sweep.has(Setting::Rate))
+    {
         return Err(SuiteError::Override(TRACE_HAS_NO_RATE.to_owned()));
     }
-    for list in overrides.sweep.lists() {
-        let what = format!("values of --{}", list[0].key().replace('_', "-"));
-        distinct(&what, Some(list))?;
-        for value in list
-            .iter()
-            .filter(|value| !matches!(value, Setting::Tls(_)))
-        {
-            let mut one = overrides.clone();
-            one.sweep = Sweep::default();
-            value.set_in(&mut one);
-            check(&one)?;
-        }
+    for (setting, list) in overrides.sweep.lists() {
+        distinct(&format!("values of --{}", setting.name()), Some(list))?;
+    }
+    let singles = Setting::further().filter_map(|it| Some((it, overrides.field(it)?)));
+    let lists = overrides.sweep.lists();
+    let swept = lists.flat_map(|(it, list)| list.iter().map(move |value| (it, *value)));
+    for (setting, value) in singles.chain(swept) {
+        let checked = setting.definition().kind.check(value);
+        checked.map_err(|why| SuiteError::Override(format!("--{}: {why}", setting.name())))?;
     }
     let systems = overrides.systems.as_ref();
     let names: Option<Vec<&str>> = systems.map(|all| all.iter().map(|it| it.name()).collect());
@@ -55,11 +51,6 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     within("the duration", overrides.duration, durations, text)?;
     let warmups = Duration::ZERO..=MAX_DURATION;
     within("the warm-up", overrides.warmup, warmups, text)?;
-    within("clients", overrides.clients, CONNECTIONS, usize::to_string)?;
-    let bytes = overrides.message_bytes;
-    within("bytes of a message", bytes, MESSAGE_BYTES, usize::to_string)?;
-    let rates = MIN_RATE..=MAX_RATE;
-    within("operations a second", overrides.rate, rates, f64::to_string)?;
     within(
         "the speed of a trace",
         overrides.speed,
@@ -68,27 +59,7 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     )?;
     within("the busiest stretch", overrides.busiest, BUSIEST, text)?;
     within("trials", overrides.trials, TRIALS, u32::to_string)?;
-    within("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)?;
-    let conditions = &overrides.conditions;
-    for (what, time, longest) in [
-        (
-            "the round trip between replicas",
-            conditions.rtt,
-            MAX_ROUND_TRIP,
-        ),
-        ("the jitter", conditions.jitter, MAX_ROUND_TRIP),
-        ("the time of a sync", conditions.sync_time, MAX_SYNC_TIME),
-        (
-            "the round trip of clients",
-            conditions.client_rtt,
-            MAX_ROUND_TRIP,
-        ),
-    ] {
-        within(what, time, Duration::ZERO..=longest, text)?;
-    }
-    let bandwidth = conditions.bandwidth.map(|rate| usize::try_from(rate.get()));
-    let bandwidth = bandwidth.map(|rate| rate.unwrap_or(usize::MAX));
-    within("bytes a second", bandwidth, BANDWIDTH, usize::to_string)
+    within("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)
 }
 
 const TRACE_HAS_NO_RATE: &str =
@@ -115,15 +86,8 @@ fn within<T: PartialOrd>(
     bounds: RangeInclusive<T>,
     text: impl Fn(&T) -> String,
 ) -> Result<(), SuiteError> {
-    match value.filter(|value| !bounds.contains(value)) {
-        Some(value) => Err(SuiteError::Override(format!(
-            "{what}: {} is out of bounds, {} to {}",
-            text(&value),
-            text(bounds.start()),
-            text(bounds.end())
-        ))),
-        None => Ok(()),
-    }
+    let checked = value.map_or(Ok(()), |value| settings::within(value, &bounds, text));
+    checked.map_err(|why| SuiteError::Override(format!("{what}: {why}")))
 }
 
 fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {

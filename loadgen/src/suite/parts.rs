@@ -7,41 +7,33 @@ use super::document::{Invalid, Item, Table};
 use super::listed::{listed, replicas, systems, trials};
 use super::source::Source;
 use super::{Suite, SuiteError, Sweep, Workload, conditions, sweep};
-use crate::workload::bounds::{CONNECTIONS, MAX_LISTED, MAX_RATE, MIN_RATE};
+use crate::settings::Setting;
+use crate::workload::bounds::MAX_LISTED;
 use crate::workload::names::check_plain;
 
 /// The key of the parts in a suite's file.
 pub(super) const KEY: &str = "also";
 
-const KEYS: [&str; 18] = [
+/// The keys of a part that are not in the table of settings.
+const KEYS: [&str; 6] = [
     "name",
     "systems",
     "replicas",
     "workloads",
     "trials",
-    "durability",
-    "mailbox",
-    "consistency",
-    "targets",
-    "transport",
-    "tls",
-    "clients",
-    "rate",
-    "message_bytes",
     "network",
-    "rtt",
-    "sync_time",
-    "client_rtt",
 ];
 
 /// The settings whose single values are fields of a [`Part`].
-const SINGLE: [&str; 6] = [
-    "durability",
-    "mailbox",
-    "sync_time",
-    "consistency",
-    "clients",
-    "rate",
+const OWN: [Setting; 8] = [
+    Setting::Durability,
+    Setting::Mailbox,
+    Setting::SyncTime,
+    Setting::ClientRtt,
+    Setting::Consistency,
+    Setting::Targets,
+    Setting::Clients,
+    Setting::Rate,
 ];
 
 const EXAMPLE: &str = "[[also]] with name = \"fifo\" and mailbox = \"fifo\"";
@@ -122,7 +114,7 @@ impl PartReader<'_> {
         let configurations = part
             .configurations(self.suite)
             .map_err(|error| source.error_at(offset_of("rate"), error.to_string()))?;
-        for configuration in configurations {
+        for (configuration, _) in configurations {
             if self.configurations.contains(&configuration.name) {
                 let message = format!(
                     "with the name {:?}, two runs would be called {}: choose another one",
@@ -140,7 +132,8 @@ impl PartReader<'_> {
 
     /// Reads all of a part except its `workloads`, which are the suite's at first.
     fn settings(&self, table: &Table<'_>) -> Result<Part, Invalid> {
-        table.only(&KEYS)?;
+        let of_settings = sweep::with_keys(&OWN).map(Setting::key);
+        table.only(&KEYS.into_iter().chain(of_settings).collect::<Vec<_>>())?;
         let item = table.required("name", "name = \"fifo\"")?;
         let name = item.text("text, as \"fifo\"")?;
         check_plain("part", name).map_err(|error| item.invalid(error.to_string()))?;
@@ -150,26 +143,21 @@ impl PartReader<'_> {
         let suite = self.suite;
         let systems = table.read("systems", systems)?;
         let replicas = table.read("replicas", replicas)?;
-        let durability = sweep::single(table, "durability", |item| item.name("durability"))?;
-        let mailbox = sweep::single(table, "mailbox", |item| item.name("mailbox"))?;
+        let (sweep, singles) = Sweep::read(table, &suite.sweep, &OWN)?;
         Ok(Part {
             name: name.to_owned(),
             systems: systems.unwrap_or_else(|| suite.systems.clone()),
             replicas: replicas.unwrap_or_else(|| suite.replicas.clone()),
             workloads: suite.workloads.clone(),
             trials: table.read("trials", trials)?.unwrap_or(suite.trials),
-            durability: durability.unwrap_or(suite.durability),
-            mailbox: mailbox.unwrap_or(suite.mailbox),
-            conditions: conditions::read(table, suite.conditions)?,
-            sweep: Sweep::read(table, &suite.sweep, &SINGLE)?,
-            consistency: sweep::single(table, "consistency", |item| item.name("consistency"))?,
-            targets: table.read("targets", |item| item.name("targets"))?,
-            clients: sweep::single(table, "clients", |item| {
-                item.count(CONNECTIONS, " clients or connections")
-            })?,
-            rate: sweep::single(table, "rate", |item| {
-                item.number(MIN_RATE..=MAX_RATE, " a second")
-            })?,
+            durability: singles.durability.unwrap_or(suite.durability),
+            mailbox: singles.mailbox.unwrap_or(suite.mailbox),
+            conditions: conditions::read(table, &singles, suite.conditions)?,
+            sweep,
+            consistency: singles.consistency,
+            targets: singles.targets,
+            clients: singles.clients,
+            rate: singles.rate,
         })
     }
 }

@@ -3,7 +3,9 @@
 use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
-use super::{Conditions, Part, Setting, Suite, Sweep, System};
+use super::fields::Assignment;
+use super::{Conditions, Part, Suite, Sweep, System};
+use crate::settings::{Setting, Value};
 use crate::workload::plan::Kind;
 use crate::workload::trace::Selection;
 use crate::workload::units::{duration_text, size_text};
@@ -31,8 +33,8 @@ pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
         Err(_) => out.key("seed", quoted(suite.seed)),
     }
     let usual = [
-        Setting::Durability(suite.durability),
-        Setting::Mailbox(suite.mailbox),
+        Assignment::Durability(suite.durability),
+        Assignment::Mailbox(suite.mailbox),
     ];
     out.settings(&suite.sweep, usual);
     out.conditions(
@@ -119,16 +121,18 @@ impl TomlText {
     }
 
     /// Writes the lists of a sweep, and the single values of the settings that have no list.
-    fn settings(&mut self, sweep: &Sweep, singles: impl IntoIterator<Item = Setting>) {
-        let text = |value: &Setting| match value {
-            Setting::Clients(_) | Setting::Rate(_) => value.text(),
-            _ => quoted(value.text()),
+    fn settings(&mut self, sweep: &Sweep, singles: impl IntoIterator<Item = Assignment>) {
+        let text = |value: &Value| match value {
+            Value::Count(_) | Value::Rate(_) => value.to_string(),
+            _ => quoted(value),
         };
-        for single in singles.into_iter().filter(|one| !sweep.has(one.key())) {
-            self.key(single.key(), text(&single));
+        for (setting, value) in singles.into_iter().map(Assignment::split) {
+            if !sweep.has(setting) {
+                self.key(setting.key(), text(&value));
+            }
         }
-        for values in sweep.lists() {
-            self.key(values[0].key(), list(values.iter().map(text)));
+        for (setting, values) in sweep.lists() {
+            self.key(setting.key(), list(values.iter().map(text)));
         }
     }
 
@@ -140,9 +144,9 @@ impl TomlText {
         inherited: Conditions,
         inherited_sweep: &Sweep,
     ) {
-        let replaces_list = |key| inherited_sweep.has(key) && !sweep.has(key);
+        let replaces_list = |setting| inherited_sweep.has(setting) && !sweep.has(setting);
         let network = conditions.cluster.network;
-        if network != inherited.cluster.network || replaces_list("rtt") {
+        if network != inherited.cluster.network || replaces_list(Setting::Rtt) {
             let mut parts = vec![
                 format!("rtt = {}", time(network.round_trip)),
                 format!("jitter = {}", time(network.jitter)),
@@ -153,7 +157,7 @@ impl TomlText {
             self.key("network", format_args!("{{ {} }}", parts.join(", ")));
         }
         let differs = conditions.cluster.sync_time != inherited.cluster.sync_time;
-        if differs && !sweep.has("sync_time") || replaces_list("sync_time") {
+        if differs && !sweep.has(Setting::SyncTime) || replaces_list(Setting::SyncTime) {
             self.key("sync_time", time(conditions.cluster.sync_time));
         }
         if conditions.client_rtt != inherited.client_rtt {
@@ -167,11 +171,11 @@ impl TomlText {
         self.product(&part.systems, &part.replicas, &part.workloads);
         self.key("trials", part.trials);
         let singles = [
-            Some(Setting::Durability(part.durability)),
-            Some(Setting::Mailbox(part.mailbox)),
-            part.consistency.map(Setting::Consistency),
-            part.clients.map(Setting::Clients),
-            part.rate.map(Setting::Rate),
+            Some(Assignment::Durability(part.durability)),
+            Some(Assignment::Mailbox(part.mailbox)),
+            part.consistency.map(Assignment::Consistency),
+            part.clients.map(Assignment::Clients),
+            part.rate.map(Assignment::Rate),
         ];
         self.settings(&part.sweep, singles.into_iter().flatten());
         self.conditions(part.conditions, &part.sweep, suite.conditions, &suite.sweep);

@@ -3,6 +3,8 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use telegraft_cluster::testbed::conditions::MIN_BYTES_PER_S;
+
 use crate::workload::body;
 
 /// Clients of a closed loop, or connections of an open one. One process can open about ten thousand.
@@ -10,6 +12,8 @@ pub(crate) const CONNECTIONS: RangeInclusive<usize> = 1..=10_000;
 /// Bytes of a message. It must hold its id, and a request, which may have 64 KiB, must hold the message
 /// and the JSON around it.
 pub(crate) const MESSAGE_BYTES: RangeInclusive<usize> = body::MIN_BYTES..=60 << 10;
+/// The bandwidth of a connection, in bytes a second. No machine's own network carries more than the highest one.
+pub(crate) const BANDWIDTH: RangeInclusive<usize> = MIN_BYTES_PER_S as usize..=4_000_000_000;
 /// Users, or rooms. Each costs a write before the load begins.
 pub(crate) const POPULATION: RangeInclusive<usize> = 1..=100_000;
 /// Users times rooms per user. Each membership costs a write before the load begins.
@@ -57,17 +61,7 @@ pub(crate) const MAX_LISTED: usize = 1_000;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::trace;
-
-    /// Returns the number with commas, as `100,000`.
-    fn with_commas(number: u64) -> String {
-        let digits = number.to_string();
-        let groups = digits.as_bytes().rchunks(3).rev();
-        let groups: Vec<&str> = groups
-            .map(|group| std::str::from_utf8(group).expect("digits"))
-            .collect();
-        groups.join(",")
-    }
+    use crate::workload::{trace, with_commas};
 
     #[test]
     fn the_documentation_states_these_bounds() {
@@ -83,7 +77,7 @@ mod tests {
             (trace::MAX_LINES, "operations"),
             (trace::MAX_NAMES as u64, "users"),
         ] {
-            let bound = format!("{} {what}", with_commas(number));
+            let bound = format!("{} {what}", with_commas(&number.to_string()));
             assert!(text.contains(&bound), "{bound}");
         }
         let history = format!("{} GiB, some", telegraft_history::MAX_HISTORY_BYTES >> 30);

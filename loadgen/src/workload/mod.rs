@@ -30,4 +30,5 @@ pub use names::UnknownName;
 pub(crate) use names::nearest;
 pub(crate) use scenario::Replay;
 pub use scenario::{Names, Scenario, ScenarioError};
+pub use text::with_commas;
 pub(crate) use text::{counted, printable};

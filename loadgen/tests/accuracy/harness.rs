@@ -15,6 +15,7 @@ use telegraft_loadgen::jobs::run::{ClusterFacts, Measured, Run, Scenario, Site};
 use telegraft_loadgen::results::{
     Hlog, IntervalRow, LogStorage, ReplicaMailbox, ResultDir, RunRow,
 };
+use telegraft_loadgen::settings::Added;
 use telegraft_loadgen::suite::{Overrides, System, load_workload};
 use telegraft_loadgen::workload::plan::{Share, Step};
 use tokio::runtime::Builder;
@@ -95,6 +96,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
         client_rtt: Duration::ZERO,
         tls: telegraft_loadgen::suite::Tls::Off,
         hosts: Vec::new(),
+        added: Added::default(),
         clock_offset_s: None,
         trial: 1,
         seed: plan.seed,

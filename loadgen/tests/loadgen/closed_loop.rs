@@ -8,6 +8,7 @@ use telegraft_loadgen::engine::Stop;
 use telegraft_loadgen::engine::world::Checks;
 use telegraft_loadgen::jobs::run::{ClusterFacts, Run, Scenario, Site};
 use telegraft_loadgen::results::{LogStorage, ReplicaMailbox, ResultDir};
+use telegraft_loadgen::settings::Added;
 use telegraft_loadgen::suite::{System, Targets, Workload};
 use telegraft_loadgen::workload::plan::{Kind, Share};
 use tokio::time::Instant;
@@ -197,6 +198,7 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
         client_rtt: Duration::ZERO,
         tls: telegraft_loadgen::suite::Tls::Off,
         hosts: Vec::new(),
+        added: Added::default(),
         clock_offset_s: None,
         trial: 1,
         seed: 7,

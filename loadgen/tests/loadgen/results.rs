@@ -8,7 +8,7 @@ use hdrhistogram::Histogram;
 use telegraft_loadgen::results::{
     ArrivalModel, AuditResult, BuildInfo, ClusterRow, DelayBy, Environment, EventRow, IntervalRow,
     LatencyUs, LogStorage, MAX_LATENCY_US, ReadConsistency, ReplicaMailbox, ResultDir,
-    ResultsError, Row, RunRow, RunVerdict, SCHEMA_VERSION, Shard, SloResult, StageRow,
+    ResultsError, Row, RunLine, RunRow, RunVerdict, SCHEMA_VERSION, Shard, SloResult, StageRow,
     SteadyResult, Tenths, add, latency_histogram,
 };
 use telegraft_loadgen::suite::{System, Targets};
@@ -430,7 +430,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         problems,
         [format!(
             "runs.csv:4: it has 2 fields, and the head of the file has {}",
-            RunRow::columns().len()
+            RunLine::columns().len()
         )]
     );
 }

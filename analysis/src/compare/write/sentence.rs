@@ -1,12 +1,12 @@
 //! The result of a comparison in one sentence.
 
 use telegraft_loadgen::results::SEEN;
+use telegraft_loadgen::settings::Setting;
 
 use super::change::Amount;
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::{Names, Subject};
 use crate::compare::rows::MetricRow;
-use crate::compare::setting::Setting;
 use crate::compare::trend_rows::{Trend, TrendRow};
 use crate::compare::trial::Measure;
 use crate::number::plain;

@@ -80,7 +80,7 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
         latencies: tagged
             .map(|(tag, h)| (tag.to_owned(), Latencies::of(&h)))
             .into(),
-        ..Run::new(vec![row])
+        ..Run::new(vec![row.into()])
     }
 }
 
@@ -117,10 +117,8 @@ fn a_merged_row_equals_the_row_of_a_single_generator() {
         let whole = run("1/4", &known(), 4 * failed);
         let merged = together(&dealt(failed), shares());
         assert_eq!(merged.latencies, whole.latencies, "bucket by bucket");
-        let expected = RunRow {
-            generator_cpu_cores: 1.0,
-            ..whole.rows[0].clone()
-        };
+        let mut expected = whole.rows[0].clone();
+        expected.generator_cpu_cores = 1.0;
         assert_eq!(merged.rows, [expected], "{failed} failed in each");
     }
 }

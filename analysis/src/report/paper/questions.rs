@@ -1,7 +1,10 @@
 //! Chooses the answer, the figure and the table of each question of the paper.
 
+use telegraft_loadgen::settings::Setting;
+
 use crate::groups::differences::differing;
 use crate::groups::group::{Group, ceiling};
+use crate::groups::settings::Aspect;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::cells::heading;
@@ -165,7 +168,7 @@ fn by_workload(context: &Context<'_>) -> Option<Figure> {
     let not_synced = |usual: &Group<'_>| {
         context.groups.iter().find(|group| {
             let changed = differing(group, usual).unwrap_or_default();
-            matches!(changed.as_slice(), [("durability", own, _)] if own == "none")
+            matches!(changed.as_slice(), [(Aspect::Of(Setting::Durability), own, _)] if own == "none")
         })
     };
     let lines: [(_, _, Vec<Option<&Group<'_>>>); 3] = [

@@ -1,11 +1,13 @@
 //! How the consensus actor and its mailbox bear an overload.
 
 use telegraft_loadgen::results::ReplicaMailbox;
+use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, are_pairs, difference};
+use crate::groups::settings::Aspect;
 use crate::input::cluster::{Actor, Rate};
 use crate::input::run::sum;
 use crate::number::{count, sig3};
@@ -99,7 +101,12 @@ fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 /// Those of them that differ from the first only in clients and mailbox.
 fn compared<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let all = overloaded(context);
-    let is_free = |(name, ..): &(&str, _, _)| ["clients", "connections", "mailbox"].contains(name);
+    let is_free = |(name, ..): &(Aspect, _, _)| {
+        matches!(
+            name,
+            Aspect::Of(Setting::Clients | Setting::Mailbox) | Aspect::Connections
+        )
+    };
     let is_similar = |group: &&Group<'_>| {
         differing(group, all[0]).is_some_and(|changed| changed.iter().all(is_free))
     };

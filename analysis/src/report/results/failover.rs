@@ -1,6 +1,7 @@
 //! The time without successful writes after a fault.
 
 use telegraft_loadgen::results::RunRow;
+use telegraft_loadgen::settings::Setting;
 
 use crate::groups::group::Group;
 use crate::input::run::Run;
@@ -13,7 +14,6 @@ use crate::report::facets::Facets;
 use crate::report::lists::{distinct, listed};
 use crate::report::phrases::{ended, replicas, verb_ending};
 use crate::report::results::systems::side_by_side;
-use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};

@@ -1,10 +1,10 @@
 //! Writes beside the time that network and disk take at least.
 
 use telegraft_loadgen::results::{LatencyUs, LogStorage, Promise};
+use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;
-use crate::groups::settings::{ADDED_CLIENT_RTT, ADDED_JITTER, ADDED_RTT, SYNC_TIME};
 use crate::input::op::SEND;
 use crate::number::{sig3, spread};
 use crate::plots::{self, Colour, MOST_LINES};
@@ -13,7 +13,6 @@ use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::facets::Facets;
 use crate::report::lists::evenly;
-use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::trials;
 
@@ -25,9 +24,12 @@ const ON_HOSTS: &str =
     " On hosts, the floor includes the measured round trips, as if the best-placed replica led.";
 
 /// The conditions that a series of the plot may differ in, with its name.
-const VARIED: [(&str, &[&str]); 2] = [
-    ("network", &[ADDED_RTT, ADDED_JITTER, ADDED_CLIENT_RTT]),
-    ("disk", &[SYNC_TIME]),
+const VARIED: [(&str, &[Setting]); 2] = [
+    (
+        "network",
+        &[Setting::Rtt, Setting::Jitter, Setting::ClientRtt],
+    ),
+    ("disk", &[Setting::SyncTime]),
 ];
 
 /// The fewest points of a series.
@@ -136,7 +138,8 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         for (what, names) in VARIED {
             let differs_so = |(group, _): &&(&Group<'_>, f64)| {
                 let changed = differing(group, base);
-                changed.is_some_and(|all| all.iter().all(|(name, ..)| names.contains(name)))
+                changed
+                    .is_some_and(|all| all.iter().all(|(it, ..)| it.is(|it| names.contains(&it))))
             };
             let row = base.any();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];

@@ -2,10 +2,11 @@
 
 use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::Operation;
+use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;
-use crate::groups::settings::CONDITIONS;
+use crate::groups::settings::Aspect;
 use crate::input::op::Op;
 use crate::report::cells::{self, estimate};
 use crate::report::context::Context;
@@ -22,26 +23,6 @@ const READ_CAPTION: &str = "\
 `linearizable`: the leader confirms with a round of heartbeats that it still leads; all waiting \
 reads share one round. `lease`: the leader relies on its lease and needs no round. `local`: the \
 replica answers at once, so the answer may be old.";
-
-/// The settings whose effects are reported.
-const COMPARED: [&str; 8] = [
-    "durability",
-    "consistency",
-    "mailbox",
-    "targets",
-    "transport",
-    "tls",
-    "clients",
-    "message bytes",
-];
-
-fn is_compared(name: &str) -> bool {
-    COMPARED.contains(&name) || CONDITIONS.contains(&name)
-}
-
-/// The number of connections follows the number of clients in a closed loop, so it is not
-/// mentioned.
-const CONNECTIONS: &str = "connections";
 
 /// The maximum number of settings that may differ at once. Reads that need no leader are usually
 /// sent to any replica, so two settings change together.
@@ -66,11 +47,12 @@ fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
         }
         let candidates = context.groups[..at].iter().filter_map(|base| {
             let changed = differing(group, base)?;
-            let compared = |name: &str| name == CONNECTIONS || is_compared(name);
-            if changed.is_empty() || !changed.iter().all(|(name, ..)| compared(name)) {
+            let is_compared = |it| !matches!(it, Aspect::Of(Setting::Rate) | Aspect::WarmUp);
+            if !changed.iter().all(|(it, ..)| is_compared(*it)) {
                 return None;
             }
-            let named = changed.iter().filter(|(name, ..)| *name != CONNECTIONS);
+            // The number of connections follows the number of clients in a closed loop.
+            let named = changed.iter().filter(|(it, ..)| *it != Aspect::Connections);
             let named: Vec<String> = named
                 .map(|(name, own, other)| format!("{name} {own} instead of {other}"))
                 .collect();
@@ -79,7 +61,7 @@ fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
                     group,
                     base,
                     change: named.join(", "),
-                    is_condition: changed.iter().any(|(name, ..)| CONDITIONS.contains(name)),
+                    is_condition: changed.iter().any(|(it, ..)| it.is(Setting::is_condition)),
                 };
                 (named.len(), pair)
             })
@@ -131,15 +113,13 @@ fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
         context.groups.iter().any(|other| {
             let changed = differing(group, other).unwrap_or_default();
             let names = || changed.iter().map(|(name, ..)| *name);
-            names().any(|name| name == CONSISTENCY)
-                && names().all(|name| name == CONSISTENCY || name == "targets")
+            let [reads, targets] = [Setting::Consistency, Setting::Targets].map(Aspect::Of);
+            names().any(|name| name == reads)
+                && names().all(|name| name == reads || name == targets)
         })
     });
     several.collect()
 }
-
-/// The setting for the consistency of reads.
-const CONSISTENCY: &str = "consistency";
 
 /// Compares the read modes of workloads that ran with several ones.
 pub(crate) fn read_modes(context: &Context<'_>) -> Table {

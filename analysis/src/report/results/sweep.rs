@@ -1,5 +1,7 @@
 //! The effect of a swept setting, in one sentence.
 
+use telegraft_loadgen::settings::Setting;
+
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
@@ -7,7 +9,6 @@ use crate::report::context::Context;
 use crate::report::phrases::{
     self, Change, change, ended_after, mix, replicas, verb_ending, whole,
 };
-use crate::report::setting::Setting;
 use crate::report::varied::Varied;
 
 /// Compares the middle and the last value of a setting with the first, on the curve of the usual cluster.

@@ -2,6 +2,7 @@
 
 use telegraft_loadgen::plan::Kind;
 use telegraft_loadgen::results::{LatencyUs, Operation, Promise, ReadConsistency};
+use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;
@@ -11,7 +12,6 @@ use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
 use crate::report::lists::listed;
 use crate::report::phrases::{ended_with_extent, mix, whole};
-use crate::report::setting::Setting;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 

@@ -3,11 +3,13 @@
 use serde::Serialize;
 use strum::Display;
 use telegraft_loadgen::results::LatencyUs;
+use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::{differing, same_but_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::groups::settings::Aspect;
 use crate::input::op::{ALL, SEND};
 use crate::number::{plain, sig3};
 use crate::report::cells::{ms, rounded};
@@ -17,7 +19,6 @@ use crate::report::phrases::{
     settings, several, share_of_sends, verb_ending, whole,
 };
 use crate::report::results::{delivery, failover, floor, growth, sharing, sweep, systems};
-use crate::report::setting::Setting;
 use crate::stats::Estimate;
 
 /// The maximum number of workloads in one sentence.
@@ -327,7 +328,7 @@ fn disk(context: &Context<'_>) -> Option<String> {
     let found = closed(context).into_iter().find_map(|usual| {
         let not_synced = context.groups.iter().find(|group| {
             let changed = differing(group, usual).unwrap_or_default();
-            matches!(changed.as_slice(), [("durability", own, _)] if own == "none")
+            matches!(changed.as_slice(), [(Aspect::Of(Setting::Durability), own, _)] if own == "none")
         })?;
         Some((
             usual,

@@ -1,6 +1,7 @@
 //! The notes that explain the table of a summary.
 
 use telegraft_loadgen::results::{LatencyUs, LogStorage};
+use telegraft_loadgen::settings::Setting;
 
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
@@ -9,7 +10,6 @@ use crate::input::system::has_system_file;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
 use crate::report::results::systems::synced;
-use crate::report::setting::Setting;
 use crate::report::{phrases, threats, trials};
 use crate::stats::MIN_TRIALS;
 

@@ -2,6 +2,8 @@
 
 use serde::{Serialize, Serializer};
 use telegraft_loadgen::results::LatencyUs;
+use telegraft_loadgen::results::SettingValue;
+use telegraft_loadgen::settings::Setting;
 use telegraft_loadgen::suite::System;
 
 use crate::groups::differences::same_but_replicas;
@@ -15,7 +17,6 @@ use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::whole;
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems;
-use crate::report::setting::{Setting, SettingValue};
 use crate::report::table::{BEYOND_TIMEOUT, Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::Estimate;

@@ -18,6 +18,7 @@ use crate::jobs::run::{Done, Run, Scenario, ScenarioError, Site, Steps, summary}
 use crate::jobs::{JobError, Lengths, Progress, Workplace};
 use crate::launch::{Launcher, Spec};
 use crate::results::{DelayBy, LogStorage, ReplicaMailbox};
+use crate::settings::Added;
 use crate::suite::{Conditions, FaultAction, System, Tls, Workload};
 use crate::workload::Replay;
 use crate::workload::plan::Share;
@@ -56,6 +57,7 @@ pub(crate) struct Planned {
     pub(crate) mailbox: Mailbox,
     pub(crate) conditions: Conditions,
     pub(crate) tls: Tls,
+    pub(crate) added: Added,
     pub(crate) workload: Workload,
     pub(crate) replay: Option<Replay>,
     pub(crate) lengths: Lengths,
@@ -108,6 +110,7 @@ impl Bench {
             delay_by: planned.delay_by(),
             client_rtt: planned.conditions.client_rtt,
             tls: planned.tls,
+            added: planned.added.clone(),
             hosts: Vec::new(),
             clock_offset_s: None,
             trial: planned.trial,

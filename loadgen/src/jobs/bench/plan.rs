@@ -16,7 +16,7 @@ pub(super) fn plan(suite: &Suite) -> Result<Vec<Planned>, JobError> {
 
 /// Does the same as [`plan`], and describes how the recordings were understood.
 pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String), JobError> {
-    let configurations = suite.configurations()?;
+    let (configurations, added) = suite.configurations_and_added()?;
     if configurations.is_empty() {
         let why = "nothing is left to run: choose a workload that the systems can run, such as write-heavy";
         return Err(SuiteError::Override(why.to_owned()).into());
@@ -42,6 +42,7 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
             mailbox: configuration.mailbox,
             conditions: configuration.conditions,
             tls: configuration.tls,
+            added: added[&configuration.name].clone(),
             workload: configuration.workload.clone(),
             replay: traces.read(&configuration.workload)?,
             lengths: Lengths {

@@ -89,6 +89,7 @@ impl Prober {
             mailbox: self.suite.mailbox,
             conditions: self.suite.conditions,
             tls: self.suite.sweep.tls().unwrap_or_default(),
+            added: self.suite.sweep.added(),
             workload,
             replay: None,
             is_compared: !self.system.promises().has(Promise::Conditions),
@@ -226,6 +227,7 @@ mod tests {
     use crate::jobs::run::{Audited, ClusterFacts, Measured, Site};
     use crate::results::{LogStorage, ReplicaMailbox};
     use crate::scrape::Scraped;
+    use crate::settings::Added;
     use crate::suite::{Overrides, Tls, load_workload};
     use crate::workload::plan::Share;
 
@@ -245,6 +247,7 @@ mod tests {
             client_rtt: Duration::ZERO,
             tls: Tls::Off,
             hosts: Vec::new(),
+            added: Added::default(),
             clock_offset_s: None,
             trial: 1,
             seed: 1,

@@ -38,6 +38,7 @@ pub(crate) fn run_on(
         } else {
             Tls::Off
         },
+        added: suite.sweep.added(),
         hosts: Vec::new(),
         clock_offset_s: None,
         trial: 1,

@@ -50,6 +50,7 @@ use crate::launch::machine::Reading;
 pub use crate::launch::machine::{MUCH_STOLEN, MachineUse};
 use crate::results::{DelayBy, EventRow, LogStorage, ReplicaMailbox, ResultDir, ResultsError};
 use crate::scrape::{Scraped, Scraper};
+use crate::settings::Added;
 use crate::suite::{System, Targets, Tls};
 use crate::workload::plan::Share;
 use crate::workload::trace::{RecordError, Recording, RecordingPart};
@@ -82,6 +83,8 @@ pub struct Run {
     pub client_rtt: Duration,
     /// Whether clients and replicas use TLS.
     pub tls: Tls,
+    /// The settings that have no field here.
+    pub added: Added,
     /// The host of each replica; empty unless the job has started them on other machines.
     pub hosts: Vec<String>,
     /// How far this machine's clock is ahead of the cluster's, in seconds. It is measured only for a share of a load.

@@ -19,6 +19,7 @@ use crate::results::{
     ArrivalModel, DelayBy, Operation, ReadConsistency, ResultDir, ResultsError, RunRow, Word as _,
     utc,
 };
+use crate::settings::Added;
 use crate::workload::{SEEN, Tls, Workload};
 
 /// Everything that must be equal in trials of one configuration.
@@ -48,6 +49,8 @@ struct HashedSettings<'a> {
     /// The number of hosts that the replicas ran on. Their names are left out, because a resumed suite may have others.
     #[serde(skip_serializing_if = "Option::is_none")]
     hosts: Option<NonZeroUsize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    added: Option<Added>,
 }
 
 /// Writes the histograms and the rows of a run.
@@ -90,7 +93,7 @@ pub(super) fn write(
         judgement,
     };
     // These rows come last: if a run has them, it has all other results too.
-    results.append_run(&rows.all())
+    results.append_run_with(&rows.all(), &run.added)
 }
 
 struct RunFacts<'a> {
@@ -240,6 +243,7 @@ pub(crate) fn config_hash(run: &Run, scenario: &Scenario) -> String {
         system_file: run.system.file().map(|file| file.text.as_str()),
         tls: run.tls == Tls::On,
         hosts: NonZeroUsize::new(BTreeSet::from_iter(&run.hosts).len()),
+        added: run.added.unusual(),
     };
     let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");
     format!("{:016x}", xxh3_64(&bytes))

@@ -187,6 +187,12 @@ impl RunRow {
         }
     }
 
+    /// Whether the system has one kind of reads, whatever a suite asks for.
+    #[doc(hidden)]
+    pub fn has_only_local_reads(&self) -> bool {
+        self.promises().has(Promise::Stores) && !self.promises().has(Promise::FreshReads)
+    }
+
     /// The suite and the workload of stress runs.
     pub(crate) const STRESS: &str = "stress";
 

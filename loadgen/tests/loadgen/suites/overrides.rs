@@ -202,7 +202,7 @@ fn invalid_overrides_are_refused() {
                 rate: Some(f64::INFINITY),
                 ..none()
             },
-            "operations a second",
+            "--rate: inf is out of bounds",
         ),
         (
             Overrides {

@@ -1,0 +1,108 @@
+//! A whole line of `runs.csv`: a [`RunRow`], and then a column for each added setting.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::sync::LazyLock;
+
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::RunRow;
+use crate::results::table::{BadValue, Row, plain_name};
+use crate::settings::{Added, Setting};
+
+/// A [`RunRow`] with the columns that it has no fields for.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RunLine {
+    row: RunRow,
+    pub(in crate::results) added: Added,
+}
+
+impl RunLine {
+    /// Returns the line of a run with these added settings.
+    pub fn new(row: RunRow, added: Added) -> RunLine {
+        RunLine { row, added }
+    }
+
+    /// Returns the run's id without its trial: `telegraft-3-chat` for `telegraft-3-chat-t1`.
+    pub fn configuration_name(&self) -> &str {
+        let name = self.run_id.strip_suffix(&format!("-t{}", self.trial));
+        name.unwrap_or_default()
+    }
+}
+
+impl From<RunRow> for RunLine {
+    fn from(row: RunRow) -> RunLine {
+        RunLine::new(row, Added::default())
+    }
+}
+
+impl Deref for RunLine {
+    type Target = RunRow;
+
+    fn deref(&self) -> &RunRow {
+        &self.row
+    }
+}
+
+impl DerefMut for RunLine {
+    fn deref_mut(&mut self) -> &mut RunRow {
+        &mut self.row
+    }
+}
+
+impl Row for RunLine {
+    const FILE: &'static str = RunRow::FILE;
+    const ADDED_FROM: Option<&'static str> = RunRow::ADDED_FROM;
+
+    fn columns() -> &'static [&'static str] {
+        static COLUMNS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+            let own = RunRow::columns().iter().copied();
+            own.chain(Added::settings().map(Setting::key)).collect()
+        });
+        &COLUMNS
+    }
+
+    fn check(&self) -> Result<(), BadValue> {
+        for setting in Added::settings() {
+            let text = self.added.text(setting);
+            text.map_or(Ok(()), |text| plain_name(setting.key(), text))?;
+        }
+        self.row.check()
+    }
+}
+
+impl Serialize for RunLine {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let cells = Added::settings().map(|setting| self.added.text(setting));
+        (&self.row, cells.collect::<Vec<_>>()).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RunLine {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<RunLine, D::Error> {
+        deserializer.deserialize_seq(Cells)
+    }
+}
+
+/// Reads the cells of a line in the order of its columns.
+struct Cells;
+
+impl<'de> Visitor<'de> for Cells {
+    type Value = RunLine;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the cells of a line")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<RunLine, A::Error> {
+        let mut line = RunLine::from(RunRow::deserialize(SeqAccessDeserializer::new(&mut cells))?);
+        for setting in Added::settings() {
+            if let Some(Some(text)) = cells.next_element()? {
+                line.added.set(setting, text);
+            }
+        }
+        Ok(line)
+    }
+}

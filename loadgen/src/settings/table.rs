@@ -1,0 +1,347 @@
+//! The settings, one row each.
+
+use std::time::Duration;
+
+use strum::{EnumString, IntoStaticStr, VariantArray};
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
+
+use super::{Definition, Kind, NO_CONDITION, Names, Topic, Value};
+use crate::driver::{Promise, System};
+use crate::workload::bounds::{CONNECTIONS, MESSAGE_BYTES, REPLICAS};
+
+/// A setting in which the configurations of a suite can differ.
+// Names of runs and columns of tables have this order, so a new setting goes to the end.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr, VariantArray,
+)]
+#[strum(serialize_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Setting {
+    /// The `[[also]]` table of a configuration that a suite has several times. Nothing else differs,
+    /// so every difference is a false alarm.
+    Part,
+    /// The system under test. Every cluster is compared with `null`, which has no replicas and no log.
+    System,
+    /// The number of replicas.
+    Replicas,
+    /// The number of clients, or of connections in an open loop.
+    Clients,
+    /// The rate of an open loop.
+    Rate,
+    /// The size of a message.
+    MessageBytes,
+    /// The added round trip between replicas.
+    Rtt,
+    /// The largest random delay of a message between replicas.
+    Jitter,
+    /// The limit of each connection between replicas.
+    Bandwidth,
+    /// The shortest time of a sync to disk.
+    SyncTime,
+    /// The added round trip between clients and replicas.
+    ClientRtt,
+    /// The consistency level of reads.
+    Consistency,
+    /// Which replicas clients connect to.
+    Targets,
+    /// Whether writes are synced to disk.
+    Durability,
+    /// How the consensus actor receives its messages.
+    Mailbox,
+    /// How sends and reads reach the replicas.
+    Transport,
+    /// Whether clients and replicas use TLS.
+    Tls,
+}
+
+impl Setting {
+    /// Returns its row.
+    #[doc(hidden)]
+    pub fn definition(self) -> Definition {
+        match self {
+            Setting::Part => Definition {
+                about: "Parts of a suite that repeat a configuration: what noise looks like",
+                ..row("part", Topic::Subject, Kind::Words(&[]))
+            },
+            Setting::System => Definition {
+                about: "What was measured: telegraft, null",
+                ..row("system", Topic::Subject, Kind::Words(&[]))
+            },
+            Setting::Replicas => Definition {
+                about: "The number of replicas: 1, 3, 5",
+                names: names("replicas", "number of replicas", "replicas", "replicas"),
+                ..row("replicas", Topic::Subject, Kind::Count(REPLICAS, ""))
+            },
+            Setting::Clients => Definition {
+                usual: Some(Value::Count(64)),
+                sweeps: true,
+                option: Some((
+                    "N",
+                    "Number of clients.\n\n\
+                     In a closed loop, each client waits for an answer before it sends its next request. \
+                     In an open loop, requests are due at times that do not depend on the answers, and \
+                     this is the number of connections.",
+                )),
+                about: "The number of clients",
+                names: names("clients", "number of clients", "clients", "clients"),
+                ..row(
+                    "clients",
+                    Topic::Volume,
+                    Kind::Count(CONNECTIONS, " clients or connections"),
+                )
+            },
+            Setting::Rate => Definition {
+                sweeps: true,
+                option: Some((
+                    "RATE",
+                    "Operations per second, whether or not earlier ones are answered.\n\n\
+                     This makes the workload an open loop: a slow cluster gets as many requests as a \
+                     fast one.",
+                )),
+                about: "The rate of open loops",
+                label: "arrival",
+                names: names("rate_per_s", "offered rate", "offered (ops/s)", "rate"),
+                ..row("rate", Topic::Arrival, Kind::Rate)
+            },
+            Setting::MessageBytes => Definition {
+                usual: Some(Value::Bytes(128)),
+                sweeps: true,
+                option: Some(("BYTES", "Size of every message, such as 128 or 4KiB")),
+                about: "The size of messages",
+                label: "message bytes",
+                names: names("message_bytes", "message size", "message bytes", "bytes"),
+                ..row("message_bytes", Topic::Volume, Kind::Size(MESSAGE_BYTES))
+            },
+            Setting::Rtt => Definition {
+                sweeps: true,
+                reaches: stores,
+                option: Some((
+                    "TIME",
+                    "Add a delay between replicas: the time of a round trip, such as 10ms",
+                )),
+                about: "The added round trip between replicas",
+                label: "added rtt",
+                names: names("rtt_ms", "added rtt", "added rtt (ms)", "rtt ms"),
+                ..row("rtt", Topic::Conditions, Kind::Delay(MAX_ROUND_TRIP))
+            },
+            Setting::Jitter => Definition {
+                reaches: stores,
+                option: Some((
+                    "TIME",
+                    "Add a random delay of up to this time to each message between replicas",
+                )),
+                about: "The added random delay between replicas",
+                label: "added jitter",
+                names: names(
+                    "jitter_ms",
+                    "added jitter",
+                    "added jitter (ms)",
+                    "jitter ms",
+                ),
+                ..row("jitter", Topic::Conditions, Kind::Delay(MAX_ROUND_TRIP))
+            },
+            Setting::Bandwidth => Definition {
+                usual: Some(Value::Word(NO_CONDITION)),
+                reaches: stores,
+                option: Some((
+                    "BYTES",
+                    "Limit each connection between replicas to so many bytes a second, such as 10MB",
+                )),
+                about: "The limit of each connection between replicas",
+                label: "bandwidth limit",
+                names: names(
+                    "bandwidth_mb_per_s",
+                    "bandwidth limit",
+                    "bandwidth (MB/s)",
+                    "MB/s",
+                ),
+                ..row("bandwidth", Topic::Conditions, Kind::Bandwidth)
+            },
+            Setting::SyncTime => Definition {
+                sweeps: true,
+                reaches: stores,
+                option: Some((
+                    "TIME",
+                    "Let each sync to disk take at least this time, such as 5ms",
+                )),
+                about: "The shortest time of a sync to disk",
+                label: "least sync time",
+                names: names(
+                    "sync_time_ms",
+                    "least sync time",
+                    "least sync time (ms)",
+                    "sync ms",
+                ),
+                ..row("sync_time", Topic::Conditions, Kind::Delay(MAX_SYNC_TIME))
+            },
+            Setting::ClientRtt => Definition {
+                option: Some((
+                    "TIME",
+                    "Add a delay between clients and replicas: the time of a round trip, such as 10ms",
+                )),
+                about: "The added round trip between clients and replicas",
+                label: "added client rtt",
+                names: names(
+                    "client_rtt_ms",
+                    "added client rtt",
+                    "added client rtt (ms)",
+                    "client rtt ms",
+                ),
+                ..row(
+                    "client_rtt",
+                    Topic::ClientNetwork,
+                    Kind::Delay(MAX_ROUND_TRIP),
+                )
+            },
+            Setting::Consistency => Definition {
+                sweeps: true,
+                reaches: |system| {
+                    system.promises().consistency(Consistency::Linearizable) != Consistency::Local
+                },
+                option: Some(("LEVEL", "How fresh the answers to reads must be")),
+                about: "How fresh reads are: linearizable, lease, local",
+                ..row(
+                    "consistency",
+                    Topic::Requests,
+                    Kind::Words(&[
+                        (
+                            "linearizable",
+                            "A read sees every write that was acknowledged before it began",
+                        ),
+                        (
+                            "lease",
+                            "The same, but faster. It relies on the clocks of the machines, even while a \
+                         virtual machine is paused",
+                        ),
+                        (
+                            "local",
+                            "A read sees what the replica has, which may be old",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Targets => Definition {
+                option: Some(("WHICH", "Replicas that the clients send to")),
+                about: "Which replicas the clients talk to: leader, any, round-robin",
+                ..row(
+                    "targets",
+                    Topic::Requests,
+                    Kind::Words(&[
+                        ("leader", "All clients send to the leader"),
+                        ("any", "Each client sends to one replica"),
+                        ("round-robin", "Each client sends to all replicas in turn"),
+                    ]),
+                )
+            },
+            Setting::Durability => Definition {
+                sweeps: true,
+                reaches: stores,
+                option: Some((
+                    "MODE",
+                    "Whether replicas sync a write to disk before they acknowledge it",
+                )),
+                about: "Whether writes are synced to disk: fsync, none",
+                ..row(
+                    "durability",
+                    Topic::Replicas,
+                    Kind::Words(&[
+                        ("fsync", "Sync each write: it survives a power cut"),
+                        (
+                            "none",
+                            "Do not sync: writes survive a killed process, but not a power cut",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Mailbox => Definition {
+                sweeps: true,
+                reaches: |system| has_or_refuses(system, Promise::Mailbox),
+                option: Some(("ORDER", "Order in which a replica handles its messages")),
+                about: "How replicas queue their messages: lanes, fifo",
+                ..row(
+                    "mailbox",
+                    Topic::Replicas,
+                    Kind::Words(&[
+                        ("lanes", "Timers and other replicas first, then clients"),
+                        ("fifo", "In the order of arrival"),
+                    ]),
+                )
+            },
+            Setting::Transport => Definition {
+                sweeps: true,
+                reaches: |system| has_or_refuses(system, Promise::Socket),
+                option: Some(("NAME", "How sends and reads reach the replicas")),
+                about: "How sends and reads reach the replicas: http, websocket",
+                ..row(
+                    "transport",
+                    Topic::Requests,
+                    Kind::Words(&[
+                        ("http", "Each client has a connection of its own"),
+                        (
+                            "websocket",
+                            "Up to 1,024 clients share one socket to each replica",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Tls => Definition {
+                sweeps: true,
+                reaches: |system| system.promises().has(Promise::Socket),
+                option: Some((
+                    "NAME",
+                    "Whether clients and replicas use TLS [default: on with --hosts]",
+                )),
+                about: "Whether clients and replicas use TLS: off, on",
+                ..row(
+                    "tls",
+                    Topic::Security,
+                    Kind::Words(&[
+                        ("off", "Nothing is encrypted"),
+                        (
+                            "on",
+                            "All connections are encrypted, and clients send a token",
+                        ),
+                    ]),
+                )
+            },
+        }
+    }
+}
+
+/// Returns a row that reaches every system, and has its key for all its names. The default is no delay, or the first word.
+fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
+    Definition {
+        key,
+        topic,
+        usual: match kind {
+            Kind::Delay(_) => Some(Value::Time(Duration::ZERO)),
+            _ => kind.words().next().map(Value::Word),
+        },
+        kind,
+        sweeps: false,
+        reaches: |_| true,
+        option: None,
+        about: "",
+        label: key,
+        names: names(key, key, key, key),
+    }
+}
+
+fn names(key: &'static str, title: &'static str, head: &'static str, short: &'static str) -> Names {
+    Names {
+        key,
+        title,
+        head,
+        short,
+    }
+}
+
+fn stores(system: System) -> bool {
+    system.promises().has(Promise::Stores)
+}
+
+/// A system file gets the setting too, so that the suite can refuse it by name.
+fn has_or_refuses(system: System, promise: Promise) -> bool {
+    system.promises().has(promise) || system.file().is_some()
+}

@@ -1,0 +1,186 @@
+//! The options that follow from the table of settings.
+
+use std::error::Error;
+use std::ffi::OsStr;
+use std::str::FromStr;
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::error::ErrorKind;
+use clap::{Arg, ArgMatches, Command};
+use telegraft_loadgen::settings::{Kind, Setting, Topic, Value};
+use telegraft_loadgen::suite::Overrides;
+
+use crate::help::heading;
+
+/// The options of all settings of a [`Topic`], with the values that the user has given.
+#[derive(Clone, Debug)]
+pub(crate) struct Options<const TOPIC: u8>(Vec<(Setting, Vec<Value>)>);
+
+impl<const TOPIC: u8> Options<TOPIC> {
+    fn settings() -> impl Iterator<Item = Setting> {
+        Setting::further().filter(|setting| setting.definition().topic as u8 == TOPIC)
+    }
+
+    /// Returns the ids of the options.
+    pub(crate) fn ids() -> impl Iterator<Item = &'static str> {
+        Self::settings().map(Setting::name)
+    }
+
+    /// Puts the values into the overrides.
+    pub(crate) fn set_in(&self, overrides: &mut Overrides) {
+        for (setting, values) in &self.0 {
+            overrides.set(*setting, values);
+        }
+    }
+}
+
+pub(crate) type VolumeOptions = Options<{ Topic::Volume as u8 }>;
+pub(crate) type ArrivalOptions = Options<{ Topic::Arrival as u8 }>;
+pub(crate) type RequestOptions = Options<{ Topic::Requests as u8 }>;
+pub(crate) type ClientNetworkOptions = Options<{ Topic::ClientNetwork as u8 }>;
+pub(crate) type ReplicaOptions = Options<{ Topic::Replicas as u8 }>;
+pub(crate) type SecurityOptions = Options<{ Topic::Security as u8 }>;
+pub(crate) type ConditionOptions = Options<{ Topic::Conditions as u8 }>;
+
+impl<const TOPIC: u8> clap::Args for Options<TOPIC> {
+    fn augment_args(command: Command) -> Command {
+        command.args(Self::settings().map(option))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl<const TOPIC: u8> clap::FromArgMatches for Options<TOPIC> {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let given = |it: Setting| Some((it, matches.get_one::<Vec<Value>>(it.name())?.clone()));
+        Ok(Options(Self::settings().filter_map(given).collect()))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+/// Returns the option of a setting, which takes one value.
+fn option(setting: Setting) -> Arg {
+    let row = setting.definition();
+    let (value_name, help) = row.option.expect("only subjects lack one");
+    let summary = help.split_once(".\n\n").map(|(first, _)| first);
+    Arg::new(setting.name())
+        .long(setting.name())
+        .value_name(value_name)
+        .help(summary.unwrap_or(help))
+        .long_help(summary.map(|_| help))
+        .help_heading(match row.topic {
+            Topic::Replicas | Topic::Security => heading::CLUSTER,
+            Topic::Conditions => heading::CONDITIONS,
+            _ => heading::LOAD,
+        })
+        .value_parser(Values {
+            setting,
+            is_list: false,
+        })
+}
+
+/// Adapts the option of a setting to `bench`, which can sweep it, and does not take it with `--resume`.
+pub(crate) fn for_bench(arg: Arg) -> Arg {
+    let has_id = |it: &Setting| it.definition().option.is_some() && arg.get_id() == it.name();
+    let Some(setting) = Setting::further().find(has_id) else {
+        return arg;
+    };
+    let (row, arg) = (setting.definition(), arg.conflicts_with("resume"));
+    if !row.sweeps {
+        return arg;
+    }
+    arg.value_name(match row.kind {
+        Kind::Count(..) => "N,…",
+        Kind::Rate => "RATE,…",
+        Kind::Size(_) | Kind::Bandwidth => "BYTES,…",
+        Kind::Delay(_) => "TIME,…",
+        Kind::Words(_) => "NAME,…",
+    })
+    .value_parser(Values {
+        setting,
+        is_list: true,
+    })
+}
+
+/// Parses the name of a setting. Describes the choices in the help.
+pub(crate) fn setting() -> impl TypedValueParser<Value = Setting> {
+    let all = Setting::ALL.into_iter().chain([Setting::Part]);
+    let names = all.map(|it| PossibleValue::new(it.name()).help(it.definition().about));
+    PossibleValuesParser::new(names).try_map(|name| name.parse::<Setting>())
+}
+
+/// Parses a word of a setting as its own type, for a command without a suite.
+pub(crate) fn word<T>(setting: Setting) -> impl TypedValueParser<Value = T>
+where
+    T: FromStr<Err: Error + Send + Sync + 'static> + Clone + Send + Sync + 'static,
+{
+    let words = choices(setting).expect("the setting has words");
+    PossibleValuesParser::new(words).try_map(|word| word.parse::<T>())
+}
+
+/// Returns the words of a setting with their help; none if it has numbers.
+fn choices(setting: Setting) -> Option<impl Iterator<Item = PossibleValue>> {
+    let Kind::Words(words) = setting.definition().kind else {
+        return None;
+    };
+    Some(
+        words
+            .iter()
+            .map(|(word, help)| PossibleValue::new(word).help(help)),
+    )
+}
+
+/// Parses one value of a setting, or values with commas between them.
+#[derive(Clone, Copy)]
+struct Values {
+    setting: Setting,
+    is_list: bool,
+}
+
+impl Values {
+    fn one(self, command: &Command, arg: Option<&Arg>, text: &OsStr) -> Result<Value, clap::Error> {
+        let parse = move |text: &str| self.setting.definition().kind.parse(text);
+        if let Some(words) = choices(self.setting) {
+            // Its error lists the words, and suggests one.
+            PossibleValuesParser::new(words).parse_ref(command, arg, text)?;
+        }
+        parse.parse_ref(command, arg, text)
+    }
+}
+
+impl TypedValueParser for Values {
+    type Value = Vec<Value>;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<Vec<Value>, clap::Error> {
+        if !self.is_list {
+            return Ok(vec![self.one(command, arg, value)?]);
+        }
+        let text = value.to_string_lossy();
+        let items: Vec<&str> = text.split(',').map(str::trim).collect();
+        let is_ambiguous = |item: &&str| matches!(item.as_bytes(), [b'0', b'0'..=b'9', ..]);
+        if items.len() > 1 && items.iter().any(is_ambiguous) {
+            let option = self.setting.name();
+            let message = format!(
+                "--{option} {text} is ambiguous: commas separate the values of a sweep, so write a number without them"
+            );
+            return Err(command.clone().error(ErrorKind::ValueValidation, message));
+        }
+        let parse = |item: &&str| self.one(command, arg, item.as_ref());
+        items.iter().map(parse).collect()
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(choices(self.setting)?))
+    }
+}
