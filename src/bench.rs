@@ -43,6 +43,10 @@ Examples:
   Measure what TLS costs:
     telegraft bench write-heavy --replicas 3 --tls off,on
 
+  Compare this build with an earlier one, and fail if it is slower:
+    telegraft bench write-heavy --trials 10 --baseline-bin old --out results/new
+    telegraft compare results/new --by build --fail-on-regression 5%
+
   Compare Telegraft with etcd and NATS, if these are installed:
     telegraft bench peers
 
@@ -140,7 +144,7 @@ struct SuiteArgs {
     trials: Option<u32>,
 }
 
-/// The programs of other systems.
+/// The programs of other systems and builds.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = heading::CLUSTER)]
 struct ProgramArgs {
@@ -150,6 +154,11 @@ struct ProgramArgs {
     /// again. docs/your-system.md describes the file and the three HTTP routes.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["mailbox", "tls"])]
     system_file: Vec<PathBuf>,
+    /// Also measure the replicas of this other build of telegraft, in turn.
+    ///
+    /// This program makes the load for both. --resume needs the option again. docs/compare.md has a recipe for CI.
+    #[arg(long, value_name = "FILE")]
+    baseline_bin: Option<PathBuf>,
     /// Program of etcd. By default, it is looked up in PATH.
     #[arg(long, value_name = "FILE")]
     etcd_bin: Option<PathBuf>,
@@ -170,7 +179,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let systems = job.overrides.systems.iter().flatten();
     let files = systems.filter_map(|system| Some(format!(" {}", system.file()?.option())));
     let hosts = job.hosts.iter().map(|hosts| format!(" {}", hosts.options));
-    let files: String = files.chain(hosts).collect();
+    let baseline = job.baseline.iter();
+    let baseline = baseline.map(|path| format!(" --baseline-bin {}", output::shell_word(path)));
+    let files: String = files.chain(hosts).chain(baseline).collect();
     let runtime = runtime::launcher()?;
     let outcome = runtime.block_on(async {
         let interrupt = runtime::interrupt()?;
@@ -186,7 +197,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     )
 }
 
-/// Returns what the user should know beside the report. `files` are the options that name system files and hosts.
+/// Returns what the user should know beside the report. `files` are the options that name programs and hosts.
 fn notes(outcome: &Outcome, files: &str, quiet: bool) -> Vec<String> {
     let mut notes = outcome.notes.clone();
     notes.extend(
@@ -259,6 +270,9 @@ impl Args {
         self.cluster.set_in(&mut overrides);
         self.security.set_in(&mut overrides);
         self.conditions.set_in(&mut overrides);
+        if self.programs.baseline_bin.is_some() {
+            bench::sweep_builds(&mut overrides);
+        }
         Ok(Job {
             suite: self.suite,
             overrides,
@@ -266,6 +280,7 @@ impl Args {
             resume: self.resume,
             record,
             binary: args::binary()?,
+            baseline: self.programs.baseline_bin,
             hosts: self.hosts.load()?,
             programs: Programs {
                 etcd: self.programs.etcd_bin,

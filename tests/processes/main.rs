@@ -1,6 +1,7 @@
 //! Tests with real processes. Clusters are started, killed, damaged, overloaded and given full
 //! disks, and must keep what they have acknowledged. Other tests run the commands that load them.
 
+mod baseline;
 mod bench;
 mod chat;
 mod check;

@@ -47,6 +47,7 @@ use side::Side;
 
 pub use comparison::Comparison;
 pub use judgement::{Judgement, Regressions};
+use telegraft_loadgen::results::RunLine;
 #[doc(inline)]
 pub use telegraft_loadgen::settings::Setting;
 pub use trend::{MOST_SIDES, trend};
@@ -141,6 +142,19 @@ pub fn by(
     }
     let mut delays = pairs.iter().filter_map(|pair| pair.delay_warning.clone());
     comparison.warnings.extend(delays.next());
+    if setting == Setting::Build {
+        // Every configuration of Telegraft has both builds. So one without a partner has lost it.
+        let has_build = |row: &RunLine| !row.is_stress() && setting.of(row).is_some();
+        let expected = configurations
+            .iter()
+            .filter(|it| it.row.as_ref().is_some_and(has_build));
+        let alone = expected
+            .map(|it| it.name())
+            .filter(|name| unpaired.contains(name));
+        comparison
+            .gaps
+            .extend(alone.map(|name| format!("{name}: the other build has no runs")));
+    }
     comparison.take_pairs(pairs);
     comparison.take_unpaired(A_AND_B[0], unpaired);
     comparison.take_notes([(A_AND_B[0], Side::Results(data))]);

@@ -53,6 +53,8 @@ pub enum Setting {
     Transport,
     /// Whether clients and replicas use TLS.
     Tls,
+    /// Whether the replicas are those of `bench --baseline-bin`, or this program's.
+    Build,
 }
 
 impl Setting {
@@ -302,6 +304,20 @@ impl Setting {
                             "on",
                             "All connections are encrypted, and clients send a token",
                         ),
+                    ]),
+                )
+            },
+            Setting::Build => Definition {
+                usual: Some(Value::Word("current")),
+                sweeps: true,
+                reaches: |system| system == System::Telegraft,
+                about: "The replicas of bench --baseline-bin, and then this build's",
+                ..row(
+                    "build",
+                    Topic::Subject,
+                    Kind::Words(&[
+                        ("baseline", "The program of --baseline-bin"),
+                        ("current", "This program"),
                     ]),
                 )
             },

@@ -276,7 +276,7 @@ fn the_columns_are_the_documented_ones() {
          generator_delay_p99_us,steady,slo,audited_replicas,generator_busy,machine_busy,\
          machine_stolen,rtt_us,jitter_us,bandwidth_bytes_per_s,sync_time_us,client_rtt_us,\
          flushes_per_write,system_version,promises,delay_by,election_min_ms,election_max_ms,\
-         attempt_limit_ms,transport,tls,hosts,busiest_host,clock_offset_ms"
+         attempt_limit_ms,transport,tls,hosts,busiest_host,clock_offset_ms,build"
     );
     assert_eq!(
         head("intervals.csv"),
@@ -340,8 +340,9 @@ fn a_half_written_last_line_is_a_problem_and_stays_in_the_file() {
     }
     // A row with all fields is read: an editor may have removed its line break.
     fs::write(&path, whole.trim_ascii_end()).unwrap();
-    let (rows, problems) = read(&dir);
-    assert_eq!(rows, [(2, plain.clone()), (3, plain.clone())]);
+    assert_eq!(read(&dir).0, [(2, plain.clone()), (3, plain.clone())]);
+    let problems = dir.for_each(|_, _: RunLine| {}).unwrap();
+    let problems: Vec<String> = problems.iter().map(ToString::to_string).collect();
     let warning = "runs.csv:3: the last line lacks the line break at its end: it was read, but its \
                    last value may be cut off";
     assert_eq!(problems, [warning]);
@@ -400,7 +401,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         (
             "verdict",
             "valid,1,2",
-            "it has 73 fields, and the head of the file has 71",
+            "it has 74 fields, and the head of the file has 72",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
@@ -605,7 +606,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     );
 
     // An early version did not write the last columns.
-    fs::write(&path, without_last_columns(&text, 27)).unwrap();
+    fs::write(&path, without_last_columns(&text, 28)).unwrap();
     let without = RunRow {
         failover_ms: None,
         shard: Shard::default(),

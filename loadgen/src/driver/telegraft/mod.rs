@@ -60,8 +60,11 @@ impl Driver for Telegraft {
         true
     }
 
-    fn configure(&self, options: &mut LocalOptions, _: Option<&Path>) {
+    fn configure(&self, options: &mut LocalOptions, baseline: Option<&Path>) {
         options.system = local::System::Telegraft;
+        if let Some(binary) = baseline {
+            binary.clone_into(&mut options.binary);
+        }
     }
 
     fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool> {

@@ -11,6 +11,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::testbed::conditions::Network;
 
+use super::baseline;
 use crate::check::audit;
 use crate::driver::{Endpoint, Installed, Promise};
 use crate::engine::world::Checks;
@@ -35,7 +36,7 @@ pub(crate) struct Bench {
     pub(crate) drain: Duration,
     /// The file that the operations are recorded in.
     pub(crate) record: Option<PathBuf>,
-    /// The programs of the other systems in the suite.
+    /// The programs of the other systems in the suite, and the baseline.
     pub(crate) installed: Vec<Installed>,
     /// Whether each run finds out if its system syncs a write before it acknowledges it.
     pub(crate) checks_syncs: bool,
@@ -147,7 +148,13 @@ impl Bench {
             let _ = fs::remove_dir_all(&data_dir);
             return Ok(None);
         };
-        let mut cluster = started.map_err(JobError::in_run(&run.id))?;
+        let mut cluster = started.map_err(|error| match (self.installed(planned), error) {
+            // It may lack an option. Without the baseline, the other runs would be in vain.
+            (Some(program), LocalError::NotServing(why)) if planned.has_baseline() => {
+                baseline::unusable(&program.binary, format!("{}: {why}", run.id))
+            }
+            (_, error) => JobError::in_run(&run.id)(error),
+        })?;
         run.hosts = cluster.hosts();
         let endpoints: Vec<Endpoint> = cluster.urls().into_iter().map(Endpoint::from).collect();
         let promises = planned.system.promises();
@@ -177,7 +184,7 @@ impl Bench {
             let _ = fs::remove_dir_all(&data_dir);
             return Ok(None);
         };
-        let installed = self.installed(run.system);
+        let installed = self.installed(planned);
         audited.measured.system_version = installed.map(|installed| installed.version.clone());
         // Write the results first, so that no later failure loses them.
         let mut done = run.conclude(&scenario, &site, audited)?;
@@ -246,14 +253,15 @@ impl Bench {
         {
             spec.links = Links::Faulty { seed: planned.seed };
         }
-        let program = self.installed(planned.system).map(|it| it.binary.as_path());
+        let program = self.installed(planned).map(|it| it.binary.as_path());
         self.place.machines.start(spec, program, data_dir).await
     }
 
-    /// Returns the program of another system than Telegraft.
-    fn installed(&self, system: System) -> Option<&Installed> {
+    /// Returns the program of a run's replicas, unless it is this one.
+    fn installed(&self, planned: &Planned) -> Option<&Installed> {
+        let is_other = planned.system != System::Telegraft || planned.has_baseline();
         let mut installed = self.installed.iter();
-        installed.find(|installed| installed.system == system)
+        installed.find(|installed| is_other && installed.system == planned.system)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The job `bench`: makes all runs of a suite, each on a fresh cluster.
 
+mod baseline;
 pub(crate) mod fresh;
 mod judge;
 mod leftovers;
@@ -15,6 +16,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+pub use baseline::sweep_builds;
 use fresh::Planned;
 use plan::plan;
 use programs::{Found, find_programs};
@@ -50,6 +52,8 @@ pub struct Job {
     pub out: Option<PathBuf>,
     /// The `telegraft` binary that the replicas run.
     pub binary: PathBuf,
+    /// Another build of it, for the runs that [`sweep_builds`] adds.
+    pub baseline: Option<PathBuf>,
     /// The machines that the replicas run on; by default this one.
     pub hosts: Option<HostList>,
     /// The programs of other systems than Telegraft.
@@ -245,6 +249,7 @@ async fn run_all(
         replayed.check(directory).map_err(not_resumed(directory))?;
     }
     let mut stress = stress::plan(&suite, job.hosts.as_ref(), job.quiet)?;
+    let baseline = baseline::find(&job, &runs).await?;
     check_tls(&job, &runs)?;
     lengths::fit(&mut suite, &mut runs, &job.overrides, has_duration)?;
     for run in &runs {
@@ -311,7 +316,7 @@ async fn run_all(
     let work = Work {
         ids,
         resumed,
-        installed,
+        installed: installed.into_iter().chain(baseline).collect(),
         record: job.record,
         stress: stress.map(Box::new),
     };

@@ -15,7 +15,7 @@ use crate::engine::DRAIN;
 use crate::jobs::run::Done;
 use crate::jobs::{JobError, Lengths, Progress, Workplace, generator, stress};
 use crate::results::ResultsError;
-use crate::suite::Suite;
+use crate::suite::{Suite, System};
 
 /// The file in which the generator's host records operations, below the result directory.
 const RECORDING: &str = "latency/recording.csv";
@@ -26,7 +26,7 @@ pub(in crate::jobs) struct Work {
     pub(super) ids: BTreeSet<String>,
     /// The number of runs that are finished already.
     pub(super) resumed: usize,
-    /// The programs of the other systems in the suite.
+    /// The programs of the other systems in the suite, and the baseline.
     pub(super) installed: Vec<Installed>,
     /// The file that the operations are recorded in.
     pub(super) record: Option<PathBuf>,
@@ -90,7 +90,10 @@ impl Work {
             suite_name: suite.name.clone(),
             drain: DRAIN,
             // Beside other systems, the results must say which of them sync their writes.
-            checks_syncs: !self.installed.is_empty()
+            checks_syncs: self
+                .installed
+                .iter()
+                .any(|it| it.system != System::Telegraft)
                 || suite.systems.iter().any(|it| it.file().is_some()),
             record: self.record,
             installed: self.installed,

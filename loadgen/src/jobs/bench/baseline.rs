@@ -1,0 +1,148 @@
+//! The baseline: another build of Telegraft, whose replicas run in turn with those of this one.
+//!
+//! ⚠ Only the command line names the program. A suite or a result directory can say that there is one, and nothing more.
+
+use std::fs::{self, File};
+use std::io::{self, Read as _, Seek as _};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+use xxhash_rust::xxh3::Xxh3;
+
+use super::Job;
+use super::fresh::Planned;
+use crate::driver::{Installed, NotInstalled, System};
+use crate::jobs::JobError;
+use crate::results::{ResultDir, RunRow};
+use crate::settings::{Setting, Value};
+use crate::suite::{Overrides, SuiteError};
+use crate::workload::printable;
+
+const BASELINE: Value = Value::Word("baseline");
+
+/// How long the program may take to say its version.
+const VERSION_LIMIT: Duration = Duration::from_secs(10);
+const VERSION_POLL: Duration = Duration::from_millis(5);
+/// The most that is read of that answer, in bytes.
+const MAX_VERSION_BYTES: u64 = 100;
+
+/// Lets every configuration of Telegraft run with both builds.
+pub fn sweep_builds(overrides: &mut Overrides) {
+    overrides.set(Setting::Build, &[BASELINE, Value::Word("current")]);
+}
+
+impl Planned {
+    /// Whether the replicas are those of the baseline.
+    pub(super) fn has_baseline(&self) -> bool {
+        self.added.value(Setting::Build) == Some(BASELINE)
+    }
+}
+
+/// Checks the baseline, if the job or its runs have one. Its version ends with a hash of its file.
+///
+/// # Errors
+/// When only one of the two has a baseline, or the program cannot be used.
+pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed>, JobError> {
+    let refused = |why: &str| Err(SuiteError::Override(why.to_owned()).into());
+    let path = match (&job.baseline, runs.iter().any(Planned::has_baseline)) {
+        (None, false) => return Ok(None),
+        (None, true) => {
+            return refused(
+                "the suite has runs of a baseline: name its program with --baseline-bin FILE",
+            );
+        }
+        (Some(_), false) if job.resume.is_some() => {
+            return refused("the suite was begun without a baseline: leave --baseline-bin out");
+        }
+        (Some(_), false) => {
+            return refused("--baseline-bin is for runs of Telegraft, and the suite has none");
+        }
+        (Some(_), true) if job.hosts.is_some() => {
+            return refused(
+                "--baseline-bin cannot be used with --hosts: only this build is copied to them",
+            );
+        }
+        (Some(path), true) => path,
+    };
+    let installed = identify(path).await.map_err(|why| unusable(path, why))?;
+    if let Some(earlier) = job
+        .resume
+        .as_deref()
+        .and_then(|it| other_version(it, &installed))
+    {
+        return refused(&format!(
+            "the finished runs had the baseline {}, and {} is {}: name the same program",
+            printable(&earlier),
+            path.display(),
+            installed.version
+        ));
+    }
+    Ok(Some(installed))
+}
+
+pub(super) fn unusable(binary: &Path, why: impl ToString) -> JobError {
+    JobError::NotInstalled(NotInstalled::Unusable {
+        binary: binary.to_owned(),
+        reason: why.to_string(),
+    })
+}
+
+async fn identify(path: &Path) -> io::Result<Installed> {
+    // A name without a directory must not be looked up in `PATH`.
+    let binary = fs::canonicalize(path)?;
+    if !binary.is_file() {
+        return Err(io::Error::other("it is no file"));
+    }
+    let answer = ask_version(&binary).await?;
+    let version = answer
+        .lines()
+        .next()
+        .and_then(|it| it.strip_prefix("telegraft "));
+    let version = version.ok_or_else(|| io::Error::other("--version does not name telegraft"))?;
+    let (mut file, mut hash, mut piece) = (File::open(&binary)?, Xxh3::new(), vec![0; 1 << 16]);
+    while let read @ 1.. = file.read(&mut piece)? {
+        hash.update(&piece[..read]);
+    }
+    Ok(Installed {
+        system: System::Telegraft,
+        binary,
+        version: format!("{}+{:016x}", printable(version), hash.digest()),
+        warning: None,
+    })
+}
+
+/// Returns the start of what the program prints for `--version`.
+async fn ask_version(binary: &Path) -> io::Result<String> {
+    // Unlike a pipe, a file never makes its reader wait.
+    let mut output = tempfile::tempfile()?;
+    let mut command = Command::new(binary);
+    command
+        .arg("--version")
+        .stdin(Stdio::null())
+        .stderr(Stdio::null());
+    let mut child = command.stdout(output.try_clone()?).spawn()?;
+    let deadline = Instant::now() + VERSION_LIMIT;
+    while child.try_wait()?.is_none() {
+        if Instant::now() > deadline || output.metadata()?.len() > MAX_VERSION_BYTES {
+            child.kill()?;
+        }
+        sleep(VERSION_POLL).await;
+    }
+    let mut answer = Vec::new();
+    output.rewind()?;
+    output.take(MAX_VERSION_BYTES).read_to_end(&mut answer)?;
+    Ok(String::from_utf8_lossy(&answer).into_owned())
+}
+
+/// Returns the version of another baseline that has runs in the result directory.
+fn other_version(directory: &Path, baseline: &Installed) -> Option<String> {
+    // The resume itself reports what cannot be read.
+    let rows = ResultDir::open(directory).ok()?.read_runs().ok()?.rows;
+    let version =
+        |(_, row): (u64, RunRow)| row.system_version.filter(|_| row.system == baseline.system);
+    rows.into_iter()
+        .filter_map(version)
+        .find(|it| *it != baseline.version)
+}

@@ -1,0 +1,170 @@
+//! Tests `telegraft bench --baseline-bin`.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use crate::harness::{BINARY, slot};
+use crate::runs::{Ended, Results, file, path_in, run, suite_of_sends};
+
+/// Writes a shell script that passes for a program.
+fn script(dir: &Path, name: &str, text: &str) -> String {
+    let path = file(dir, name, &format!("#!/bin/sh\n{text}\n"));
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o700)).expect("it is ours");
+    path
+}
+
+/// Writes a baseline that is this program, with another argument in the place of `--sync-time`.
+fn baseline(dir: &Path, name: &str, argument: &str) -> String {
+    let text = format!(
+        "for word; do shift; case $word in --sync-time=*) word={argument};; esac; set -- \"$@\" \"$word\"; done\n\
+         exec '{BINARY}' \"$@\""
+    );
+    script(dir, name, &text)
+}
+
+async fn bench(dir: &Path, settings: &str, more: &[&str]) -> Ended {
+    let suite = suite_of_sends(&format!("warmup = '0s'\nsync_time = '100ms'\n{settings}"));
+    let suite = file(dir, "mine.toml", &suite);
+    let out = path_in(dir, "results");
+    run(&[&["bench", &suite, "--out", &out], more].concat()).await
+}
+
+#[tokio::test]
+async fn the_advantage_of_a_baseline_is_a_regression() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let (dir, out) = (dir.path(), &path_in(dir.path(), "results"));
+    let faster = baseline(dir, "faster", "--sync-time=15ms");
+    let settings = "duration = '500ms'\ntrials = 5\ntransport = 'websocket'";
+    let ended = bench(dir, settings, &["--baseline-bin", &faster]).await;
+    // On a busy machine the generator may be late. That must not decide this test.
+    assert!(matches!(ended.code, Some(0 | 1)), "{}", ended.stderr);
+    let runs = dir.join("results/runs.csv");
+    let text = fs::read_to_string(&runs).expect("the runs are recorded");
+    let text = text.replace("invalid:generator-saturated", "valid");
+    let check = [
+        "compare",
+        out,
+        "--by",
+        "build",
+        "--fail-on-regression",
+        "5%",
+    ];
+
+    // The baseline is the first side, also if its runs come last. A configuration with one build is not judged.
+    let (last, first): (Vec<&str>, Vec<&str>) = text
+        .split_inclusive('\n')
+        .partition(|line| line.contains("build-baseline"));
+    let alone = first[1..].concat().replace("sends", "alone");
+    let text = [first, last].concat().concat();
+    fs::write(&runs, format!("{text}{alone}")).expect("it is written");
+    let words = [
+        "baseline → current",
+        "alone: telegraft ×1: the other build has no runs",
+    ];
+    run(&check).await.exits_with(4).says(&words);
+    fs::write(&runs, text).expect("it is written");
+    let report = run(&["report", out]).await.exits_with(0).stdout;
+    let report = report.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        report.contains("With build current instead of baseline"),
+        "{report}"
+    );
+    assert!(
+        report.contains("% fewer") && !report.contains("build baseline"),
+        "{report}"
+    );
+
+    let results = Results::open(out);
+    let [old, new] = ["baseline", "current"]
+        .map(|build| results.row(&format!("telegraft-1-sends-build-{build}-t1"), "all"));
+    assert!(old.system_version.is_some() && new.system_version.is_none());
+    assert!(!results.text("suite.toml").contains("faster"));
+
+    // The directory cannot start the program, and a resume takes no other one.
+    let other = baseline(dir, "other", "--sync-time=16ms");
+    for (more, code, words) in [
+        (&[][..], 2, "name its program with --baseline-bin"),
+        (&["--baseline-bin", &other], 2, "name the same program"),
+        (&["--baseline-bin", &faster], 0, "all 10 runs were there"),
+    ] {
+        let resumed = run(&[&["bench", "--resume", out], more].concat()).await;
+        resumed.exits_with(code).says(&[words]);
+    }
+}
+
+#[tokio::test]
+async fn every_configuration_of_telegraft_runs_with_both_builds() {
+    let listed = async |more: &[&str]| {
+        let ended = run(&[&["bench", "exam", "--explain"], more].concat()).await;
+        let stdout = ended.exits_with(0).stdout;
+        let names = stdout
+            .lines()
+            .filter(|line| line.ends_with(" times") || line.ends_with(" once"));
+        let names = names.filter_map(|line| line.split_whitespace().next());
+        names.map(str::to_owned).collect::<Vec<_>>()
+    };
+    let with_builds = |name: String| {
+        if name.starts_with("telegraft-") {
+            vec![
+                format!("{name}-build-baseline"),
+                format!("{name}-build-current"),
+            ]
+        } else {
+            vec![name]
+        }
+    };
+    let expected: Vec<_> = listed(&[])
+        .await
+        .into_iter()
+        .flat_map(with_builds)
+        .collect();
+    assert!(expected.len() > 20, "{expected:?}");
+    assert_eq!(listed(&["--baseline-bin", BINARY]).await, expected);
+}
+
+#[tokio::test]
+async fn a_baseline_that_cannot_be_used_is_refused_with_the_reason() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let dir = dir.path();
+    let hosts = "launcher = ['false', '{host}']\nhost = [{ name = '127.0.0.1' }]";
+    let hosts = file(dir, "hosts.toml", hosts);
+    let endless = script(dir, "endless", "while :; do echo more; done");
+    for (program, more, code, words) in [
+        (
+            &*path_in(dir, "missing"),
+            &[][..],
+            1,
+            "missing cannot be used: No such file",
+        ),
+        (&path_in(dir, ""), &[], 1, "it is no file"),
+        (&file(dir, "text", "text"), &[], 1, "Permission denied"),
+        (&endless, &[], 1, "--version does not name telegraft"),
+        (BINARY, &["--systems", "null"], 2, "the suite has none"),
+        (
+            BINARY,
+            &["--hosts", &hosts],
+            2,
+            "cannot be used with --hosts",
+        ),
+    ] {
+        let refused = bench(dir, "", &[&["--baseline-bin", program], more].concat()).await;
+        refused.exits_with(code).says(&[words]);
+        assert!(!dir.join("results").exists());
+    }
+
+    let old = baseline(dir, "old", "--unheard-of");
+    let failed = bench(dir, "", &["--baseline-bin", &old]).await;
+    let failed = failed
+        .exits_with(1)
+        .says(&["old cannot be used", "--unheard-of"]);
+    assert!(
+        !failed.stderr.contains("build-current"),
+        "{}",
+        failed.stderr
+    );
+}
