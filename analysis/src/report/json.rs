@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde_json::Value;
-use telegraft_loadgen::results::{LatencyUs, SERVICE_SUFFIX};
+use telegraft_loadgen::results::{LatencyUs, RunLine, RunRow, SERVICE_SUFFIX};
 use telegraft_loadgen::settings::Setting;
 
 use crate::groups::group::{Group, PER_MILLE, groups};
@@ -154,8 +154,17 @@ fn of_run<'a>(data: &'a Data, run: &'a Run) -> RunJson<'a> {
         directory: data.source_of(run),
         valid: run.valid(),
         verdict: run.verdict(),
-        operations: run.rows.iter().map(value).collect(),
+        operations: run.rows.iter().map(line).collect(),
     }
+}
+
+/// Converts a line of `runs.csv` with all its columns.
+fn line(line: &RunLine) -> Value {
+    let mut object = value::<RunRow>(line);
+    for (column, text) in line.added_cells() {
+        object[column] = text.into();
+    }
+    object
 }
 
 /// Converts a row as it is written to its file, with null for empty fields.

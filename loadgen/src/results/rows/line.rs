@@ -25,6 +25,11 @@ impl RunLine {
         RunLine { row, added }
     }
 
+    /// Returns the further columns with their texts; none for an empty cell.
+    pub fn added_cells(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
+        Added::settings().map(|setting| (setting.key(), self.added.text(setting)))
+    }
+
     /// Returns the run's id without its trial: `telegraft-3-chat` for `telegraft-3-chat-t1`.
     pub fn configuration_name(&self) -> &str {
         let name = self.run_id.strip_suffix(&format!("-t{}", self.trial));
@@ -65,9 +70,8 @@ impl Row for RunLine {
     }
 
     fn check(&self) -> Result<(), BadValue> {
-        for setting in Added::settings() {
-            let text = self.added.text(setting);
-            text.map_or(Ok(()), |text| plain_name(setting.key(), text))?;
+        for (column, text) in self.added_cells() {
+            text.map_or(Ok(()), |text| plain_name(column, text))?;
         }
         self.row.check()
     }
@@ -75,7 +79,7 @@ impl Row for RunLine {
 
 impl Serialize for RunLine {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let cells = Added::settings().map(|setting| self.added.text(setting));
+        let cells = self.added_cells().map(|(_, text)| text);
         (&self.row, cells.collect::<Vec<_>>()).serialize(serializer)
     }
 }
