@@ -82,6 +82,11 @@ async fn the_advantage_of_a_baseline_is_a_regression() {
     let [old, new] = ["baseline", "current"]
         .map(|build| results.row(&format!("telegraft-1-sends-build-{build}-t1"), "all"));
     assert!(old.system_version.is_some() && new.system_version.is_none());
+    assert!(
+        results
+            .text("tables/environment.md")
+            .contains("| build baseline |")
+    );
     assert!(!results.text("suite.toml").contains("faster"));
 
     // The directory cannot start the program, and a resume takes no other one.

@@ -22,6 +22,8 @@ pub(super) struct Matches {
     pub(super) baselines: Vec<String>,
     /// The names of the configurations without a partner.
     pub(super) unpaired: Vec<String>,
+    /// Why a check of systems or builds is incomplete: only one of them ran a configuration.
+    pub(super) gaps: Vec<String>,
 }
 
 /// Pairs each configuration with every base that differs from it only in `setting`. Bases are the
@@ -71,18 +73,53 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     Matches {
         pairs: found.iter().filter_map(pair).collect(),
         baselines,
+        gaps: gaps(configurations, &found, setting),
         unpaired: alone.map(|at| configurations[at].name()).collect(),
     }
 }
 
-/// Orders systems as the user named them, with `null` last. The first trial of a suite runs them in that order.
-fn place_of_system(one: &Configuration, data: &Data) -> Option<(bool, usize)> {
+/// Names the clusters that are compared with no other system or build, although there are several.
+fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting) -> Vec<String> {
+    let value = |at: usize| {
+        let row = configurations[at].row.as_ref()?;
+        setting
+            .of(row)
+            .filter(|_| !is_baseline(row) && !row.is_stress())
+    };
+    let clusters = (0..configurations.len()).filter(|at| value(*at).is_some());
+    let first = clusters.clone().next().and_then(value);
+    let has_several = clusters.clone().any(|at| value(at) != first);
+    if !(setting == Setting::Build || setting == Setting::System && has_several) {
+        return Vec::new();
+    }
+    let compared = found
+        .iter()
+        .filter(|pair| pair.iter().all(|at| value(*at).is_some()));
+    let compared: BTreeSet<usize> = compared.flatten().copied().collect();
+    let gap = |at: usize| {
+        format!(
+            "{}: the other {} has no runs",
+            configurations[at].name(),
+            setting.name()
+        )
+    };
+    clusters
+        .filter(|at| !compared.contains(at))
+        .map(gap)
+        .collect()
+}
+
+/// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order. Without it, the first
+/// trial shows the order, unless a system could not run.
+fn place_of_system(one: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
     let row = one.row.as_ref()?;
-    let mut runs = data.runs.iter();
-    Some((
-        is_baseline(row),
-        runs.position(|run| run.any().system == row.system)?,
-    ))
+    let first_run = data
+        .runs
+        .iter()
+        .position(|run| run.any().system == row.system)?;
+    let listed = &data.sources[data.runs[first_run].source].systems;
+    let place = listed.iter().position(|name| name == row.system.as_str());
+    Some((is_baseline(row), place.unwrap_or(listed.len()), first_run))
 }
 
 /// Labels the pair by what changes, for example `telegraft ×1 → ×3` or `telegraft ×3, none → fsync`.

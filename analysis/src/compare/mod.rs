@@ -40,6 +40,7 @@ use std::path::PathBuf;
 
 use crate::AnalysisError;
 use crate::input::data::Data;
+use crate::input::run::Run;
 use comparison::{A_AND_B, Compared};
 use differs::BothSides;
 
@@ -47,7 +48,6 @@ use side::Side;
 
 pub use comparison::Comparison;
 pub use judgement::{Judgement, Regressions};
-use telegraft_loadgen::results::RunLine;
 #[doc(inline)]
 pub use telegraft_loadgen::settings::Setting;
 pub use trend::{MOST_SIDES, trend};
@@ -135,6 +135,7 @@ pub fn by(
         pairs,
         baselines,
         unpaired,
+        gaps,
     } = by_setting::pairs(&configurations, setting, &data);
     comparison.baseline = baselines.join(" or ");
     if pairs.iter().any(|pair| pair.directories_differ) {
@@ -142,18 +143,14 @@ pub fn by(
     }
     let mut delays = pairs.iter().filter_map(|pair| pair.delay_warning.clone());
     comparison.warnings.extend(delays.next());
-    if setting == Setting::Build {
-        // Every configuration of Telegraft has both builds. So one without a partner has lost it.
-        let has_build = |row: &RunLine| !row.is_stress() && setting.of(row).is_some();
-        let expected = configurations
-            .iter()
-            .filter(|it| it.row.as_ref().is_some_and(has_build));
-        let alone = expected
-            .map(|it| it.name())
-            .filter(|name| unpaired.contains(name));
-        comparison
-            .gaps
-            .extend(alone.map(|name| format!("{name}: the other build has no runs")));
+    comparison.gaps.extend(gaps);
+    let mut versions = data.runs.iter().filter_map(Run::baseline_version);
+    if let Some(first) = versions.next()
+        && let Some(other) = versions.find(|it| *it != first)
+    {
+        comparison.gaps.push(format!(
+            "the baseline's runs come from different programs: {first} and {other}"
+        ));
     }
     comparison.take_pairs(pairs);
     comparison.take_unpaired(A_AND_B[0], unpaired);

@@ -33,6 +33,8 @@ pub(crate) struct Source {
     pub(crate) suite: Option<String>,
     /// The workloads in `suite.toml`; none if it cannot be loaded.
     pub(crate) workloads: Vec<Workload>,
+    /// The systems in `suite.toml`, in the order in which the user named them.
+    pub(crate) systems: Vec<String>,
     /// The machine and the build.
     pub(crate) environment: Option<Environment>,
     /// The stalls of the idle disk, if they were measured.

@@ -63,6 +63,7 @@ impl Data {
         let source = Source {
             name,
             workloads: read.workloads(),
+            systems: read.systems(),
             suite: read.suite.take(),
             environment: read.environment.take(),
             sync_stalls: read.sync_stalls,

@@ -181,6 +181,15 @@ impl Directory {
         suite.workloads.into_iter().chain(of_parts).collect()
     }
 
+    /// Returns the names of the systems in `suite.toml`. A suite with a system file loads only together with that file, so
+    /// this reads their line alone.
+    pub(crate) fn systems(&self) -> Vec<String> {
+        let mut lines = self.suite.iter().flat_map(|text| text.lines());
+        let list = lines.find_map(|line| line.strip_prefix("systems = "));
+        list.and_then(|list| serde_json::from_str(list).ok())
+            .unwrap_or_default()
+    }
+
     /// Lists the runs that a resumed suite measured on another machine or with another build.
     fn note_later_environments(&mut self) {
         let later = match self.dir.read_later_environments() {

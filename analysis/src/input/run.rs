@@ -12,7 +12,7 @@ use telegraft_loadgen::suite::System;
 use crate::input::cluster::Cluster;
 use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op};
-use crate::input::system::{delay_by, is_baseline};
+use crate::input::system::{delay_by, is_baseline, is_default};
 use crate::input::timeline::Timeline;
 use crate::stats::Responses;
 
@@ -95,6 +95,12 @@ impl Run {
             delay_by(row),
             self.machine_and_build,
         )
+    }
+
+    /// The version of the program of `bench --baseline-bin`, if its replicas made the run.
+    pub(crate) fn baseline_version(&self) -> Option<&str> {
+        let row = self.any();
+        row.system_version.as_deref().filter(|_| is_default(row))
     }
 
     /// Whether a fault hit the cluster during the run.

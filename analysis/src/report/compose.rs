@@ -310,7 +310,7 @@ fn experiments(context: &Context<'_>) -> Section {
     }
     if let Some(baseline) = context.groups.iter().find(|group| group.is_baseline()) {
         let name = &baseline.any().system;
-        section.paragraph(Text::parse(&format!("The baseline `{name}` {BASELINE}")));
+        section.paragraph(Text::parse(&format!("The system `{name}` {BASELINE}")));
     }
     if runs.iter().any(|run| has_proxies(run.any())) {
         section.paragraph(Text::plain(PROXIES));

@@ -155,6 +155,13 @@ pub(super) fn environment(data: &Data) -> Table {
             table.row(vec![Cell::text(name), Cell::Text(value)]);
         }
     }
+    let baselines = distinct(data.runs.iter().filter_map(Run::baseline_version));
+    if !baselines.is_empty() {
+        table.row(vec![
+            Cell::text("build baseline"),
+            Cell::text(baselines.join(", ")),
+        ]);
+    }
     table
 }
 

@@ -9,7 +9,8 @@ use super::context::Context;
 use super::lists::{distinct, listed};
 use super::text::Text;
 use crate::groups::group::Group;
-use crate::input::run::{MUCH_STOLEN, Run};
+use crate::input::op::ALL;
+use crate::input::run::{MUCH_STOLEN, Run, missed};
 use crate::number::{plain, sig3, spread};
 
 /// The shortest wait that is called a stall, in milliseconds.
@@ -127,7 +128,12 @@ fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<(&'a Run, f64)> {
         if !group.is_open() && run.total(|row| row.ok) == 0 {
             return Some((*run, run.any().duration_s * 1e3));
         }
-        let wait = longest(run, |row| row.response_max_us)?;
+        // The row has no longest time if an operation got no answer.
+        let answered = run.latencies_of(ALL, "").map(|it| it.at(1000, 0));
+        let wait = match answered {
+            Some(LatencyUs::Known(us)) if run.total(missed) > 0 => ms(us),
+            _ => longest(run, |row| row.response_max_us)?,
+        };
         (wait >= STALL_MS.max(usual * STALL_MEDIANS)).then_some((*run, wait))
     };
     let calm = group.counted.iter().filter(|run| !run.has_faults());

@@ -9,6 +9,9 @@ use telegraft_loadgen::results::{Latencies, LatencyUs};
 use super::estimate::Interval;
 use super::sample::{Error, Sample};
 
+/// Trials that differ by less are equal, apart from rounding errors.
+const NO_SPREAD: f64 = 1e-12;
+
 /// The operations of one trial.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Responses {
@@ -67,30 +70,72 @@ pub(crate) fn percentile(trials: &[&Responses], per_mille: u64) -> Option<Sample
     let (below, mean_due) = (all.up_to(us) / all.due(), all.due() / trials.len() as f64);
     let slower = |trial: &&Responses| (below * trial.due() - trial.up_to(us)) / mean_due;
     let slower: Vec<f64> = trials.iter().map(slower).collect();
-    let margin = Error::of(&slower).margin();
+    let between_trials = Error::of(&slower);
+    // Few operations cannot tell a share exactly, even if the trials agree.
+    let least = share * (1.0 - share) / all.due();
+    let margin = between_trials.at_least(least).margin();
     let mut interval = Interval {
         low: all.time_of(share - margin).min(value),
         high: all.time_of(share + margin).max(value),
     };
-    // A ratio needs one width, so it takes the longer side.
-    let longer = (value / interval.low).max(interval.high / value).ln();
-    let scale = if margin > 0.0 { longer / margin } else { 0.0 };
-    let mut influences: Vec<f64> = slower.iter().map(|share| share * scale).collect();
+    let mut deviations = slower;
 
     // The histogram ends with the slowest and the fastest operation, but other trials could go beyond them. If the interval
     // reaches an end, it also covers the spread of the trials' own percentiles.
-    if share - margin <= 0.0 || share + margin >= 1.0 {
+    if share - margin <= 0.0 || share + margin >= 1.0 || between_trials.margin() <= NO_SPREAD {
         let own = |trial: &&Responses| match trial.at(per_mille) {
             LatencyUs::None => value,
             _ => trial.time_of(share),
         };
         let own = Sample::geometric_mean(&trials.iter().map(own).collect::<Vec<_>>())?;
-        let spread = Error::of(own.influences()).margin();
-        interval.low = interval.low.min(value / spread.exp());
-        interval.high = interval.high.max(value * spread.exp());
-        if spread > longer {
-            influences = own.influences().to_vec();
+        let spread = Error::of(own.influences()).margin().exp();
+        interval.low = interval.low.min(value / spread);
+        interval.high = interval.high.max(value * spread);
+        deviations = own.influences().to_vec();
+    }
+
+    // A ratio needs one width, so it takes the longer side.
+    let longer = (value / interval.low).max(interval.high / value).ln();
+    let width = Error::of(&deviations).margin();
+    let scale = if width > NO_SPREAD {
+        longer / width
+    } else {
+        0.0
+    };
+    let influences = deviations.iter().map(|it| it * scale).collect();
+    Some(Sample::new(value, influences).with_interval(interval))
+}
+
+#[cfg(test)]
+mod tests {
+    use telegraft_loadgen::results::latency_histogram;
+
+    use super::*;
+
+    /// Returns the p99 of three trials, in which four operations take 100 µs and one is the slowest.
+    fn p99(slowest: [u64; 3]) -> Sample {
+        let trials = slowest.map(|us| {
+            let mut histogram = latency_histogram();
+            histogram.record_n(100, 4).unwrap();
+            histogram.record(us).unwrap();
+            Responses {
+                latencies: Latencies::of(&histogram),
+                missed: 0,
+            }
+        });
+        percentile(&trials.each_ref(), 990).unwrap()
+    }
+
+    #[test]
+    fn the_slowest_of_a_few_operations_is_no_exact_p99() {
+        let (one, other) = (p99([710, 1_240, 560]), p99([1_800, 900, 610]));
+        let interval = one.estimate().interval.unwrap();
+        assert!(
+            interval.low < 710.0 && interval.high > 1_800.0,
+            "{interval:?}"
+        );
+        for is_paired in [false, true] {
+            assert!(other.divided_by(&one, is_paired).p.unwrap() > 0.05);
         }
     }
-    Some(Sample::new(value, influences).with_interval(interval))
 }

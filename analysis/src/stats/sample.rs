@@ -113,7 +113,7 @@ impl Sample {
 /// The error of a mean.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Error {
-    pub(super) variance: f64,
+    variance: f64,
     df: f64,
 }
 
@@ -125,6 +125,13 @@ impl Error {
         Error {
             variance: mean(deviations.iter().map(|it| it * it)) / df,
             df,
+        }
+    }
+
+    pub(super) fn at_least(self, variance: f64) -> Error {
+        Error {
+            variance: self.variance.max(variance),
+            ..self
         }
     }
 

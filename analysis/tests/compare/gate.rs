@@ -125,6 +125,47 @@ fn the_system_that_ran_first_is_the_baseline() {
 }
 
 #[test]
+fn a_workload_that_only_one_system_ran_neither_turns_the_order_nor_passes() {
+    let dir = tempfile::tempdir().unwrap();
+    let made = |workload, system| Made {
+        workload,
+        system,
+        ..steady()
+    };
+    let all = [
+        made("chat", "new"),
+        made("sends", "old"),
+        made("sends", "new"),
+    ];
+    let suite = directory(&dir, "suite", &BEFORE, &all);
+    std::fs::write(
+        suite[0].join("suite.toml"),
+        "systems = [\"old\", \"new\"]\n",
+    )
+    .unwrap();
+    let comparison = compare::by(&suite, Setting::System, NOISE).unwrap();
+    assert!(words(&comparison).contains("A is the baseline, system old,"));
+    let (judgement, sentence) = judged(comparison);
+    assert_eq!(judgement, Judgement::Incomplete, "{sentence}");
+}
+
+#[test]
+fn trials_of_different_baselines_do_not_pass() {
+    let dir = tempfile::tempdir().unwrap();
+    let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+{}", row.trial % 2));
+    let all = [
+        Made { change, ..steady() },
+        Made {
+            mailbox: "fifo",
+            ..steady()
+        },
+    ];
+    let suite = directory(&dir, "suite", &BEFORE, &all);
+    let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
+    assert_eq!(judged(comparison).0, Judgement::Incomplete);
+}
+
+#[test]
 fn deliveries_are_judged() {
     let delivering = |slowdown, arrived| {
         [Made {

@@ -7,8 +7,8 @@
 //! window is not cut off. The operation counts in the second in which it completed.
 //!
 //! In a closed loop nothing is due during a stall, so the operation that waits from the warm-up into the window is the only
-//! witness of it. To add it for each client would raise the rate. So it takes the place of the client's next success, if it was
-//! much slower ([`Recorder::record_closed`]).
+//! witness of it. To add it for each client would raise the rate. So it takes the place of the client's next success of its kind, if it
+//! was much slower ([`Recorder::record_closed`]).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -435,7 +435,7 @@ impl Recorder {
             let tries = tries.clone();
             *carried = Some(Carried { kind, times, tries });
         } else {
-            match carried.take() {
+            match carried.take_if(|early| early.kind == kind) {
                 Some(early) if took(early.times) > took(times) * STALL_FACTOR => {
                     self.count_carried(&early)
                 }
@@ -646,6 +646,29 @@ mod tests {
             (1, vec![1_000]),
             "it spans the window"
         );
+    }
+
+    #[test]
+    fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
+        let start = Instant::now();
+        let (from, to) = (start + millis(100), start + millis(450));
+        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), false);
+        let mut carried = None;
+        for (kind, due, done) in [
+            (Kind::Send, 80, 120),
+            (Kind::Read, 120, 121),
+            (Kind::Send, 121, 161),
+        ] {
+            let times = times(start + millis(due), start + millis(done));
+            recorder.record_closed(&mut carried, kind, times, Outcome::Ok, &Tries::default());
+        }
+        recorder.finish();
+        let counts = total(&all(&mut recorder));
+        assert_eq!(
+            [Kind::Send, Kind::Read].map(|kind| counts[kind.index()].ok),
+            [1, 1]
+        );
+        assert!(carried.is_none());
     }
 
     #[test]

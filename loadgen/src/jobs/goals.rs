@@ -57,7 +57,14 @@ pub(crate) fn judge(
         let workload = configuration.workload;
         let (mut counted, mut left_out) = (Pool::default(), Pool::default());
         for rows in configuration.runs.iter().filter_map(|id| rows.get(*id)) {
-            let trial = Pool::read(results, rows, workload)?;
+            let trial = match Pool::read(results, rows, workload) {
+                Ok(trial) => trial,
+                Err(error) => {
+                    notes.push(format!("{}: SLO not judged: {error}", rows[0].run_id));
+                    standing = standing.max(Standing::Unjudged);
+                    continue;
+                }
+            };
             let system = systems.entry(rows[0].system.as_str()).or_default();
             if rows[0].counts() {
                 system.counted += 1;
@@ -167,8 +174,9 @@ impl Configuration<'_> {
                 self.workload.name
             ));
         }
-        // A late generator says nothing about the cluster, so other trials can speak for it. Failed operations do.
-        if counted.trials > 0 && all(&left_out.total).missed() == 0 {
+        // A late generator says nothing about the cluster, so as many other trials can speak for it. Failed operations do.
+        let has_failed = all(&left_out.total).missed() > 0 || left_out.seen.missed() > 0;
+        if counted.trials >= left_out.trials && !has_failed {
             return Standing::Passed;
         }
         let mut every = counted.clone();
@@ -301,6 +309,8 @@ mod tests {
             standing(&[(GeneratorSaturated, 500, 0)]),
             Standing::Unjudged
         );
+        let slow = (GeneratorSaturated, 500, 0);
+        assert_eq!(standing(&[slow, slow, (Valid, 0, 0)]), Standing::Unjudged);
         assert_eq!(standing(&[(GeneratorSaturated, 0, 0)]), Standing::Passed);
         assert_eq!(
             standing(&[(Errors, 0, 500), (Valid, 50, 0)]),

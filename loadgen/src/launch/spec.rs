@@ -23,9 +23,8 @@ const OVERLOAD_THREADS: usize = 4;
 pub(crate) struct Spec {
     pub(crate) system: System,
     pub(crate) replicas: usize,
-    /// The most replicas that any cluster of the job has on one machine. All its clusters get the HTTP threads that suit this
-    /// number, so that a sweep over replicas changes nothing else. Without it, each cluster gets what suits its own size.
-    pub(crate) most_per_machine: Option<usize>,
+    /// The replicas get the HTTP threads that suit so many of them on one machine. Without it, the cluster's own size decides.
+    pub(crate) threads_for: Option<usize>,
     pub(crate) durability: Durability,
     pub(crate) mailbox: Mailbox,
     pub(crate) conditions: Conditions,
@@ -66,8 +65,8 @@ impl Spec {
             segment_bytes: self.segment_bytes,
             retention: self.retention,
             http_threads: self
-                .most_per_machine
-                .map(|most| http_threads(most).max(least_threads)),
+                .threads_for
+                .map(|replicas| http_threads(replicas).max(least_threads)),
             ..LocalOptions::new(binary, data_dir)
         };
         self.system.driver().configure(&mut options, program);
@@ -94,12 +93,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_http_threads_follow_the_largest_cluster_and_not_this_one() {
+    fn the_http_threads_need_not_follow_the_size_of_the_cluster() {
         for (is_overloaded, least) in [(false, 0), (true, OVERLOAD_THREADS)] {
             for replicas in [1, 3, 5] {
                 let spec = Spec {
                     replicas,
-                    most_per_machine: Some(5),
+                    threads_for: Some(5),
                     is_overloaded,
                     ..Spec::default()
                 };

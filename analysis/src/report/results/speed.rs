@@ -14,8 +14,8 @@ use crate::report::trials;
 use crate::stats::Estimate;
 
 const CAPTION: &str = "\
-All successful operations divided by all measured time. *Of ceiling*: the share of what the baseline \
-handles under the same load. Open loops have a given rate and so no ceiling.";
+All successful operations divided by all measured time. *Of ceiling*: the share of what the same server \
+handles under that load without consensus. Open loops have a given rate and so no ceiling.";
 
 const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),

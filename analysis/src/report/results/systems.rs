@@ -144,7 +144,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut versions: Vec<String> = Vec::new();
     for group in groups {
         let row = group.any();
-        if let Some(version) = &row.system_version {
+        if let Some(version) = row.system_version.as_ref().filter(|_| !is_default(row)) {
             let version = format!("{} {version}", row.system);
             if !versions.contains(&version) {
                 versions.push(version);

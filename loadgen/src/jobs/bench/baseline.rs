@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use telegraft_cluster::say;
 use tokio::time::{Instant, sleep};
 use xxhash_rust::xxh3::Xxh3;
 
@@ -67,6 +68,12 @@ pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed
         (Some(path), true) => path,
     };
     let installed = identify(path).await.map_err(|why| unusable(path, why))?;
+    if content_hash(&job.binary).ok() == content_hash(&installed.binary).ok() {
+        say!(
+            "warning: the baseline {} is this very program, so the builds cannot differ",
+            path.display()
+        );
+    }
     if let Some(earlier) = job
         .resume
         .as_deref()
@@ -101,16 +108,21 @@ async fn identify(path: &Path) -> io::Result<Installed> {
         .next()
         .and_then(|it| it.strip_prefix("telegraft "));
     let version = version.ok_or_else(|| io::Error::other("--version does not name telegraft"))?;
-    let (mut file, mut hash, mut piece) = (File::open(&binary)?, Xxh3::new(), vec![0; 1 << 16]);
-    while let read @ 1.. = file.read(&mut piece)? {
-        hash.update(&piece[..read]);
-    }
+    let hash = content_hash(&binary)?;
     Ok(Installed {
         system: System::Telegraft,
         binary,
-        version: format!("{}+{:016x}", printable(version), hash.digest()),
+        version: format!("{}+{hash:016x}", printable(version)),
         warning: None,
     })
+}
+
+fn content_hash(path: &Path) -> io::Result<u64> {
+    let (mut file, mut hash, mut piece) = (File::open(path)?, Xxh3::new(), vec![0; 1 << 16]);
+    while let read @ 1.. = file.read(&mut piece)? {
+        hash.update(&piece[..read]);
+    }
+    Ok(hash.digest())
 }
 
 /// Returns the start of what the program prints for `--version`.

@@ -27,6 +27,9 @@ use crate::workload::plan::Share;
 /// The summary of a shorter run is shown only in passing, because a suite has hundreds of them.
 const SHORTEST_LISTED: Duration = Duration::from_secs(2);
 
+/// Every cluster gets the HTTP threads that suit this size, so that they depend neither on its own size nor on the suite.
+const USUAL_REPLICAS: usize = 3;
+
 /// Makes runs on fresh clusters. It has what all runs of a job share.
 #[derive(Debug)]
 pub(crate) struct Bench {
@@ -52,8 +55,6 @@ pub(crate) struct Planned {
     pub(crate) system: System,
     /// The number of replicas; 0 for the null system.
     pub(crate) replicas: usize,
-    /// The size of the job's largest cluster.
-    pub(crate) most_replicas: usize,
     pub(crate) durability: Durability,
     pub(crate) mailbox: Mailbox,
     pub(crate) conditions: Conditions,
@@ -231,7 +232,7 @@ impl Bench {
         let mut spec = Spec {
             system: planned.system,
             replicas: planned.replicas.max(1),
-            most_per_machine: Some(self.place.machines.per_machine(planned.most_replicas)),
+            threads_for: Some(self.place.machines.per_machine(USUAL_REPLICAS)),
             durability: planned.durability,
             mailbox: planned.mailbox,
             conditions: planned.conditions.cluster,

@@ -29,7 +29,8 @@ pub(super) fn all(
         .then(|| suite::load(DEFAULT_SUITE, &Overrides::default()).ok())
         .flatten();
     let mut configurations = BTreeMap::new();
-    for run in runs {
+    // The baseline may miss a goal that this build was made to meet.
+    for run in runs.iter().filter(|run| !run.has_baseline()) {
         let new = || Configuration {
             name: &run.configuration,
             workload: &run.workload,

@@ -26,10 +26,6 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
         .iter()
         .filter(|each| each.replicas > 1 && !each.system.promises().has(Promise::Conditions));
     let needs_proxies: Vec<_> = needs_proxies.collect();
-    let most_replicas = configurations
-        .iter()
-        .map(|each| each.replicas)
-        .fold(1, usize::max);
     let mut runs = Vec::new();
     for (trial, configuration) in in_turn(&configurations) {
         runs.push(Planned {
@@ -37,7 +33,6 @@ pub(super) fn plan_and_describe(suite: &Suite) -> Result<(Vec<Planned>, String),
             configuration: configuration.name.clone(),
             system: configuration.system,
             replicas: configuration.replicas,
-            most_replicas,
             durability: configuration.durability,
             mailbox: configuration.mailbox,
             conditions: configuration.conditions,
@@ -223,14 +218,6 @@ replicas = [5]
         for (id, hash) in &alone {
             assert_eq!(beside[id] != *hash, id.contains("10ms"), "{id}");
         }
-    }
-
-    #[test]
-    fn every_run_knows_the_largest_cluster_of_its_suite() {
-        let suite = suite::load("default", &Overrides::default()).expect("right");
-        let runs = plan(&suite).expect("no recording");
-        assert!(runs.iter().any(|run| run.replicas == 1));
-        assert!(runs.iter().all(|run| run.most_replicas == 5));
     }
 
     #[test]

@@ -84,7 +84,6 @@ impl Prober {
             },
             system: self.system,
             replicas: self.replicas,
-            most_replicas: self.replicas,
             durability: self.suite.durability,
             mailbox: self.suite.mailbox,
             conditions: self.suite.conditions,
