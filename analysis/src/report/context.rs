@@ -165,7 +165,7 @@ impl<'a> Context<'a> {
     }
 
     /// Says how many valid runs are left out with a trial that does not count, if any are.
-    pub(crate) fn without_partners(&self) -> Option<String> {
+    fn without_partners(&self) -> Option<String> {
         let runs = match self.groups.iter().map(Group::without_partners).sum() {
             0 => return None,
             1 => "1 valid run is".to_owned(),

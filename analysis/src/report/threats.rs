@@ -8,6 +8,7 @@ use super::lists::{distinct, listed};
 use super::results::{delivery, slos};
 use super::text::Text;
 use super::trials;
+use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
 use crate::input::system::is_baseline;
@@ -120,13 +121,12 @@ fn lost_many(context: &Context<'_>) -> bool {
 pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();
-    let noted = (invalid > 0 && !lost_many(context))
-        .then(|| format!("Left out: {invalid} invalid of {} runs.", runs.len()));
-    let parts: Vec<String> = noted
-        .into_iter()
-        .chain(context.without_partners())
-        .collect();
-    (!parts.is_empty()).then(|| parts.join(" "))
+    let partners = context.groups.iter().map(Group::without_partners).sum();
+    let invalid = if lost_many(context) { 0 } else { invalid };
+    let parts = [(invalid, "invalid"), (partners, "without a partner")];
+    let parts = parts.iter().filter(|(runs, _)| *runs > 0);
+    let parts: Vec<String> = parts.map(|(runs, why)| format!("{runs} {why}")).collect();
+    (!parts.is_empty()).then(|| format!("Left out of {} runs: {}.", runs.len(), parts.join(", ")))
 }
 
 /// Warns about shards of a run that did not start together.

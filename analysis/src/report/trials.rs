@@ -19,13 +19,15 @@ const STALL_MS: f64 = 100.0;
 /// A stall is at least so many times as long as the median response time of the best trial.
 const STALL_MEDIANS: f64 = 20.0;
 
+/// The most kinds of trials that a sentence tells apart.
+const MOST_EXTENTS: usize = 3;
+
 /// For example `20 trials of 0.35 s`; `None` if no trial counts.
 pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
     let counts = groups.iter().map(|group| group.counted.len());
     let (least, most) = (counts.clone().filter(|n| *n > 0).min()?, counts.max()?);
     let runs = groups.iter().flat_map(|group| &group.counted);
-    // A recording may end at any microsecond.
-    let seconds = spread(runs.map(|run| (run.any().duration_s * 1e3).round() / 1e3))?;
+    let seconds = spread(runs.map(|run| seconds(run)))?;
     let range = |ends: [String; 2]| distinct(ends).join(" to ");
     let trials = match most {
         1 => "one trial".to_owned(),
@@ -39,26 +41,30 @@ pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Like [`extent`], and tells workloads apart: `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
 pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
-    let workload = |group: &&Group<'_>| group.any().workload.clone();
-    let of_workload = |name: String| {
-        let own = groups.iter().copied().filter(|it| workload(it) == name);
-        Some((extent(&own.collect::<Vec<_>>())?, name))
+    let plan = |group: &Group<'_>| Some((group.runs.len(), seconds(group.counted.first()?)));
+    let described = |one| {
+        let own = groups.iter().copied().filter(|it| plan(it) == Some(one));
+        let own: Vec<&Group<'_>> = own.collect();
+        let names = distinct(own.iter().map(|group| group.any().workload.as_str()));
+        Some((extent(&own)?, names))
     };
-    let workloads = distinct(groups.iter().map(workload)).into_iter();
-    let each: Vec<(String, String)> = workloads.filter_map(of_workload).collect();
-    let extents = distinct(each.iter().map(|(extent, _)| extent.clone()));
-    let with_names = |extent: &String| {
-        let own = each.iter().filter(|(own, _)| own == extent);
-        let names: Vec<&str> = own.map(|(_, name)| name.as_str()).collect();
-        format!("{extent} ({})", names.join(", "))
-    };
-    match extents.len() {
-        2 | 3 => Some(listed(
-            &extents.iter().map(with_names).collect::<Vec<_>>(),
-            "and",
-        )),
-        _ => extent(groups),
+    let plans = distinct(groups.iter().filter_map(|group| plan(group)));
+    let each: Vec<(String, Vec<&str>)> = plans.into_iter().filter_map(described).collect();
+    let names: Vec<&str> = each.iter().flat_map(|(_, names)| names.clone()).collect();
+    if !(2..=MOST_EXTENTS).contains(&each.len()) || distinct(&names).len() < names.len() {
+        return extent(groups);
     }
+    let with_names =
+        |(extent, names): &(String, Vec<&str>)| format!("{extent} ({})", names.join(", "));
+    Some(listed(
+        &each.iter().map(with_names).collect::<Vec<_>>(),
+        "and",
+    ))
+}
+
+/// Returns the length of a trial to the millisecond, because a recording may end at any time.
+fn seconds(run: &Run) -> f64 {
+    (run.any().duration_s * 1e3).round() / 1e3
 }
 
 /// Returns the sentence that ends a caption: ` From 20 trials of 0.35 s.`

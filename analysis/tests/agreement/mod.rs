@@ -174,11 +174,18 @@ impl Numbers {
             .chain(list(&summary["notes"]))
         {
             let found = numbers(text(said));
-            if text(said).contains("not count (see") || text(said).starts_with("Left out") {
+            if text(said).contains("not count (see") {
                 assert_eq!(found[..2], [invalid, runs.len() as f64], "{said}");
             }
-            if let Some((before, _)) = text(said).split_once(" valid run") {
-                without_partners = *numbers(before).last().unwrap();
+            let number_before = |word| numbers(text(said).split_once(word)?.0).pop();
+            if text(said).starts_with("Left out") {
+                assert_eq!(found[0], runs.len() as f64, "{said}");
+                assert_eq!(
+                    number_before(" invalid").unwrap_or(invalid),
+                    invalid,
+                    "{said}"
+                );
+                without_partners = number_before(" without a partner").unwrap_or(0.0);
             }
         }
         let trials = self

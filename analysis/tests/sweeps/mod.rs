@@ -216,7 +216,7 @@ fn an_invalid_trial_takes_its_partner_along() {
     assert_eq!(trials(&summary), [9, 9]);
     let notes = summary.notes.join(" ");
     assert!(
-        notes.contains("Left out: 1 invalid of 20 runs. 1 valid run is left out so"),
+        notes.contains("Left out of 20 runs: 1 invalid, 1 without a partner."),
         "{notes}"
     );
 }

@@ -279,7 +279,9 @@ fn wrap(text: &str, indent: &str) -> Vec<String> {
     let text = one_line(text)
         .replace(" %", "\u{a0}%")
         .replace(" ms", "\u{a0}ms");
-    let options = textwrap::Options::new(WIDTH).subsequent_indent(indent);
+    let options = textwrap::Options::new(WIDTH)
+        .subsequent_indent(indent)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
     let lines = textwrap::wrap(&text, options).into_iter();
     lines.map(|line| line.replace('\u{a0}', " ")).collect()
 }
