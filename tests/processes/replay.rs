@@ -358,11 +358,13 @@ async fn a_recording_replaces_neither_the_replayed_file_nor_a_pipe() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let target = listener.local_addr().expect("it has one").to_string();
     let replays = "which this run replays";
+    let workload = file(dir.path(), "mine.toml", "");
     for (record, why) in [
         (&export, replays),
         (&soft, replays),
         (&hard, replays),
         (&pipe, "not a regular file"),
+        (&workload, "a file with settings"),
     ] {
         let options = ["--replay", &export, "--record", record, "--out", &out];
         for command in [&["bench"][..], &["load", "--target", &target]] {

@@ -158,6 +158,7 @@ impl Comparison {
                     let runs = data.runs.iter();
                     let count = runs.filter(|run| run.valid() && run.is_disturbed()).count();
                     disturbed.push((count, Some(letter).filter(|_| !self.what.is_inside())));
+                    self.gaps.extend(data.unfinished());
                     self.take_problems(letter, data);
                 }
                 Side::Foreign(output) => {

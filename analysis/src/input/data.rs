@@ -33,6 +33,8 @@ pub(crate) struct Source {
     pub(crate) suite: Option<String>,
     /// The workloads in `suite.toml`; none if it cannot be loaded.
     pub(crate) workloads: Vec<Workload>,
+    /// The number of trials that `suite.toml` plans.
+    pub(crate) planned_trials: Option<u32>,
     /// The systems in `suite.toml`, in the order in which the user named them.
     pub(crate) systems: Vec<String>,
     /// The machine and the build.
@@ -48,6 +50,26 @@ pub(crate) struct Source {
 }
 
 impl Data {
+    /// Describes the directories in which `bench` has stopped before its last trial.
+    pub(crate) fn unfinished(&self) -> Vec<String> {
+        let unfinished = |(at, source): (usize, &Source)| {
+            let own = self
+                .runs
+                .iter()
+                .filter(|run| run.source == at && !run.standing());
+            let reached = own.map(|run| run.any().trial).max()?;
+            let planned = source.planned_trials.filter(|_| source.probes.is_empty())?;
+            (reached < planned).then(|| {
+                format!("{} ends after trial {reached} of {planned}; finish it with `telegraft bench --resume`", source.name)
+            })
+        };
+        self.sources
+            .iter()
+            .enumerate()
+            .filter_map(unfinished)
+            .collect()
+    }
+
     /// Checks that a report may replace an earlier one.
     ///
     /// # Errors

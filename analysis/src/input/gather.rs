@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use telegraft_loadgen::results::{Problem, ResultDir};
+use telegraft_loadgen::suite::Suite;
 
 use crate::AnalysisError;
 use crate::input::data::{Data, Source};
@@ -60,9 +61,15 @@ impl Data {
             let file = path.join(&problem.file).display().to_string();
             self.unreadable.get_or_insert(Problem { file, ..problem });
         }
+        let suite = read.loaded_suite();
+        let workloads = |suite: Suite| {
+            let of_parts = suite.also.into_iter().flat_map(|part| part.workloads);
+            suite.workloads.into_iter().chain(of_parts).collect()
+        };
         let source = Source {
             name,
-            workloads: read.workloads(),
+            planned_trials: read.planned_trials(suite.as_ref()),
+            workloads: suite.map_or_else(Vec::new, workloads),
             systems: read.systems(),
             suite: read.suite.take(),
             environment: read.environment.take(),

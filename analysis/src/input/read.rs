@@ -13,7 +13,7 @@ use telegraft_loadgen::results::{
     ClusterRow, Environment, EventRow, IntervalRow, ProbeRow, Problem, ReadConsistency, ResultDir,
     ResultsError, Row, RunLine, RunRow, Shard, StageRow, SyncStalls, Testbed,
 };
-use telegraft_loadgen::suite::{self, Overrides, Workload};
+use telegraft_loadgen::suite::{self, Overrides, Suite};
 
 use crate::input::machine_and_build;
 use crate::input::run::Run;
@@ -168,17 +168,25 @@ impl Directory {
         data
     }
 
-    /// Returns the workloads that `suite.toml` describes, without the changes of `[[also]]` tables. A report
-    /// can do without them, so a file that cannot be loaded is no problem.
-    pub(crate) fn workloads(&self) -> Vec<Workload> {
+    /// Loads `suite.toml`. A report can do without it, so a file that cannot be loaded is no problem.
+    pub(crate) fn loaded_suite(&self) -> Option<Suite> {
         let path = self.dir.path().join("suite.toml");
         let is_resolved = |text: &String| text.contains("\n[workload.");
-        let path = path.to_str().filter(|_| self.suite.iter().any(is_resolved));
-        let Some(Ok(suite)) = path.map(|path| suite::load(path, &Overrides::default())) else {
-            return Vec::new();
-        };
-        let of_parts = suite.also.into_iter().flat_map(|part| part.workloads);
-        suite.workloads.into_iter().chain(of_parts).collect()
+        let path = path
+            .to_str()
+            .filter(|_| self.suite.iter().any(is_resolved))?;
+        suite::load(path, &Overrides::default()).ok()
+    }
+
+    /// Returns the most trials that `suite.toml` plans for a configuration. If it cannot be loaded, returns the fewest that it names.
+    pub(crate) fn planned_trials(&self, suite: Option<&Suite>) -> Option<u32> {
+        if let Some(Ok(configurations)) = suite.map(Suite::configurations) {
+            return configurations.iter().map(|it| it.trials).max();
+        }
+        let lines = self.suite.iter().flat_map(|text| text.lines());
+        lines
+            .filter_map(|line| line.strip_prefix("trials = ")?.parse().ok())
+            .min()
     }
 
     /// Returns the names of the systems in `suite.toml`. A suite with a system file loads only together with that file, so

@@ -166,6 +166,27 @@ fn trials_of_different_baselines_do_not_pass() {
 }
 
 #[test]
+fn a_suite_that_was_interrupted_does_not_pass() {
+    let dir = tempfile::tempdir().unwrap();
+    let all = [
+        steady(),
+        Made {
+            mailbox: "fifo",
+            ..steady()
+        },
+    ];
+    let suite = directory(&dir, "suite", &BEFORE, &all);
+    for (planned, expected) in [
+        (steady().trials, Judgement::Passed),
+        (20, Judgement::Incomplete),
+    ] {
+        fs::write(suite[0].join("suite.toml"), format!("trials = {planned}\n")).unwrap();
+        let (judgement, sentence) = judged(compare::by(&suite, Setting::Mailbox, NOISE).unwrap());
+        assert_eq!(judgement, expected, "{sentence}");
+    }
+}
+
+#[test]
 fn deliveries_are_judged() {
     let delivering = |slowdown, arrived| {
         [Made {

@@ -8,7 +8,7 @@
 //!
 //! In a closed loop nothing is due during a stall, so the operation that waits from the warm-up into the window is the only
 //! witness of it. To add it for each client would raise the rate. So it takes the place of the client's next success of its kind, if it
-//! was much slower ([`Recorder::record_closed`]).
+//! was much slower (`Recorder::record_closed`).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -23,7 +23,7 @@ fn replayed_file(workload: &Workload) -> Option<&Path> {
     }
 }
 
-/// Refuses to record over a file that one of the workloads replays, and over anything but a regular file.
+/// Refuses to record over a file that one of the workloads replays, over a workload, suite or system file, and over anything but a regular file.
 pub(super) fn check_record<'a>(
     record: Option<&Path>,
     workloads: impl IntoIterator<Item = &'a Workload>,
@@ -40,6 +40,9 @@ pub(super) fn check_record<'a>(
         .find(is_same)
     {
         Some(file) => format!("{}, which this run replays", file.display()),
+        None if record.extension().is_some_and(|it| it == "toml") => {
+            "a file with settings".to_owned()
+        }
         None if existing.is_file() => return Ok(()),
         None => "something that is not a regular file".to_owned(),
     };

@@ -8,7 +8,7 @@ use crate::groups::group::Group;
 use crate::groups::limit::has_busy_processors;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
-use crate::number::sig3;
+use crate::number::{Number, sig3};
 use crate::report::phrases::{number, whole};
 use crate::stats;
 
@@ -28,7 +28,9 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
 pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
     let is_shared = more.any().hosts.is_none() && !more.runs[0].standing();
     let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
-    let (from, to) = (leader_us(fewer)?, leader_us(more)?);
+    // Readers compute with the digits that they see.
+    let shown = |group| Number::sig3(leader_us(group)?).digits().parse::<f64>().ok();
+    let (from, to) = (shown(fewer)?, shown(more)?);
     let [measured, modelled] =
         [found.ratio.value, from / to].map(|it| ((1.0 - it) * 100.0).round());
     if !is_shared || !has_busy_processors(&more.counted) || !found.is_sure() || measured <= 0.0 {
