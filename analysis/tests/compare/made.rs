@@ -110,8 +110,9 @@ const DURATION_S: u32 = 10;
 pub(crate) fn write(path: &Path, place: &Place, configurations: &[Made]) {
     let dir = ResultDir::create_at(path).unwrap();
     let suite = format!(
-        "name = \"default\"\nnonce = \"{}\"\ntrials = 5\n",
-        place.nonce
+        "name = \"default\"\nnonce = \"{}\"\ntrials = {}\n",
+        place.nonce,
+        configurations.iter().map(|it| it.trials).max().unwrap_or(1)
     );
     dir.write_suite(&suite).unwrap();
     dir.write_environment(&place.environment()).unwrap();
