@@ -1,9 +1,9 @@
 //! Guesses which mistake of a Raft implementation is behind the violations of a history.
 //!
 //! One mistake breaks many rules. So the guess starts from the first violation of the most telling rule, and holds for
-//! the others too. It never changes a verdict.
+//! the others too. Only a loss and a wrong refusal can have a cause of their own. A guess never changes a verdict.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use crate::found::Raw;
 use crate::places::Places;
@@ -69,7 +69,7 @@ impl Mistake {
                 "One send was applied twice. A replica may repeat a write only with a key that it remembers (Raft paper, §8)."
             }
             Mistake::Diverged => {
-                "A replica skipped an entry, or applied it differently. All must apply the same entries in order (Raft paper, §5.4.3)."
+                "A replica skipped an entry, applied an uncommitted one, or applied one differently. All must apply the same entries in order (Raft paper, §5.4.3)."
             }
             Mistake::WrongRefusal => {
                 "A leader refused a send whose entry was in its log. The next leader may commit it, so the outcome is unknown: answer 500 (Raft paper, §5.4.2)."
@@ -107,9 +107,14 @@ pub(crate) fn guess(store: &Store, places: &Places, found: &[Raw]) -> Vec<Option
         let fault = last_fault(raw).map(|line| store.clock.rank(line));
         (*rank, fault, raw.rule != Rule::Duplicate)
     });
-    let main = first.and_then(|(_, raw)| Evidence { store, places, raw }.mistake());
+    let own = |raw: &Raw| Evidence { store, places, raw }.mistake();
+    let main = first.and_then(|(_, raw)| own(raw));
+    // An earlier duplicate does not explain why a majority forgets its log in a restart.
+    let first_loss = found.iter().find(|raw| raw.rule == Rule::Lost);
+    let forgets = first_loss.and_then(own) == Some(Mistake::NotStored);
     let of = |raw: &Raw| match raw.rule {
         Rule::FailedAppeared => Some(Mistake::WrongRefusal),
+        Rule::Lost if forgets => Some(Mistake::NotStored),
         rule => rank(rule).and(main),
     };
     found.iter().map(of).collect()
@@ -190,21 +195,21 @@ impl Evidence<'_> {
 
     /// A message has two seqs.
     fn of_duplicate(&self) -> Option<Mistake> {
-        let store = self.store;
         let send = self.sends().next()?;
         let first = u64::from(self.places.seq_of[send.message as usize]);
         let (second, page) = self.reads().find_map(|read| {
             let other = self.seqs(read, send.message).find(|seq| *seq != first)?;
             Some((other, read))
         })?;
-        // A message that has only moved to a lower seq shows that an earlier one is missing.
-        let has_both = (store.reads.iter())
-            .filter(|read| read.replica == page.replica)
-            .filter(|read| self.at(read.complete) >= self.at(page.complete))
-            .filter(|read| self.seqs(read, send.message).any(|seq| seq == first))
-            .take(1)
-            .any(|read| self.restarted(page.complete, read.complete).is_empty());
-        if second < first && !has_both {
+        // The message may have moved without being doubled: down if an earlier one is missing, or up if an extra one precedes it.
+        let room = self.room_as_shown(page);
+        let has_moved = if second < first {
+            room.get(&first) != Some(&send.message)
+        } else {
+            let distinct: HashSet<u32> = room.range(..=second).map(|(_, id)| *id).collect();
+            distinct.len() as u64 == second
+        };
+        if has_moved {
             return Some(Mistake::Diverged);
         }
         // A replay repeats old messages. A repeated write needs no restart.
@@ -215,6 +220,26 @@ impl Evidence<'_> {
         } else {
             Mistake::AppliedTwice
         })
+    }
+
+    /// Returns the message at each seq of a page's room, as the process that answered it shows them.
+    fn room_as_shown(&self, page: &Read) -> BTreeMap<u64, u32> {
+        let store = self.store;
+        let replica = store.replicas[page.replica as usize];
+        let restarts_between = |from: &Read, to: &Read| {
+            (self.restarted(from.complete, to.complete)).contains(&replica)
+        };
+        let mut reads: Vec<&Read> = (store.reads.iter())
+            .filter(|read| (read.replica, read.room) == (page.replica, page.room))
+            .filter(|read| !restarts_between(page, read) && !restarts_between(read, page))
+            .collect();
+        // A snapshot can repair a running process, so the read that is nearest to the page counts.
+        reads.sort_by_key(|read| self.at(read.complete).abs_diff(self.at(page.complete)));
+        let mut room = BTreeMap::new();
+        for (seq, message) in reads.into_iter().flat_map(|read| self.numbered(read)) {
+            room.entry(seq).or_insert(message);
+        }
+        room
     }
 
     /// A linearizable read lacks what an earlier answer has shown.
@@ -279,8 +304,13 @@ impl Evidence<'_> {
 
     /// Returns the seqs at which a page shows a message.
     fn seqs(&self, read: &Read, message: u32) -> impl Iterator<Item = u64> {
-        let shown = (read.after.saturating_add(1)..).zip(self.store.shown(read));
-        shown.filter_map(move |(seq, id)| (*id == message).then_some(seq))
+        let shown = self.numbered(read);
+        shown.filter_map(move |(seq, id)| (id == message).then_some(seq))
+    }
+
+    /// Returns the messages of a page with their seqs.
+    fn numbered(&self, read: &Read) -> impl Iterator<Item = (u64, u32)> {
+        (read.after.saturating_add(1)..=read.last()).zip(self.store.shown(read).iter().copied())
     }
 
     fn sends(&self) -> impl Iterator<Item = &Send> {
