@@ -95,9 +95,14 @@ pub(crate) fn catches(pid: u32, signal: Signal) -> io::Result<bool> {
     Ok(caught >> (signal.as_raw() - 1) & 1 == 1)
 }
 
-/// Whether a process is stopped by a signal.
+/// Whether a process that has received SIGSTOP runs no more of its code.
 pub(crate) fn is_stopped(pid: u32) -> io::Result<bool> {
-    Ok(stat_fields(pid)?.first().is_some_and(|state| state == "T"))
+    Ok(match stat_fields(pid)?.first().map(String::as_str) {
+        Some("T") => true,
+        // A thread that waits in the kernel stops when it returns. A shell waits there while the child of its vfork is stopped.
+        Some("D") => status_field(pid, "Threads:")? == "1",
+        _ => false,
+    })
 }
 
 /// Returns the value of the field `name` in `/proc/<pid>/status`.

@@ -135,10 +135,9 @@ mod tests {
             let mut addresses = self.addresses.lock().expect("nobody has panicked");
             addresses.push((dialed, member.peer.clone()));
             let on_sigterm = ["-", "'exit 1'", "'exit 2'"][member.id as usize - 1];
-            // dash starts a foreground command with vfork, and cannot stop while that child is stopped before its exec.
             let script = format!(
                 "trap {on_sigterm} TERM; echo \"$GIVEN ${{HOME-none}}\" > new-{0}; mv new-{0} given-{0}; \
-                 while :; do sleep 0.01 & wait; done",
+                 while :; do sleep 0.01; done",
                 member.id
             );
             let mut command = Command::new("sh");
