@@ -16,21 +16,16 @@
 //!
 //! # Modules
 //!
-//! Each module uses only those above it in this table. `ARCHITECTURE.md` follows a run through them.
+//! The crate `telegraft-generator` has all that is on the way of a request: workloads, drivers, clients and their
+//! measurements. It also has the [`results`]. The modules here decide what to run, and start the clusters. They are not
+//! optimised. Each uses only those above it in this table. `ARCHITECTURE.md` follows a run through both crates.
 //!
 //! | module | subject |
 //! |---|---|
-//! | `csv_reader`, `stop` | CSV files as people save them; the signal that ends a load early |
-//! | `workload` | what clients do and when: settings, plans, random draws, recordings |
-//! | `driver` | the systems: how each starts, sends and reads, and what it promises |
-//! | `settings` | the table of settings, from which options, keys, columns and phrases follow |
-//! | `places` | the sites of replicas and clients, and the floor that follows from them |
 //! | `launch` | the processes of a cluster, and their links |
 //! | [`suite`] | the files that say which systems run which workloads |
-//! | [`results`] | the result files |
 //! | `hosts` | clusters on other machines, through an agent on each |
 //! | `scrape` | the replicas' metrics during a load |
-//! | `engine` | the clients, their threads, and the measurements |
 //! | `check` | the audit, the sync check, steadiness and SLOs |
 //! | `faults` | schedules of faults, and the injector |
 //! | `jobs` | the lifecycle of a run; `bench`, `load`, `find-max` and `stress` |
@@ -42,11 +37,6 @@
 
 #[doc(hidden)]
 pub mod check;
-mod csv_reader;
-#[doc(hidden)]
-pub mod driver;
-#[doc(hidden)]
-pub mod engine;
 mod faults;
 #[doc(hidden)]
 pub mod hosts;
@@ -54,16 +44,14 @@ pub mod hosts;
 pub mod jobs;
 mod launch;
 #[doc(hidden)]
-pub mod places;
-pub mod results;
-#[doc(hidden)]
 pub mod scrape;
-#[doc(hidden)]
-pub mod settings;
-mod stop;
 pub mod suite;
+
+#[doc(inline)]
+pub use telegraft_generator::results;
+use telegraft_generator::stop;
 #[doc(hidden)]
-pub mod workload;
+pub use telegraft_generator::{driver, engine, places, settings, workload};
 
 /// The result of the audit after a load.
 pub mod audit {

@@ -186,9 +186,7 @@ fn assert_recorded(outcome: &Outcome) {
     assert_eq!(read.problems, []);
     let rows: Vec<ProbeRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     let probes = (1..).zip(&outcome.probes);
-    let expected: Vec<ProbeRow> = probes
-        .map(|(nth, probe)| ProbeRow::new(nth, probe))
-        .collect();
+    let expected: Vec<ProbeRow> = probes.map(|(nth, probe)| probe.row(nth)).collect();
     assert_eq!(rows, expected);
 }
 

@@ -108,7 +108,7 @@ pub(crate) async fn steer(
         turns.extend(fault.lasts.map(|lasts| (began + lasts, Turn::Ends(nth))));
         let id = steering.begin(nth, fault, target).await?;
         let at = time_text(fault.at, began - window.from);
-        notes.push(format!("{} replica {id} at {at}", verb(fault.action)));
+        notes.push(format!("{} replica {id} at {at}", fault.action.label()));
     }
     if running {
         reached(window.to, stop).await;
@@ -209,6 +209,7 @@ impl Steering<'_> {
                 self.injector
                     .record_at(began, EventKind::Replace, added, role);
             }
+            other => unreachable!("every fault is handled above, but not {other}"),
         }
         Ok(id)
     }
@@ -298,17 +299,6 @@ fn time_text(planned: Duration, actual: Duration) -> String {
         return format!("{planned:?}");
     }
     format!("{:.1}s instead of {planned:?}", actual.as_secs_f64())
-}
-
-fn verb(action: FaultAction) -> &'static str {
-    match action {
-        FaultAction::Kill => "kill -9 of",
-        FaultAction::Pause => "SIGSTOP of",
-        FaultAction::Restart => "restart of",
-        FaultAction::Partition => "partition of",
-        FaultAction::Add => "new",
-        FaultAction::Replace => "replacement of",
-    }
 }
 
 fn name(target: FaultTarget) -> &'static str {

@@ -7,7 +7,7 @@ use telegraft_cluster::tls::CertFiles;
 
 use super::protocol::{Described, Preparation, Request};
 use super::{HostError, HostIndex, Hosts, at_once, echo};
-use crate::results::{Environment, SCHEMA_VERSION, Testbed, TestbedHost};
+use crate::results::{Environment, Testbed, TestbedHost};
 use crate::suite::HostList;
 
 /// What the check has found.
@@ -74,19 +74,15 @@ impl Hosts {
             .iter()
             .zip(reached)
             .filter_map(|(host, round_trips_us)| {
-                Some(TestbedHost {
-                    name: names[*host].clone(),
-                    address: described[*host].address?,
+                Some(TestbedHost::new(
+                    names[*host].clone(),
+                    described[*host].address?,
                     round_trips_us,
-                    environment: described[*host].environment.clone(),
-                })
+                    described[*host].environment.clone(),
+                ))
             });
-        let testbed = Testbed {
-            schema_version: SCHEMA_VERSION,
-            generator: self.roster.generator.map(|host| names[host].clone()),
-            round_trips_us,
-            hosts: hosts.collect(),
-        };
+        let generator = self.roster.generator.map(|host| names[host].clone());
+        let testbed = Testbed::new(generator, round_trips_us, hosts.collect());
         let generator = self
             .roster
             .generator

@@ -422,14 +422,7 @@ impl Explanation {
                 FaultTarget::Leader => "the leader",
                 FaultTarget::Follower => "a follower",
             };
-            let (what, back) = match fault.action {
-                FaultAction::Kill => ("is killed (SIGKILL)", "is started again"),
-                FaultAction::Pause => ("is stopped (SIGSTOP)", "goes on"),
-                FaultAction::Restart => ("is ended (SIGTERM) and started again at once", ""),
-                FaultAction::Partition => ("is cut off from its peers", "reaches them again"),
-                FaultAction::Add => ("joins the cluster", ""),
-                FaultAction::Replace => ("is killed (SIGKILL), and a new one takes its place", ""),
-            };
+            let (what, back) = fault.action.explained();
             let then = match fault.lasts {
                 _ if back.is_empty() => String::new(),
                 Some(lasts) if fault.at + lasts < duration => {

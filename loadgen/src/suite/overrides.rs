@@ -16,7 +16,7 @@ use crate::workload::bounds::{
 use crate::workload::names::check_plain;
 use crate::workload::trace::{Columns, Selection};
 use crate::workload::units::duration_text;
-use crate::workload::{Arrival, Operations, Population, Sizes, Spacing, Stage, Workload, names};
+use crate::workload::{Arrival, Operations, Sizes, Spacing, Stage, Workload, names};
 
 /// Checks the values, and that they do not contradict each other.
 pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
@@ -275,7 +275,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
         message_bytes: Sizes::Fixed(RECORDED_BYTES),
         max_errors: Some(MAX_ERRORS),
         overload: false,
-        population: Population::placeholder(),
+        population: super::read::population::PLACEHOLDER,
         arrival: Arrival::Trace {
             file: path,
             speed: 1.0,

@@ -322,7 +322,7 @@ rate/s  achieved/s     p50      p99     p99.9  meets
     assert_eq!(found.to_string(), "200 operations a second meet the SLO");
     let rows: Vec<ProbeRow> = (1..)
         .zip(&found.probes)
-        .map(|(nth, probe)| ProbeRow::new(nth, probe))
+        .map(|(nth, probe)| probe.row(nth))
         .collect();
     let order: Vec<(usize, f64)> = rows.iter().map(|row| (row.nth, row.rate_per_s)).collect();
     let expected = [(1, 100.0), (2, 200.0), (3, 400.0), (4, 400.0), (5, 282.8)];

@@ -3,10 +3,12 @@
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use proptest::prelude::*;
+use telegraft_loadgen::run::Scenario;
+use telegraft_loadgen::suite::{Overrides, load_workload};
 use telegraft_loadgen::workload::plan::{Kind, NO_ROOM, Step};
 use telegraft_loadgen::workload::trace::{
     RecordError, Recording, RecordingSummary, Trace, TraceError,
@@ -594,4 +596,39 @@ fn an_hour_of_chat_is_read_in_seconds() {
         "3 million lines: read in {read:?}, {memberships} memberships in {joined:?}, recorded in {recorded:?}"
     );
     assert!(read.as_secs() < 10, "{read:?}");
+}
+
+/// Returns the milliseconds that a replay of messages at these times of a day takes.
+fn length_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("chat.csv");
+    let rows: Vec<String> = times
+        .iter()
+        .map(|time| format!("2026-03-01 {time},ada,a,hi\n"))
+        .collect();
+    fs::write(&path, format!("time,user,room,text\n{}", rows.concat())).unwrap();
+    let overrides = Overrides {
+        trace: Some(path),
+        busiest: busiest_s.map(Duration::from_secs),
+        ..Overrides::default()
+    };
+    let workload = load_workload("chat", &overrides).unwrap();
+    let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unzip();
+    Scenario::of(workload, 1, replay)
+        .unwrap()
+        .length()
+        .unwrap()
+        .as_millis()
+}
+
+#[test]
+fn a_replay_takes_the_time_that_its_operations_stand_for() {
+    let minutes = ["12:00", "12:05", "12:05", "12:09"];
+    assert_eq!(length_ms(&minutes, Some(60)), 60_000);
+    assert_eq!(length_ms(&minutes, Some(10)), 60_000);
+    assert_eq!(length_ms(&minutes, None), 600_000);
+    assert_eq!(length_ms(&["12:00:01", "12:00:01"], None), 1_000);
+    let fine = ["12:00:00", "12:05:00.1", "12:05:00.5"];
+    assert_eq!(length_ms(&fine, Some(60)), 60_000);
+    assert_eq!(length_ms(&fine, Some(3_600)), 300_501);
 }

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use serde_json::Value;
 
-/// Returns a file of this crate.
+/// Returns a file of the crate `telegraft-cluster`.
 pub(crate) fn source(path: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path);
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 

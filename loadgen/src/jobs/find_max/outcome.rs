@@ -68,7 +68,7 @@ impl Outcome {
             interrupted: self.interrupted,
             violated: self.violated,
             directory: &self.directory.to_string_lossy(),
-            probes: rows.map(|(nth, probe)| ProbeRow::new(nth, probe)).collect(),
+            probes: rows.map(|(nth, probe)| probe.row(nth)).collect(),
         };
         serde_json::to_string(&answer).expect("names and numbers have a JSON form")
     }

@@ -1,7 +1,7 @@
 //! Makes the probes of a search.
 
+use super::Probe;
 use super::job::DRAIN;
-use super::{Probe, ProbeRow};
 use crate::check::audit;
 use crate::check::slo::Miss;
 use crate::driver::Promise;
@@ -114,7 +114,7 @@ impl Prober {
             return Err(End::Interrupted);
         }
         let probe = judge(rate, &done);
-        let row = ProbeRow::new(nth, &probe);
+        let row = probe.row(nth);
         self.results.append_probe(&row).map_err(JobError::from)?;
         self.progress.done(&decision_text(&probe));
         self.probes.push(probe.clone());

@@ -103,20 +103,20 @@ fn meets(probe: &Probe) -> &'static str {
     }
 }
 
-impl ProbeRow {
-    /// Of the `nth` probe, from 1.
-    pub fn new(nth: usize, probe: &Probe) -> Self {
+impl Probe {
+    /// Returns its row as the `nth` probe, from 1.
+    pub fn row(&self, nth: usize) -> ProbeRow {
         ProbeRow {
             schema_version: SCHEMA_VERSION,
             nth,
-            rate_per_s: probe.rate,
-            achieved_per_s: probe.achieved_per_s,
-            p50_us: probe.p50_us,
-            p99_us: probe.p99_us,
-            p999_us: probe.p999_us,
-            meets: probe.meets,
-            valid: probe.valid,
-            why: probe.why.clone(),
+            rate_per_s: self.rate,
+            achieved_per_s: self.achieved_per_s,
+            p50_us: self.p50_us,
+            p99_us: self.p99_us,
+            p999_us: self.p999_us,
+            meets: self.meets,
+            valid: self.valid,
+            why: self.why.clone(),
         }
     }
 }

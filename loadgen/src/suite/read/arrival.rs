@@ -56,13 +56,14 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Sel
         ArrivalModel::Open => open(&table),
         ArrivalModel::Trace => trace(&table, directory),
     }?;
-    let selection = Selection {
-        columns: Columns {
-            names: table.read("columns", column_names)?.unwrap_or_default(),
-            date_order: table.read("date_order", |item| item.name("order of dates"))?,
-        },
-        busiest: table.read("busiest", |item| item.duration(BUSIEST))?,
-    };
+    let columns = Columns::new(
+        table.read("columns", column_names)?.unwrap_or_default(),
+        table.read("date_order", |item| item.name("order of dates"))?,
+    );
+    let selection = Selection::new(
+        columns,
+        table.read("busiest", |item| item.duration(BUSIEST))?,
+    );
     Ok((arrival, selection))
 }
 

@@ -3,7 +3,7 @@
 mod arrival;
 mod faults;
 mod operations;
-mod population;
+pub(super) mod population;
 mod slo;
 
 use std::collections::BTreeMap;
@@ -62,7 +62,7 @@ pub(super) fn workload(
     let (population, operations) = match arrival {
         Arrival::Trace { .. } => {
             refuse_recorded_tables(table)?;
-            (Population::placeholder(), Operations::default())
+            (population::PLACEHOLDER, Operations::default())
         }
         _ => population_and_operations(table, &arrival)?,
     };

@@ -7,19 +7,15 @@ use crate::workload::{Popularity, Population};
 /// The exponent of `"latest"`.
 const LATEST: f64 = 1.0;
 
-impl Population {
-    /// The population of a trace until its recording is read.
-    pub(in crate::suite) fn placeholder() -> Population {
-        Population {
-            users: 1,
-            rooms: 1,
-            rooms_per_user: 1,
-            room_sizes: Popularity::Uniform,
-            popularity: Popularity::Uniform,
-            prefill: 0,
-        }
-    }
-}
+/// The population of a trace until its recording is read.
+pub(in crate::suite) const PLACEHOLDER: Population = Population {
+    users: 1,
+    rooms: 1,
+    rooms_per_user: 1,
+    room_sizes: Popularity::Uniform,
+    popularity: Popularity::Uniform,
+    prefill: 0,
+};
 
 pub(super) fn population(item: &Item<'_>) -> Result<Population, Invalid> {
     let table = item.table("a table, as [population] with users, rooms and rooms_per_user")?;

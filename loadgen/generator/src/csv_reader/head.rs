@@ -1,0 +1,162 @@
+//! Finds the line with the column names, the separator and the decimal mark at the start of a file.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use super::error::Cause;
+use super::number::{self, DecimalMark};
+use super::records::Records;
+
+/// The separators between fields.
+const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
+
+/// The most lines above the column names, such as a title and a date.
+const MAX_TITLE_LINES: usize = 10;
+
+/// The line with the column names, and the format of the rows below it.
+pub(super) struct Head {
+    pub(super) line: u64,
+    pub(super) separator: u8,
+    pub(super) decimal: DecimalMark,
+    /// Whether a space follows each separator, as in files that people type.
+    pub(super) spaced: bool,
+    /// The names of the file's columns, up to the last one that has a name.
+    pub(super) names: Vec<String>,
+    /// The number of columns in the file.
+    pub(super) width: usize,
+    /// Whether a line break ends the line.
+    closed: bool,
+    /// The columns of the row type, each with its position in the file; none if the file lacks it.
+    pub(super) places: Vec<(&'static str, Option<usize>)>,
+}
+
+/// Returns a column's name as it is compared: in lower case, with `_` between words.
+pub(crate) fn normal_name(name: &str) -> String {
+    name.trim().to_lowercase().replace([' ', '-'], "_")
+}
+
+impl Head {
+    /// Finds the line with the most `known` column names in `sample`, the start of a file.
+    ///
+    /// # Errors
+    /// The file has no text.
+    pub(crate) fn find(sample: &[u8], known: &[&str]) -> Result<Head, Cause> {
+        let candidates = SEPARATORS
+            .into_iter()
+            .flat_map(|separator| candidates(sample, separator));
+        // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
+        let best = candidates.min_by_key(|one| Reverse(one.count(known)));
+        let mut best = best.ok_or(Cause::Empty)?;
+        if best.count(known) == 0 && sample.contains(&0) {
+            return Err(Cause::NulBytes);
+        }
+        best.decimal = decimal_mark(sample, &best);
+        Ok(best)
+    }
+
+    /// Finds the columns of the row type.
+    ///
+    /// # Errors
+    /// A column is there twice, or is missing and not `optional`.
+    pub(super) fn place(
+        &mut self,
+        columns: &[&'static str],
+        optional: &[&str],
+    ) -> Result<(), Cause> {
+        if self.count(columns) == 0 {
+            return Err(Cause::NoHead(columns[0], columns.join(", ")));
+        }
+        let names: Vec<String> = self.names.iter().map(|name| normal_name(name)).collect();
+        for column in columns {
+            let mut there = (0..names.len()).filter(|at| names[*at] == *column);
+            let place = there.next();
+            if place.is_none() && !optional.contains(column) {
+                return Err(Cause::NoColumn(column));
+            }
+            if there.next().is_some() {
+                return Err(Cause::TwoColumns(column));
+            }
+            self.places.push((column, place));
+        }
+        if self.closed {
+            Ok(())
+        } else {
+            Err(Cause::HalfWritten)
+        }
+    }
+
+    /// Counts the `known` names that the line has.
+    fn count(&self, known: &[&str]) -> usize {
+        let names: HashSet<String> = self.names.iter().map(|name| normal_name(name)).collect();
+        known.iter().filter(|name| names.contains(**name)).count()
+    }
+}
+
+/// Splits the first lines of a file at a separator.
+fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
+    let mut records = Records::new(sample, separator);
+    let mut found = Vec::new();
+    // Reading from memory does not fail.
+    while let Ok(Some((line, _))) = records.next()
+        && found.len() <= MAX_TITLE_LINES
+    {
+        let record = records.record();
+        let fields: Vec<&str> = (0..record.len()).map(|at| record.field(at)).collect();
+        let last = fields.iter().rposition(|name| !name.trim().is_empty());
+        let named = &fields[..last.map_or(0, |last| last + 1)];
+        found.push(Head {
+            line,
+            separator,
+            decimal: None,
+            spaced: fields.len() > 1 && fields[1..].iter().all(|field| field.starts_with(' ')),
+            names: named.iter().map(|name| name.trim().to_owned()).collect(),
+            width: fields.len(),
+            closed: record.closed,
+            places: Vec::new(),
+        });
+    }
+    found
+}
+
+/// What the fields of one column show about the decimal mark.
+#[derive(Clone, Default)]
+struct Evidence {
+    points: bool,
+    commas: bool,
+    /// The number of fields that begin like a number, minus that of the fields with other text.
+    numbers: i64,
+}
+
+/// Returns the decimal mark that all numbers at the start of a file agree on. If no number shows
+/// it, the mark is the point in files with commas as separators, and otherwise unknown.
+///
+/// Columns of text do not count: somebody may have sent the message `1,5`.
+fn decimal_mark(sample: &[u8], head: &Head) -> DecimalMark {
+    let mut records = Records::new(sample, head.separator);
+    let mut columns = vec![Evidence::default(); head.width];
+    while let Ok(Some((line, _))) = records.next() {
+        if line <= head.line {
+            continue;
+        }
+        let record = records.record();
+        for (at, column) in columns.iter_mut().enumerate().take(record.len()) {
+            let field = record.field(at);
+            let mark = number::shown_mark(field);
+            column.points |= mark == Some('.');
+            column.commas |= mark == Some(',');
+            column.numbers += match field.trim_start().chars().next() {
+                None => 0,
+                Some('0'..='9' | '-') => 1,
+                Some(_) => -1,
+            };
+        }
+    }
+    columns.retain(|column| column.numbers >= 0);
+    let points = columns.iter().any(|column| column.points);
+    let commas = columns.iter().any(|column| column.commas);
+    match (points, commas) {
+        (true, false) => Some('.'),
+        (false, true) => Some(','),
+        _ => (head.separator == b',').then_some('.'),
+    }
+}

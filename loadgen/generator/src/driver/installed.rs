@@ -1,0 +1,250 @@
+//! Finds the programs of other systems on this machine.
+
+use std::env;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use telegraft_cluster::log::Durability;
+
+use super::System;
+
+/// The first three numbers of a version.
+pub type Version = [u32; 3];
+
+/// The program of a system that is not part of Telegraft.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Package {
+    /// The name of the program.
+    pub program: &'static str,
+    /// Tells the user where it can be had.
+    pub origin: &'static str,
+    /// Returns the oldest version with everything that the driver uses.
+    pub oldest: fn(Durability) -> Version,
+    /// Says why a version would give an unfair picture of the system.
+    pub warning: fn(Version, Durability) -> Option<&'static str>,
+}
+
+/// The programs that the user names. All others are looked up in `PATH`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Programs {
+    /// The program of etcd.
+    pub etcd: Option<PathBuf>,
+    /// The program of NATS.
+    pub nats: Option<PathBuf>,
+}
+
+impl Programs {
+    /// Returns the program that the user has named for a system.
+    pub fn named(&self, system: System) -> Option<&Path> {
+        match system {
+            System::Telegraft | System::Null | System::File(_) => None,
+            System::Etcd => self.etcd.as_deref(),
+            System::Nats => self.nats.as_deref(),
+        }
+    }
+}
+
+/// A program that can be used.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Installed {
+    /// The system that it runs.
+    pub system: System,
+    /// Its path.
+    pub binary: PathBuf,
+    /// Its version, as `3.5.30`.
+    pub version: String,
+    /// What the user should know about this version.
+    pub warning: Option<String>,
+}
+
+/// Why a system cannot be measured.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NotInstalled {
+    /// There is no such program.
+    #[error("{program} is not installed. {origin}, or name the program with {option}")]
+    Missing {
+        /// The program's name.
+        program: &'static str,
+        /// Where it can be had.
+        origin: &'static str,
+        /// The option that names it.
+        option: String,
+    },
+    /// A host lacks the program.
+    #[error("{0}")]
+    OnHost(String),
+    /// The program does not run.
+    #[error("{} cannot be used: {reason}", binary.display())]
+    Unusable {
+        /// The program.
+        binary: PathBuf,
+        /// Why not.
+        reason: String,
+    },
+    /// The program lacks something that is used here.
+    #[error(
+        "{} has version {version}, and {}.{}.{} is the oldest that works. {origin}, or name another one with {option}",
+        binary.display(), oldest[0], oldest[1], oldest[2]
+    )]
+    Old {
+        /// The program.
+        binary: PathBuf,
+        /// Its version.
+        version: String,
+        /// The oldest version that works.
+        oldest: Version,
+        /// Where a newer one can be had.
+        origin: &'static str,
+        /// The option that names another one.
+        option: String,
+    },
+}
+
+/// Finds the program of a system for runs with these durabilities. Returns `None` if it needs none.
+pub fn find(
+    system: System,
+    programs: &Programs,
+    durabilities: &[Durability],
+) -> Option<Result<Installed, NotInstalled>> {
+    let package = system.driver().package()?;
+    let binary = match programs.named(system) {
+        Some(named) => Some(named.to_owned()),
+        None => in_path(package.program),
+    };
+    let option = format!("--{system}-bin");
+    Some(match binary {
+        Some(binary) => check(system, package, durabilities, binary, option),
+        None => Err(NotInstalled::Missing {
+            program: package.program,
+            origin: package.origin,
+            option,
+        }),
+    })
+}
+
+/// Debian installs servers outside the `PATH` of users.
+const SERVERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
+
+/// Finds a program in the directories of `PATH`.
+pub fn in_path(program: &str) -> Option<PathBuf> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let directories = env::split_paths(&path).chain(SERVERS.map(PathBuf::from));
+    let mut files = directories.map(|directory| directory.join(program));
+    files.find(|file| file.is_file())
+}
+
+fn check(
+    system: System,
+    package: &Package,
+    durabilities: &[Durability],
+    binary: PathBuf,
+    option: String,
+) -> Result<Installed, NotInstalled> {
+    let unusable = |reason: String| NotInstalled::Unusable {
+        binary: binary.clone(),
+        reason,
+    };
+    let asked = Command::new(&binary).arg("--version").output();
+    let output = asked.map_err(|error| unusable(error.to_string()))?.stdout;
+    let output = String::from_utf8_lossy(&output);
+    let (version, parts) =
+        version(&output).ok_or_else(|| unusable("--version names none".to_owned()))?;
+    let oldest = durabilities.iter().map(|each| (package.oldest)(*each));
+    let oldest = oldest.max().unwrap_or_default();
+    if parts < oldest {
+        return Err(NotInstalled::Old {
+            binary,
+            version,
+            oldest,
+            origin: package.origin,
+            option,
+        });
+    }
+    Ok(Installed {
+        system,
+        binary,
+        version,
+        warning: durabilities
+            .iter()
+            .find_map(|each| (package.warning)(parts, *each))
+            .map(str::to_owned),
+    })
+}
+
+/// Returns the version at the end of the first line, and its numbers.
+fn version(output: &str) -> Option<(String, Version)> {
+    let word = output.lines().next()?.split_whitespace().next_back()?;
+    let version = word.trim_start_matches('v');
+    let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
+    let parts = [
+        numbers.next()??,
+        numbers.next()??,
+        numbers.next().flatten().unwrap_or(0),
+    ];
+    Some((version.to_owned(), parts))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    #[test]
+    fn versions_are_read_from_what_the_programs_print() {
+        for (output, expected) in [
+            ("etcd Version: 3.5.30\nGit SHA: x\n", ("3.5.30", [3, 5, 30])),
+            ("nats-server: v2.15.1\n", ("2.15.1", [2, 15, 1])),
+        ] {
+            let found = version(output).expect(output);
+            assert_eq!((found.0.as_str(), found.1), expected);
+        }
+        for output in ["", "\n", "no version", "1", "a.b"] {
+            assert_eq!(version(output), None, "{output:?}");
+        }
+    }
+
+    #[test]
+    fn a_program_that_cannot_be_used_is_named() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let program = |name: &str, text: &str| {
+            let path = dir.path().join(name);
+            fs::write(&path, text).expect("it is written");
+            fs::set_permissions(&path, fs::Permissions::from_mode(0o700)).expect("it is ours");
+            path
+        };
+        let refused = |binary: PathBuf| {
+            let programs = Programs {
+                nats: Some(binary),
+                ..Programs::default()
+            };
+            let found =
+                find(System::Nats, &programs, &[Durability::Fsync]).expect("another system");
+            found.expect_err("it is refused").to_string()
+        };
+        let old = refused(program("old", "#!/bin/sh\necho nats-server: v2.9.10\n"));
+        assert!(
+            old.contains("has version 2.9.10, and 2.11.0 is the oldest"),
+            "{old}"
+        );
+        assert!(old.contains("--nats-bin"), "{old}");
+        let silent = refused(program("silent", "#!/bin/sh\n"));
+        assert!(silent.contains("--version names none"), "{silent}");
+        let missing = refused(dir.path().join("missing"));
+        assert!(missing.contains("No such file"), "{missing}");
+        assert_eq!(find(System::Null, &Programs::default(), &[]), None);
+    }
+
+    #[test]
+    fn whether_a_version_suits_depends_on_the_durability() {
+        let of = |system: System| system.driver().package().expect("it has a program");
+        assert!((of(System::Etcd).oldest)(Durability::Fsync) <= [3, 4, 9]);
+        assert!((of(System::Etcd).oldest)(Durability::None) > [3, 4, 9]);
+        let warning = of(System::Nats).warning;
+        assert!(warning([2, 14, 9], Durability::Fsync).is_some());
+        assert_eq!(warning([2, 14, 9], Durability::None), None);
+        assert_eq!(warning([2, 15, 0], Durability::Fsync), None);
+    }
+}

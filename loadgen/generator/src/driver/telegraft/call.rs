@@ -1,0 +1,293 @@
+//! Sends a request and retries it until the operation's deadline. All tries of a write carry the
+//! same idempotency key, so the cluster applies it once. A write without a key is tried again only if it certainly had no effect.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::Method;
+use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
+use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, LEADER_HEADER, Problem};
+
+use super::connections::Connections;
+use super::routes::{ReplicaIndex, Routes};
+use super::socket::Operation;
+use crate::driver::retry::{Retry, travel};
+use crate::driver::{Failed, Limits, Tries, Trouble};
+use crate::workload::Transport;
+use crate::workload::text::excerpt;
+
+const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
+const JSON: HeaderValue = HeaderValue::from_static("application/json");
+
+/// A failed try, with the replica's answer.
+#[derive(Debug)]
+pub struct FailedTry {
+    /// Why it failed, and whether it may have had an effect.
+    pub failed: Failed,
+    /// Whether the answer named a leader.
+    pub names_leader: bool,
+    /// Empty if there was no answer.
+    pub body: Bytes,
+}
+
+impl FailedTry {
+    pub(super) fn new(trouble: Trouble, names_leader: bool, body: Bytes) -> Self {
+        let failed = Failed {
+            detail: detail(&body),
+            ..trouble.into()
+        };
+        FailedTry {
+            failed,
+            names_leader,
+            body,
+        }
+    }
+}
+
+impl From<Trouble> for FailedTry {
+    fn from(trouble: Trouble) -> Self {
+        FailedTry::new(trouble, false, Bytes::new())
+    }
+}
+
+/// A request that can be sent several times.
+#[derive(Debug)]
+pub struct Request<'a> {
+    /// `GET`, `POST` or `PUT`.
+    pub method: Method,
+    /// Its path with the query, as `/v1/rooms/7/messages?limit=5`.
+    pub path: &'a str,
+    /// The JSON body of a write.
+    pub body: Option<Bytes>,
+    /// The idempotency key of a write that must be applied once: `<session>/<sequence>`.
+    pub key: Option<HeaderValue>,
+}
+
+impl<'a> Request<'a> {
+    /// Creates a read.
+    pub fn get(path: &'a str) -> Self {
+        Request {
+            method: Method::GET,
+            path,
+            body: None,
+            key: None,
+        }
+    }
+}
+
+/// Returns the idempotency key of a write.
+pub fn key(session: u64, sequence: u64) -> HeaderValue {
+    HeaderValue::try_from(format!("{session}/{sequence}")).expect("digits and a slash are visible")
+}
+
+/// The idempotency keys of a session.
+#[derive(Clone, Copy, Debug)]
+pub struct Keys {
+    /// The id of the session.
+    pub session: u64,
+    /// How many of its newest writes the cluster remembers; none for all.
+    pub window: Option<u64>,
+    /// The sequence number of the next write.
+    next: u64,
+}
+
+impl Keys {
+    /// Returns the keys of a session that has not written yet.
+    pub fn new(session: u64) -> Self {
+        Keys {
+            session,
+            window: None,
+            next: 1,
+        }
+    }
+
+    /// Returns the key of the next write.
+    pub(super) fn take(&mut self) -> HeaderValue {
+        self.next += 1;
+        key(self.session, self.next - 1)
+    }
+}
+
+/// Sends one client's requests to the replicas.
+#[derive(Clone, Debug)]
+pub struct Caller {
+    /// The thread's connections.
+    pub connections: Connections,
+    /// The replicas' addresses.
+    pub routes: Arc<Routes>,
+    /// The client's number, from which its routes follow.
+    pub client: usize,
+    /// The number of operations so far.
+    pub operations: u64,
+    /// The time limits of each operation.
+    pub limits: Limits,
+    /// An additional delay of each request, and of each answer.
+    pub delay: Duration,
+    /// How sends and reads travel. All other requests use HTTP.
+    pub transport: Transport,
+}
+
+impl Caller {
+    /// Creates a caller that has sent nothing yet.
+    pub fn new(connections: Connections, routes: Arc<Routes>, client: usize) -> Self {
+        Caller {
+            connections,
+            routes,
+            client,
+            operations: 0,
+            limits: Limits::default(),
+            delay: Duration::ZERO,
+            transport: Transport::Http,
+        }
+    }
+
+    /// Sends `request`, with retries, until it succeeds, fails for good or its deadline passes.
+    /// Returns the whole body of the answer.
+    ///
+    /// # Errors
+    /// When no try succeeded; `tries` has the reason of each.
+    pub async fn call(
+        &mut self,
+        request: &Request<'_>,
+        tries: &mut Tries,
+    ) -> Result<Bytes, Failed> {
+        let mut retry = Retry::new(self.limits);
+        let mut place = self.routes.first(self.client, self.operations);
+        self.operations += 1;
+        loop {
+            let failed = match self.attempt(request, place, &retry, tries).await {
+                Ok(body) => return Ok(body),
+                Err(failed) => failed,
+            };
+            // Writes without a body open a session or add a member. A second one does no harm.
+            if failed.failed.maybe && request.body.is_some() && request.key.is_none() {
+                // The next operation must not go to the same replica.
+                self.routes.after_failure(place, failed.names_leader);
+                return Err(failed.failed);
+            }
+            retry.pause(failed.failed).await?;
+            place = self.routes.after_failure(place, failed.names_leader);
+        }
+    }
+
+    /// Sends `request` once, to the replica at `place`. Returns the whole body of the answer.
+    ///
+    /// # Errors
+    /// When it fails, or takes longer than one try may; `tries` has the reason.
+    pub async fn once(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+        tries: &mut Tries,
+    ) -> Result<Bytes, Failed> {
+        let answer = self.try_once(request, place, tries).await;
+        answer.map_err(|error| error.failed)
+    }
+
+    /// Like [`once`](Self::once), but the error has the replica's answer.
+    pub async fn try_once(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+        tries: &mut Tries,
+    ) -> Result<Bytes, FailedTry> {
+        let retry = Retry::new(self.limits);
+        self.attempt(request, place, &retry, tries).await
+    }
+
+    /// Makes one try within the limits.
+    pub async fn attempt(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+        retry: &Retry,
+        tries: &mut Tries,
+    ) -> Result<Bytes, FailedTry> {
+        let exchange = pin!(self.exchange(request, place));
+        let answer = retry.attempt(tries, exchange).await?;
+        let Some(trouble) = answer.trouble else {
+            return Ok(answer.body);
+        };
+        tries.troubles.push(trouble);
+        Err(FailedTry::new(trouble, answer.names_leader, answer.body))
+    }
+
+    /// Sends the request and reads the answer.
+    async fn exchange(&self, request: &Request<'_>, place: ReplicaIndex) -> Result<Reply, Trouble> {
+        travel(self.delay).await;
+        let reply = if self.transport == Transport::WebSocket
+            && let Some(operation) = Operation::of(request)
+        {
+            let sockets = &self.connections.sockets;
+            let answer = sockets
+                .exchange(&self.routes, place, self.client, &operation)
+                .await?;
+            let leader = answer.leader.as_deref().map(str::as_bytes);
+            let mut reply = self.reply(place, answer.status, leader, answer.body);
+            // On a socket, only followers name the leader. ⚠ A leader that is merely overloaded must keep its clients, or each
+            // refusal would send all of them to a follower.
+            reply.names_leader |= answer.status == 503 && is_overloaded(&reply.body);
+            reply
+        } else {
+            // This future is large. Without the box, every operation on a socket would copy it.
+            Box::pin(self.over_http(request, place)).await?
+        };
+        travel(self.delay).await;
+        Ok(reply)
+    }
+
+    /// Describes an answer, and learns from it which replica leads.
+    fn reply(&self, place: ReplicaIndex, status: u16, leader: Option<&[u8]>, body: Bytes) -> Reply {
+        if let Some(named) = leader {
+            self.routes.learn(place, named);
+        }
+        Reply {
+            trouble: (!(200..300).contains(&status)).then_some(Trouble::Status(status)),
+            names_leader: leader.is_some(),
+            body,
+        }
+    }
+
+    async fn over_http(
+        &self,
+        request: &Request<'_>,
+        place: ReplicaIndex,
+    ) -> Result<Reply, Trouble> {
+        let mut sent = self.routes.request(place, request.path);
+        *sent.method_mut() = request.method.clone();
+        if let Some(body) = &request.body {
+            sent.headers_mut().insert(CONTENT_TYPE, JSON);
+            *sent.body_mut() = Full::new(body.clone());
+        }
+        if let Some(key) = &request.key {
+            sent.headers_mut().insert(IDEMPOTENCY, key.clone());
+        }
+        let (head, body) = self
+            .connections
+            .exchange(self.routes.server(place), sent)
+            .await?;
+        let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
+        Ok(self.reply(place, head.status.as_u16(), leader, body))
+    }
+}
+
+struct Reply {
+    trouble: Option<Trouble>,
+    names_leader: bool,
+    body: Bytes,
+}
+
+fn is_overloaded(body: &[u8]) -> bool {
+    serde_json::from_slice::<Problem>(body).is_ok_and(|problem| problem.name() == "overloaded")
+}
+
+/// Returns the explanation in a problem document, or the beginning of another body.
+fn detail(body: &[u8]) -> String {
+    match serde_json::from_slice::<Problem>(body) {
+        Ok(problem) => problem.detail,
+        Err(_) => excerpt(body),
+    }
+}

@@ -1,0 +1,116 @@
+//! Asks all replicas of a cluster for their status, their digests and their metrics.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde::Deserialize;
+use telegraft_cluster::client::ReplicaClient;
+use telegraft_cluster::http::api::{DigestAnswer, MemberStatus};
+
+use crate::driver::ReadBackError;
+
+/// The time limit of a request. A replica that takes longer does not know the leader, either.
+const ANSWER: Duration = Duration::from_millis(400);
+
+/// Asks replicas at the same time, and leaves out those that do not answer in time. It numbers them from 1, in the order of
+/// their addresses.
+#[derive(Clone, Debug)]
+pub struct Inspector {
+    client: ReplicaClient,
+    urls: Arc<[String]>,
+}
+
+/// The fields of `GET /v1/status` that every program has.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Status {
+    /// Its role, as the program spells it.
+    pub role: String,
+    /// Its current term.
+    pub term: u64,
+    /// The last entry that it has applied.
+    pub applied_index: u64,
+    /// The last entry of its log.
+    pub last_index: u64,
+}
+
+impl Status {
+    /// Whether the replica says that it leads.
+    pub fn leads(&self) -> bool {
+        self.role == "leader"
+    }
+}
+
+/// The status of each replica that answered, by its number.
+pub type Statuses = BTreeMap<u64, Status>;
+
+pub(super) async fn status(client: &ReplicaClient, url: &str) -> Result<Status, ReadBackError> {
+    let body = client.get(url, "/v1/status").await?;
+    let unreadable = |error| format!("GET /v1/status: the answer cannot be read: {error}").into();
+    serde_json::from_slice(&body).map_err(unreadable)
+}
+
+/// Returns the leader and its term. If several replicas report that they lead, the highest term wins.
+pub fn leader(statuses: &Statuses) -> Option<(u64, u64)> {
+    let leaders = statuses.iter().filter(|(_, status)| status.leads());
+    let leader = leaders.max_by_key(|(_, status)| status.term);
+    leader.map(|(number, status)| (*number, status.term))
+}
+
+/// Whether a replica takes requests.
+pub(super) async fn serves(url: &str) -> bool {
+    ReplicaClient::new(ANSWER).ready(url).await.is_ok()
+}
+
+impl Inspector {
+    /// Returns an inspector of the replicas at these addresses.
+    pub fn new(urls: &[String]) -> Self {
+        Inspector {
+            client: ReplicaClient::new(ANSWER),
+            urls: urls.into(),
+        }
+    }
+
+    /// Returns the URL of a replica.
+    pub fn url(&self, number: u64) -> &str {
+        &self.urls[usize::try_from(number - 1).expect("replicas are few")]
+    }
+
+    /// The number of replicas.
+    pub fn replicas(&self) -> u64 {
+        self.urls.len() as u64
+    }
+
+    /// Asks all replicas for their status.
+    pub async fn statuses(&self) -> Statuses {
+        let asked = self.urls.iter().map(|url| status(&self.client, url));
+        answered((1..).zip(join_all(asked.collect::<Vec<_>>()).await))
+    }
+
+    /// Asks a replica of Telegraft for the members of its cluster, if it leads.
+    pub(super) async fn members(&self, number: u64) -> Option<Vec<MemberStatus>> {
+        let status = self.client.status(self.url(number)).await.ok()?;
+        (status.role == "leader").then_some(status.members)
+    }
+
+    /// Asks some replicas for their digests at a log index. Replicas that do not have it are left out.
+    pub async fn digests(&self, of: Vec<u64>, index: u64) -> BTreeMap<u64, DigestAnswer> {
+        let asked = of
+            .iter()
+            .map(|number| self.client.digest(self.url(*number), index));
+        let answers = join_all(asked.collect::<Vec<_>>()).await;
+        answered(of.into_iter().zip(answers))
+    }
+
+    /// Asks a replica for a counter of its metrics.
+    pub async fn counter(&self, number: u64, name: &str) -> Option<u64> {
+        let value = self.client.metric(self.url(number), name).await.ok()??;
+        Some(value as u64)
+    }
+}
+
+fn answered<T, E>(answers: impl Iterator<Item = (u64, Result<T, E>)>) -> BTreeMap<u64, T> {
+    let answers = answers.filter_map(|(number, answer)| Some((number, answer.ok()?)));
+    answers.collect()
+}

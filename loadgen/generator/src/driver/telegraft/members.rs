@@ -1,0 +1,73 @@
+//! Changes the members of a running cluster.
+
+use std::time::Duration;
+
+use telegraft_cluster::client::ReplicaClient;
+use telegraft_cluster::http::api::MemberWanted;
+use telegraft_cluster::local::Replica;
+use telegraft_cluster::raft::NodeId;
+use tokio::time::sleep;
+
+use super::inspector::{Inspector, leader};
+
+/// How long a replica may take to answer a change. It gives up after 5 s itself.
+const ANSWER: Duration = Duration::from_secs(8);
+
+/// How often to ask again.
+const POLL: Duration = Duration::from_millis(200);
+
+/// A replica whose membership changes.
+#[derive(Debug)]
+pub struct Member {
+    client: ReplicaClient,
+    /// The replicas that may lead.
+    inspector: Inspector,
+    id: NodeId,
+    peer: String,
+}
+
+impl Member {
+    /// Prepares to admit `replica` to the cluster of `inspector`.
+    pub fn new(inspector: Inspector, replica: &Replica) -> Self {
+        Member {
+            client: ReplicaClient::new(ANSWER),
+            inspector,
+            id: replica.id,
+            peer: replica.peer.clone(),
+        }
+    }
+
+    /// Asks the leader to remove the replica. Returns whether it did.
+    pub async fn leave(&self) -> bool {
+        let Some((leader, _)) = leader(&self.inspector.statuses().await) else {
+            return false;
+        };
+        let url = self.inspector.url(leader);
+        self.client.remove_member(url, self.id).await.is_ok()
+    }
+
+    /// Makes the replica a voter, however far its removal has come. It takes the place of `replaced`, if there is one.
+    pub async fn join(&self, replaced: Option<NodeId>) {
+        loop {
+            if let Some((leader, _)) = leader(&self.inspector.statuses().await)
+                && let Some(members) = self.inspector.members(leader).await
+            {
+                let mut members = members.iter();
+                let member = members.find(|member| member.id == self.id);
+                if member.is_some_and(|member| member.voter) {
+                    return;
+                }
+                let wanted = MemberWanted {
+                    peer: self.peer.clone(),
+                    // It is a learner first.
+                    voter: member.is_some(),
+                    replaces: replaced.filter(|_| member.is_some()),
+                };
+                let url = self.inspector.url(leader);
+                // The next status shows whether the change was made.
+                let _ = self.client.put_member(url, self.id, &wanted).await;
+            }
+            sleep(POLL).await;
+        }
+    }
+}

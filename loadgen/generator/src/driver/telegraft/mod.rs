@@ -1,0 +1,123 @@
+//! The driver of Telegraft's own cluster. The driver of system files shares its parts.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `session.rs`, `call.rs` | a client's operations as requests, and their attempts |
+//! | `routes.rs`, `connections.rs` | which replica a request goes to, and on which connection |
+//! | `socket.rs`, `subscription.rs` | requests on a shared WebSocket, and the pages of a subscription |
+//! | `populate.rs`, `builder.rs` | users, rooms and sessions before the load |
+//! | `read_back.rs` | all messages after the load |
+//! | `inspector.rs`, `members.rs` | the replicas' status, and changes of the members |
+//! | `target/` | a cluster that is already up |
+
+pub mod builder;
+pub mod call;
+pub mod connections;
+pub mod inspector;
+pub mod members;
+pub(super) mod populate;
+pub(super) mod read_back;
+pub mod routes;
+pub mod session;
+mod socket;
+pub mod subscription;
+pub mod target;
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::time::Duration;
+
+use inspector::{Inspector, leader};
+use members::Member;
+use strum::VariantArray as _;
+use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::local::{self, LocalOptions, Replica};
+use telegraft_cluster::node::ELECTION_TIMEOUT;
+use telegraft_cluster::raft::NodeId;
+
+use super::{
+    Applied, Driver, Endpoint, MessageSink, Populated, Promise, Promises, ReadBackError, Scene,
+    SetUpError,
+};
+use crate::settings::Added;
+
+#[derive(Debug)]
+pub(super) struct Telegraft;
+
+impl Driver for Telegraft {
+    fn description(&self) -> &'static str {
+        "The chat cluster"
+    }
+
+    fn promises(&self) -> Promises {
+        Promises::of(Promise::VARIANTS)
+    }
+
+    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
+        Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)
+    }
+
+    fn has_timing(&self) -> bool {
+        true
+    }
+
+    fn forwards_as_client(&self) -> bool {
+        true
+    }
+
+    fn configure(&self, options: &mut LocalOptions, baseline: Option<&Path>, _: &Added) {
+        options.system = local::System::Telegraft;
+        if let Some(binary) = baseline {
+            binary.clone_into(&mut options.binary);
+        }
+    }
+
+    fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(inspector::serves(url))
+    }
+
+    fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
+        Box::pin(async move {
+            let (number, _) = leader(&Inspector::new(urls).statuses().await)?;
+            usize::try_from(number - 1).ok()
+        })
+    }
+
+    fn populate<'a>(
+        &self,
+        scene: &'a Scene,
+        endpoints: &'a [Endpoint],
+    ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
+        Box::pin(populate::populate(scene, endpoints, self.promises()))
+    }
+
+    fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
+        Box::pin(read_back::applied(url))
+    }
+
+    fn read_back<'a>(
+        &self,
+        url: &'a str,
+        rooms: &'a [u64],
+        index: u64,
+        sink: &'a mut dyn MessageSink,
+    ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
+        Box::pin(read_back::read_back(
+            url,
+            rooms,
+            index,
+            sink,
+            self.promises(),
+        ))
+    }
+
+    fn admit(
+        &self,
+        urls: &[String],
+        replica: &Replica,
+        replaced: Option<NodeId>,
+    ) -> BoxFuture<'static, ()> {
+        let member = Member::new(Inspector::new(urls), replica);
+        Box::pin(async move { member.join(replaced).await })
+    }
+}

@@ -1,0 +1,216 @@
+//! The replicas' addresses, and which replica a request goes to.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::Request;
+use telegraft_cluster::client::{Server, UrlError};
+
+use crate::driver::Endpoint;
+pub use crate::driver::set_up::RoutesError;
+use crate::workload::Targets;
+
+/// The replicas' addresses, and the replica that is believed to lead.
+#[derive(Debug)]
+pub struct Routes {
+    /// The address by which the cluster names each replica.
+    advertised: Vec<String>,
+    servers: Vec<Server>,
+    targets: Targets,
+    leader: AtomicUsize,
+    /// The first leader named in an answer that is not among these replicas.
+    outsider: OnceLock<String>,
+}
+
+/// The index of a replica among the addresses.
+pub type ReplicaIndex = usize;
+
+impl Routes {
+    /// Creates routes to the replicas at `urls`, which their cluster names by the same addresses.
+    ///
+    /// # Errors
+    /// When there is no address, or one of them is not a URL.
+    pub fn new(urls: &[String], targets: Targets) -> Result<Self, RoutesError> {
+        let endpoints: Vec<Endpoint> = urls.iter().cloned().map(Endpoint::from).collect();
+        Routes::to(&endpoints, targets)
+    }
+
+    /// Creates routes to the replicas at `endpoints`.
+    ///
+    /// # Errors
+    /// When there is no address, or one of them is not a URL.
+    pub fn to(endpoints: &[Endpoint], targets: Targets) -> Result<Self, RoutesError> {
+        if endpoints.is_empty() {
+            return Err(RoutesError::Empty);
+        }
+        let server = |Endpoint { url, .. }: &Endpoint| {
+            let url = url.clone();
+            Server::at(&url).map_err(|error| match error {
+                UrlError::Invalid(reason) => RoutesError::NotUrl { url, reason },
+                _ => RoutesError::NotHttp(url),
+            })
+        };
+        Ok(Routes {
+            servers: endpoints.iter().map(server).collect::<Result<_, _>>()?,
+            advertised: endpoints.iter().map(|e| e.advertised.clone()).collect(),
+            targets,
+            leader: AtomicUsize::new(0),
+            outsider: OnceLock::new(),
+        })
+    }
+
+    /// The number of replicas.
+    pub fn count(&self) -> usize {
+        self.servers.len()
+    }
+
+    /// Returns a `GET` request for `path`, which begins with a slash, on a replica.
+    pub fn request(&self, place: ReplicaIndex, path: &str) -> Request<Full<Bytes>> {
+        self.servers[place].request(path)
+    }
+
+    /// Returns the server of a replica.
+    pub fn server(&self, place: ReplicaIndex) -> &Server {
+        &self.servers[place]
+    }
+
+    /// Returns host and port of a replica.
+    pub fn address(&self, place: ReplicaIndex) -> &str {
+        self.servers[place].address()
+    }
+
+    /// Returns the replica to which the `nth` operation of `client` goes first.
+    pub fn first(&self, client: usize, nth: u64) -> ReplicaIndex {
+        let len = self.servers.len();
+        match self.targets {
+            Targets::Leader => self.leader.load(Ordering::Relaxed),
+            Targets::Any => client % len,
+            Targets::RoundRobin => {
+                let nth = usize::try_from(nth % len as u64).expect("below a usize");
+                (client + nth) % len
+            }
+        }
+    }
+
+    /// Learns which replica leads: the one that the replica at `place` has `named` by its URL.
+    pub fn learn(&self, place: ReplicaIndex, named: &[u8]) {
+        if self.targets != Targets::Leader {
+            return;
+        }
+        // Almost always the leader itself has answered, and nothing changes.
+        let leader = self.leader.load(Ordering::Relaxed);
+        if named == self.advertised[leader].as_bytes() {
+            return;
+        }
+        let known = self.advertised.iter();
+        match known.map(String::as_bytes).position(|known| known == named) {
+            Some(new) => {
+                tracing::debug!(from = place, leader = new, "the leader has changed");
+                self.leader.store(new, Ordering::Relaxed);
+            }
+            None => {
+                let name = || String::from_utf8_lossy(named).into_owned();
+                self.outsider.get_or_init(name);
+            }
+        }
+    }
+
+    /// Returns the first leader named in an answer that is not among these replicas. Requests for
+    /// the leader went to these replicas instead, which forwarded them.
+    pub fn outsider(&self) -> Option<&str> {
+        self.outsider.get().map(String::as_str)
+    }
+
+    /// Returns the replica to which a request goes next after it failed at `place`. If the replica
+    /// has answered and `named_leader`, the request goes to the leader that it named.
+    pub fn after_failure(&self, place: ReplicaIndex, named_leader: bool) -> ReplicaIndex {
+        let next = (place + 1) % self.servers.len();
+        if self.targets != Targets::Leader {
+            return next;
+        }
+        if !named_leader {
+            // The first client whose request fails moves the leader on for all clients. The
+            // exchange of the others fails, since the leader is no longer `place`.
+            let _ = self
+                .leader
+                .compare_exchange(place, next, Ordering::Relaxed, Ordering::Relaxed);
+        }
+        self.leader.load(Ordering::Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::header::{AUTHORIZATION, HOST};
+
+    use super::*;
+
+    fn routes(targets: Targets) -> Routes {
+        let urls = ["http://127.0.0.1:1", "http://127.0.0.1:2", "http://h:3"];
+        Routes::new(&urls.map(str::to_owned), targets).expect("URLs")
+    }
+
+    #[test]
+    fn requests_follow_the_leader() {
+        let routes = routes(Targets::Leader);
+        assert_eq!(routes.first(5, 9), 0);
+        routes.learn(0, b"http://h:3");
+        assert_eq!(routes.first(5, 10), 2);
+        routes.learn(2, b"http://elsewhere:1");
+        assert_eq!(routes.first(5, 11), 2, "an unknown leader is ignored");
+        assert_eq!(routes.outsider(), Some("http://elsewhere:1"));
+        assert_eq!(routes.after_failure(2, true), 2, "the leader is busy");
+        assert_eq!(routes.after_failure(2, false), 0, "the leader is gone");
+        assert_eq!(
+            routes.after_failure(2, false),
+            0,
+            "the leader moves on once"
+        );
+    }
+
+    #[test]
+    fn requests_have_what_the_url_says() {
+        let urls = ["http://me:a%20b@h:80/a/", "http://[::1]:8351"].map(str::to_owned);
+        let routes = Routes::new(&urls, Targets::Any).expect("URLs");
+        let request = routes.request(0, "/v1/x?limit=5");
+        assert_eq!(request.uri(), "/a/v1/x?limit=5");
+        assert_eq!(request.headers()[HOST], "h");
+        assert_eq!(request.headers()[AUTHORIZATION], "Basic bWU6YSBi");
+        assert_eq!(routes.address(0), "h:80");
+        let request = routes.request(1, "/v1/x");
+        assert_eq!(request.headers()[HOST], "[::1]:8351");
+        assert!(!request.headers().contains_key(AUTHORIZATION));
+        assert_eq!(routes.address(1), "[::1]:8351");
+        let error = Routes::new(&["ftp://h".to_owned()], Targets::Any).expect_err("no HTTP");
+        assert!(matches!(error, RoutesError::NotHttp(_)));
+    }
+
+    #[test]
+    fn a_leader_is_recognized_by_its_advertised_address() {
+        let endpoints = ["http://localhost:1", "http://localhost:2"].map(|url| Endpoint {
+            url: url.to_owned(),
+            advertised: url.replace("localhost", "10.0.0.7"),
+        });
+        let routes = Routes::to(&endpoints, Targets::Leader).expect("URLs");
+        routes.learn(0, b"http://10.0.0.7:2");
+        assert_eq!(routes.first(5, 9), 1);
+        assert_eq!(routes.address(1), "localhost:2");
+        assert_eq!(routes.outsider(), None);
+    }
+
+    #[test]
+    fn other_targets_spread_requests_over_the_replicas() {
+        let any = routes(Targets::Any);
+        any.learn(0, b"http://h:3");
+        let places: Vec<ReplicaIndex> = (0..6).map(|client| any.first(client, 77)).collect();
+        assert_eq!(places, [0, 1, 2, 0, 1, 2]);
+        let round = routes(Targets::RoundRobin);
+        let places: Vec<ReplicaIndex> = (0..6).map(|nth| round.first(1, nth)).collect();
+        assert_eq!(places, [1, 2, 0, 1, 2, 0]);
+        assert_eq!(round.after_failure(2, true), 0);
+        assert!(Routes::new(&[], Targets::Any).is_err());
+        assert!(Routes::new(&["nonsense".to_owned()], Targets::Any).is_err());
+    }
+}

@@ -1,0 +1,57 @@
+//! A subscription on a socket of its own.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{SinkExt as _, StreamExt as _};
+use serde_json::{Value, json};
+use tokio_tungstenite::tungstenite::Message;
+
+use super::call::FailedTry;
+use super::routes::{ReplicaIndex, Routes};
+use super::socket::{self, Answer, Stream};
+use crate::driver::Trouble;
+
+/// How long a replica may send nothing. It sends an empty page after 5 s, and refuses a first page after as long.
+pub const SILENCE_LIMIT: Duration = Duration::from_secs(7);
+/// The size of the buffer, in bytes. It is small, because there may be thousands of subscriptions.
+const READ_BYTES: usize = 4 << 10;
+
+/// The pages of a room or an inbox. Dropping it closes the socket.
+#[derive(Debug)]
+pub struct Subscription(Stream);
+
+impl Subscription {
+    /// Subscribes at a replica. `request` is an object with `room_id` or `user_id`, and the parameters of a read.
+    pub async fn open(
+        routes: &Routes,
+        at: ReplicaIndex,
+        mut request: Value,
+    ) -> Result<Self, FailedTry> {
+        let mut stream = socket::open(routes, at, READ_BYTES).await?;
+        (request["id"], request["op"]) = (json!(1), json!("subscribe"));
+        let sent = stream.send(Message::text(request.to_string())).await;
+        sent.map_err(|_| Trouble::Reset)?;
+        Ok(Subscription(stream))
+    }
+
+    /// Waits for the next page. No page is lost if this future is dropped.
+    ///
+    /// # Errors
+    /// When the subscription has ended.
+    pub async fn page(&mut self) -> Result<Bytes, FailedTry> {
+        loop {
+            match Answer::of(self.0.next().await)? {
+                None => {}
+                Some(answer) if answer.status == 200 => return Ok(answer.body),
+                Some(answer) => {
+                    return Err(FailedTry::new(
+                        Trouble::Status(answer.status),
+                        false,
+                        answer.body,
+                    ));
+                }
+            }
+        }
+    }
+}

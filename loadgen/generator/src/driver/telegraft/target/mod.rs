@@ -1,0 +1,361 @@
+//! The cluster behind `--target`: which replicas the addresses belong to, and which replicas they
+//! leave out.
+
+mod address;
+
+use std::time::Duration;
+
+pub use address::{AddressError, parse_target};
+use telegraft_cluster::client::{AskError, ReplicaClient};
+use telegraft_cluster::http::{LeaderInfo, NodeStatus, Null};
+
+use crate::driver::{Endpoint, Promise, System};
+use crate::workload::Targets;
+
+/// How long a replica may take to report its status.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Why the targets cannot be loaded.
+#[derive(Debug, thiserror::Error)]
+pub enum TargetError {
+    /// There is no target.
+    #[error("there is no replica to talk to")]
+    Empty,
+    /// A target does not report its status.
+    #[error(
+        "{url} cannot be used: {reason}{}",
+        if *is_only_one { "" } else { ". Without it in --target, the other replicas can be loaded" }
+    )]
+    Unusable {
+        /// The target.
+        url: String,
+        /// Why it reports none.
+        reason: StatusError,
+        /// Whether there is no other target.
+        is_only_one: bool,
+    },
+    /// The null system has one server, and there are several targets.
+    #[error("the null system is one server: name one --target")]
+    SeveralNulls,
+    /// The targets belong to different clusters.
+    #[error(
+        "the targets belong to different clusters, and a run loads one: {} belongs to {}, {} to {}",
+        .0[0].0, .0[0].1, .0[1].0, .0[1].1
+    )]
+    DifferentClusters(
+        /// Two targets, each with the id of its cluster.
+        Box<[(String, String); 2]>,
+    ),
+    /// Two targets are the same replica.
+    #[error("{} and {} are the same replica ({id} of cluster {cluster}): name it once", urls[0], urls[1])]
+    SameReplica {
+        /// The two targets.
+        urls: Box<[String; 2]>,
+        /// The replica.
+        id: u64,
+        /// Its cluster.
+        cluster: String,
+    },
+    /// The target is the null system, and the user wants to measure a cluster.
+    #[error("{0} is the null system, which keeps no messages: say --system null to measure it")]
+    IsNull(String),
+    /// Another system cannot be a target.
+    #[error("{0} can be measured only by `telegraft bench`, which starts its cluster")]
+    Other(System),
+    /// The target is a replica, and the user wants to measure the null system.
+    #[error(
+        "{url} is replica {id} of a cluster, and not the null system: leave --system null out to \
+         measure it"
+    )]
+    IsReplica {
+        /// The target.
+        url: String,
+        /// The replica.
+        id: u64,
+    },
+}
+
+/// Why a target does not report its status.
+#[derive(Debug, thiserror::Error)]
+pub enum StatusError {
+    /// The request fails.
+    #[error("{}", refusal(.0))]
+    Request(#[from] AskError),
+    /// The answer is not a replica's status.
+    #[error("its answer to GET /v1/status is not that of a telegraft replica")]
+    NotReplica,
+}
+
+fn refusal(error: &AskError) -> String {
+    match (error.problem(), error.status()) {
+        (Some(problem), Some(400 | 401)) => problem.detail,
+        (_, Some(_)) => error.to_string(),
+        (_, None) => error.cause().to_string(),
+    }
+}
+
+/// A running cluster that this program has not started.
+#[derive(Clone, Debug)]
+pub struct TargetCluster {
+    /// The replicas that are targets.
+    pub endpoints: Vec<Endpoint>,
+    /// The system that answers there.
+    pub system: System,
+    /// The number of replicas in the cluster; 0 for the null system.
+    pub replicas: usize,
+    /// The addresses of the other replicas, as far as the targets know them.
+    others: Vec<String>,
+    /// The leader, if it is not a target.
+    outside_leader: Option<LeaderInfo>,
+    /// The target with the lowest id. Its clock is that of the cluster.
+    timekeeper: String,
+}
+
+impl TargetCluster {
+    /// Asks the targets which replicas they are.
+    ///
+    /// # Errors
+    /// When one does not answer, or when they are not replicas of one cluster of that system.
+    pub async fn identify(urls: &[String], system: System) -> Result<Self, TargetError> {
+        let client = ReplicaClient::new(STATUS_TIMEOUT);
+        let mut answers = Vec::new();
+        for url in urls {
+            let status = status(&client, url).await;
+            let status = status.map_err(|reason| TargetError::Unusable {
+                url: url.clone(),
+                reason,
+                is_only_one: urls.len() == 1,
+            })?;
+            answers.push((url.clone(), status));
+        }
+        TargetCluster::new(&answers, system)
+    }
+
+    /// Describes the cluster from what its replicas report.
+    fn new(answers: &[(String, NodeStatus)], system: System) -> Result<Self, TargetError> {
+        let Some((_, first)) = answers.first() else {
+            return Err(TargetError::Empty);
+        };
+        for (url, status) in answers {
+            check_system(system, url, status)?;
+        }
+        if system == System::Null && answers.len() > 1 {
+            return Err(TargetError::SeveralNulls);
+        }
+        check_distinct(answers)?;
+        let is_target = |id: u64| answers.iter().any(|(_, status)| status.id == id);
+        // A replica knows its own address from the start, and another's once they have connected.
+        let address = |id: u64| {
+            let members = answers.iter().flat_map(|(_, status)| &status.members);
+            let known = members.filter(|member| member.id == id);
+            known.filter_map(|member| member.url.clone()).next()
+        };
+        let endpoints = answers.iter().map(|(url, status)| Endpoint {
+            url: url.clone(),
+            advertised: address(status.id).unwrap_or_else(|| url.clone()),
+        });
+        let newest = answers.iter().max_by_key(|(_, status)| status.term);
+        let leader = newest.and_then(|(_, status)| status.leader.clone());
+        let others = first.members.iter().filter(|member| !is_target(member.id));
+        let lowest = answers.iter().min_by_key(|(_, status)| status.id);
+        Ok(TargetCluster {
+            timekeeper: lowest.expect("there is a target").0.clone(),
+            endpoints: endpoints.collect(),
+            system,
+            replicas: if system.promises().has(Promise::Stores) {
+                first.members.len()
+            } else {
+                0
+            },
+            others: others.filter_map(|member| address(member.id)).collect(),
+            outside_leader: leader.filter(|leader| !is_target(leader.id)),
+        })
+    }
+
+    /// Returns how many seconds this machine's clock is ahead of the cluster's; none if the cluster does not tell its time.
+    pub async fn clock_offset_s(&self) -> Option<f64> {
+        ReplicaClient::new(STATUS_TIMEOUT)
+            .clock_offset_s(&self.timekeeper)
+            .await
+            .ok()?
+    }
+
+    /// Returns which replicas the clients can talk to if the workload wants `wanted`. Without the
+    /// leader among the targets, they talk to any of them.
+    pub fn reachable(&self, wanted: Targets) -> Targets {
+        match (wanted, &self.outside_leader) {
+            (Targets::Leader, Some(_)) => Targets::Any,
+            _ => wanted,
+        }
+    }
+
+    /// Returns a note for the user about the replicas that are not targets; none if all are.
+    pub fn left_out(&self, wanted: Targets, audited: bool) -> Option<String> {
+        let targets = self.endpoints.len();
+        if targets >= self.replicas {
+            return None;
+        }
+        let mut text = format!(
+            "--target names {targets} of the cluster's {} replicas",
+            self.replicas
+        );
+        if let (Targets::Leader, Some(leader)) = (wanted, &self.outside_leader) {
+            text.push_str(&format!(
+                ", and not the leader (replica {}): the clients talk to followers, which pass \
+                 writes on, and the results say targets=any",
+                leader.id
+            ));
+        }
+        if audited {
+            text.push_str(&format!(". The audit reads {targets} of {}", self.replicas));
+        }
+        if targets + self.others.len() == self.replicas {
+            let named = self.endpoints.iter().map(|endpoint| &endpoint.url);
+            let all: Vec<&str> = named.chain(&self.others).map(String::as_str).collect();
+            text.push_str(&format!(". For all of them: --target {}", all.join(",")));
+        }
+        Some(text)
+    }
+}
+
+/// Asks the replica at `url` for its status.
+async fn status(client: &ReplicaClient, url: &str) -> Result<NodeStatus, StatusError> {
+    let bytes = client.get(url, "/v1/status").await?;
+    serde_json::from_slice(&bytes).map_err(|_| StatusError::NotReplica)
+}
+
+/// Refuses targets of different clusters, and several addresses of one replica.
+fn check_distinct(answers: &[(String, NodeStatus)]) -> Result<(), TargetError> {
+    for (nth, (url, status)) in answers.iter().enumerate() {
+        let (first_url, first) = &answers[0];
+        if status.cluster_id != first.cluster_id {
+            return Err(TargetError::DifferentClusters(Box::new([
+                (first_url.clone(), first.cluster_id.clone()),
+                (url.clone(), status.cluster_id.clone()),
+            ])));
+        }
+        let twin = answers[..nth]
+            .iter()
+            .find(|(_, other)| other.id == status.id);
+        if let Some((other, _)) = twin {
+            return Err(TargetError::SameReplica {
+                urls: Box::new([other.clone(), url.clone()]),
+                id: status.id,
+                cluster: status.cluster_id.clone(),
+            });
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a target that is not of the system that the user wants to measure.
+fn check_system(system: System, url: &str, status: &NodeStatus) -> Result<(), TargetError> {
+    // A cluster may have the null system's id, but its members have peer addresses.
+    let is_null = status.cluster_id == Null::CLUSTER_ID
+        && status.members.iter().all(|member| member.peer.is_empty());
+    match (system, is_null) {
+        _ if system.driver().package().is_some() => Err(TargetError::Other(system)),
+        (System::Telegraft, true) => Err(TargetError::IsNull(url.to_owned())),
+        (System::Null, false) => Err(TargetError::IsReplica {
+            url: url.to_owned(),
+            id: status.id,
+        }),
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use telegraft_cluster::http::MemberStatus;
+
+    use super::*;
+
+    /// The status of replica `id` in a cluster of three, which replica 3 leads.
+    fn answer(url: &str, id: u64, cluster_id: &str) -> (String, NodeStatus) {
+        let address = |id| Some(format!("http://10.0.0.{id}:8351"));
+        let status = NodeStatus {
+            id,
+            cluster_id: cluster_id.to_owned(),
+            role: "follower".to_owned(),
+            term: 4,
+            leader: Some(LeaderInfo {
+                id: 3,
+                url: address(3),
+            }),
+            commit_index: 9,
+            applied_index: 9,
+            last_index: 9,
+            first_index: 1,
+            members: (1..=3)
+                .map(|id| MemberStatus {
+                    id,
+                    peer: format!("10.0.0.{id}:9351"),
+                    voter: true,
+                    url: address(id),
+                })
+                .collect(),
+            peers: Vec::new(),
+            digest: String::new(),
+        };
+        (url.to_owned(), status)
+    }
+
+    #[test]
+    fn targets_are_identified_by_their_replica_ids() {
+        let (one, two, three) = ("http://a:1", "http://b:1", "http://localhost:7");
+        let all = [
+            answer(one, 1, "c"),
+            answer(two, 2, "c"),
+            answer(three, 3, "c"),
+        ];
+        let cluster = TargetCluster::new(&all, System::Telegraft).expect("one cluster");
+        assert_eq!(cluster.replicas, 3);
+        assert_eq!(cluster.endpoints[2].advertised, "http://10.0.0.3:8351");
+        assert_eq!(cluster.reachable(Targets::Leader), Targets::Leader);
+        assert_eq!(cluster.left_out(Targets::Leader, true), None);
+
+        let refused = |answers: &[(String, NodeStatus)], system, part: &str| {
+            let error = TargetCluster::new(answers, system)
+                .expect_err(part)
+                .to_string();
+            assert!(error.contains(part), "{error}");
+        };
+        let twice = [answer(one, 1, "c"), answer(three, 1, "c")];
+        refused(
+            &twice,
+            System::Telegraft,
+            "http://a:1 and http://localhost:7 are the same replica",
+        );
+        let mixed = [answer(one, 1, "c"), answer(two, 1, "d")];
+        refused(
+            &mixed,
+            System::Telegraft,
+            "http://a:1 belongs to c, http://b:1 to d",
+        );
+        refused(&all, System::Null, "leave --system null out");
+    }
+
+    #[test]
+    fn the_note_names_the_replicas_that_are_no_targets() {
+        let follower = [answer("http://a:1", 1, "c")];
+        let cluster = TargetCluster::new(&follower, System::Telegraft).expect("one cluster");
+        assert_eq!(cluster.reachable(Targets::Leader), Targets::Any);
+        assert_eq!(cluster.reachable(Targets::RoundRobin), Targets::RoundRobin);
+        let note = cluster
+            .left_out(Targets::Leader, true)
+            .expect("two replicas");
+        for part in [
+            "1 of the cluster's 3 replicas",
+            "not the leader (replica 3)",
+            "The audit reads 1 of 3",
+            "--target http://a:1,http://10.0.0.2:8351,http://10.0.0.3:8351",
+        ] {
+            assert!(note.contains(part), "{note}");
+        }
+        let note = cluster.left_out(Targets::Any, false).expect("two replicas");
+        assert!(
+            !note.contains("leader") && !note.contains("audit"),
+            "{note}"
+        );
+    }
+}

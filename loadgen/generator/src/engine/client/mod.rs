@@ -1,0 +1,318 @@
+//! A client of the load. It does one operation after the other through its session, records its messages for the audit,
+//! and compares every answer with what clients have read before (`judge.rs`).
+
+mod judge;
+
+use std::io::Write as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::Instant;
+
+use super::findings::Findings;
+use super::inbox::InboxSoFar;
+use super::ledger::{Ledger, Receipt};
+use super::world::World;
+use crate::driver::{Failed, NewMessage, Page, Pool, Sent, Session, Tries};
+use crate::workload::body::{self, MessageId};
+use crate::workload::plan::{Kind, Step};
+
+/// The most pages of one read that catches up. A reader that is slower than the writers must end too.
+const MAX_PAGES: usize = 100;
+
+/// The outcome of an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// It succeeded, and its answer is right.
+    Ok,
+    /// It certainly had no effect.
+    Failed,
+    /// It may have had an effect.
+    Unknown,
+}
+
+/// A client of the load, with a session of its own. It has at most one operation open.
+#[derive(Debug)]
+pub struct Client {
+    number: u32,
+    world: Arc<World>,
+    session: Box<dyn Session>,
+    /// The messages that it has sent, with their outcomes.
+    pub ledger: Ledger,
+    /// The answers that contradict earlier ones.
+    pub findings: Findings,
+    /// The tries of the current operation, or of the last one.
+    pub tries: Tries,
+    /// The ids of the rooms that it created during the load.
+    pub created: Vec<u64>,
+    /// When the current operation was due; none outside a load.
+    pub(super) due: Option<Instant>,
+    /// Whether a read of an inbox goes on until a page is short.
+    pub catches_up: bool,
+    /// The number of rooms that it began to create.
+    creations: u32,
+    /// The number of the message that is being sent.
+    open: Option<u32>,
+    buffer: Vec<u8>,
+}
+
+impl Client {
+    /// Creates a client. `number` is unique in the run, on all machines.
+    pub fn new(number: u32, world: Arc<World>, session: Box<dyn Session>) -> Self {
+        Client {
+            number,
+            world,
+            session,
+            ledger: Ledger::default(),
+            findings: Findings::default(),
+            tries: Tries::default(),
+            created: Vec::new(),
+            due: None,
+            catches_up: false,
+            creations: 0,
+            open: None,
+            buffer: Vec::new(),
+        }
+    }
+
+    /// Moves the client to the connection pool of another thread.
+    pub fn moved_to(mut self, pool: &Pool) -> Self {
+        self.session.move_to(pool);
+        self
+    }
+
+    /// Adds a delay between this client and the replicas: the time of a round trip.
+    pub fn set_round_trip(&mut self, time: Duration) {
+        self.session.set_delay(time / 2);
+    }
+
+    /// The client's number, unique in the run.
+    pub fn number(&self) -> u32 {
+        self.number
+    }
+
+    /// Returns the address of a leader that it should have used but did not know.
+    pub fn outsider(&self) -> Option<&str> {
+        self.session.outsider()
+    }
+
+    /// The state that it shares with the other clients.
+    pub fn world(&self) -> &Arc<World> {
+        &self.world
+    }
+
+    /// Does an operation.
+    pub async fn perform(&mut self, step: &Step) -> Outcome {
+        self.tries.clear();
+        let done = match step.kind {
+            Kind::Send => self.send(step.user, step.room, step.size as usize).await,
+            Kind::Read => self.read(step).await,
+            Kind::Inbox => self.inbox(step.user, step.size as usize).await,
+            Kind::Join => self.join(step.user, step.room).await,
+            Kind::CreateRoom => self.create_room(step.user).await.map(drop),
+        };
+        match done {
+            Ok(()) => Outcome::Ok,
+            // A read has no effect, so its outcome is never unknown.
+            Err(failed) if failed.maybe && step.kind.is_write() => Outcome::Unknown,
+            Err(_) => Outcome::Failed,
+        }
+    }
+
+    /// Gives the current operation up. Its outcome is unknown.
+    pub fn give_up(&mut self) {
+        if let Some(number) = self.open.take() {
+            self.ledger.unknown.insert(number);
+        }
+    }
+
+    /// Sends a message with a body of `bytes`.
+    ///
+    /// # Errors
+    /// When it was not acknowledged. The ledger has the outcome, too.
+    pub async fn send(&mut self, user: u32, room: u32, bytes: usize) -> Result<(), Failed> {
+        let seen = self.world.seen(room);
+        let room_id = self.world.rooms[room as usize];
+        let id = MessageId {
+            client: self.number,
+            number: self.ledger.sent,
+        };
+        if let (Some(deliveries), Some(due)) = (self.world.deliveries.get(), self.due) {
+            deliveries.sending(id, room, due);
+        }
+        let sent = self.send_to(user, room_id, bytes).await?;
+        if let Some(deliveries) = self.world.deliveries.get() {
+            deliveries.acknowledged(id);
+        }
+        self.check_sent(room, seen, &sent)
+    }
+
+    /// Sends a message to any room, and records its outcome in the ledger.
+    pub async fn send_to(&mut self, user: u32, room_id: u64, bytes: usize) -> Result<Sent, Failed> {
+        let id = MessageId {
+            client: self.number,
+            number: self.ledger.take_number(),
+        };
+        let author = self.world.users[user as usize];
+        let message = NewMessage {
+            id,
+            room_id,
+            content: self.content(author, id, bytes),
+        };
+        self.open = Some(id.number);
+        let sent = self.session.send(message, &mut self.tries).await;
+        self.open = None;
+        match &sent {
+            // The message is acknowledged even if the answer is wrong, so the audit looks for it.
+            Ok(sent) => {
+                let receipt = Receipt {
+                    room_id: sent.room_id,
+                    seq: sent.seq,
+                    author,
+                    bytes,
+                };
+                self.ledger.acknowledge(id.client, id.number, receipt);
+                self.ledger.last_index = self.ledger.last_index.max(sent.index);
+            }
+            Err(failed) if failed.maybe => {
+                self.ledger.unknown.insert(id.number);
+            }
+            Err(_) => {}
+        }
+        sent
+    }
+
+    /// Returns the JSON of a new message. Nothing in it needs escaping.
+    fn content(&mut self, author: u64, id: MessageId, bytes: usize) -> Bytes {
+        self.buffer.clear();
+        write!(self.buffer, "{{\"author\":{author},\"body\":\"").expect("a vector takes it");
+        body::write(&mut self.buffer, &self.world.nonce, id, bytes);
+        self.buffer.extend_from_slice(b"\"}");
+        Bytes::copy_from_slice(&self.buffer)
+    }
+
+    /// Reads a page of a room.
+    async fn read(&mut self, step: &Step) -> Result<(), Failed> {
+        let (user, room, limit) = (step.user, step.room, step.size as usize);
+        let room_id = self.world.rooms[room as usize];
+        let seen = self.world.seen(room);
+        let own = self.world.people.rooms_of(user);
+        let nth = own.binary_search(&room);
+        let nth = nth.expect("a user reads rooms that it is a member of");
+        let after = (!step.latest).then(|| self.world.state(user).read[nth]);
+        let page = Page {
+            room_id,
+            after,
+            limit,
+        };
+        let seqs = self.session.read(page, &mut self.tries).await?;
+        let last = self.check_page(page, seen, &seqs)?;
+        self.world.see(room, last);
+        if after.is_some() {
+            let mut state = self.world.state(user);
+            state.read[nth] = state.read[nth].max(last);
+        }
+        Ok(())
+    }
+
+    /// Reads the next page of a user's inbox, or all that are new.
+    async fn inbox(&mut self, user: u32, limit: usize) -> Result<(), Failed> {
+        for _ in 1..MAX_PAGES {
+            let is_full = self.inbox_page(user, limit).await?;
+            if !is_full || !self.catches_up {
+                return Ok(());
+            }
+            // The next page is no retry.
+            self.tries.attempts -= 1;
+        }
+        self.inbox_page(user, limit).await.map(drop)
+    }
+
+    /// Reads one page of a user's inbox, and returns whether it is full.
+    async fn inbox_page(&mut self, user: u32, limit: usize) -> Result<bool, Failed> {
+        let user_id = self.world.users[user as usize];
+        let world = Arc::clone(&self.world);
+        let own = world.people.rooms_of(user);
+        let seen: Vec<u64> = own.iter().map(|room| world.seen(*room)).collect();
+        let (cursor, lasts) = {
+            let state = world.state(user);
+            (state.cursor.clone(), state.inbox.clone())
+        };
+        let reading = self
+            .session
+            .inbox(user_id, cursor.as_deref(), limit, &mut self.tries);
+        let page = reading.await?;
+        let mut inbox = InboxSoFar {
+            world: &world,
+            user,
+            lasts,
+        };
+        let complete = page.messages.len() < limit;
+        let mut ids = Vec::new();
+        if world.checked() {
+            let checked = inbox.next(&page.messages);
+            ids = checked.map_err(|why| self.wrong(|| why.clone()))?;
+            for (room, seen) in own.iter().zip(seen) {
+                let room_id = world.rooms[*room as usize];
+                let last = inbox.lasts.get(&room_id).copied().unwrap_or(0);
+                if world.fresh() && complete && last < seen {
+                    return Err(self.wrong(|| {
+                        format!(
+                            "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
+                             and {seen} was there before"
+                        )
+                    }));
+                }
+                world.see(*room, last);
+            }
+        }
+        let mut state = world.state(user);
+        // If another of the user's clients has read on in the meantime, keep its state.
+        if state.cursor == cursor {
+            state.cursor = Some(page.cursor);
+            state.inbox = inbox.lasts;
+            if let Some(deliveries) = world.deliveries.get().filter(|it| it.is_poller(user)) {
+                deliveries.arrived(&ids);
+            }
+        }
+        Ok(!complete)
+    }
+
+    /// Makes a user a member of a room.
+    ///
+    /// # Errors
+    /// When that was not acknowledged.
+    pub async fn join(&mut self, user: u32, room: u32) -> Result<(), Failed> {
+        let user_id = self.world.users[user as usize];
+        let room_id = self.world.rooms[room as usize];
+        if self
+            .world
+            .people
+            .rooms_of(user)
+            .binary_search(&room)
+            .is_err()
+        {
+            let mut state = self.world.state(user);
+            // From now on the inbox may have messages of the room, even if this request fails.
+            if !state.joined.contains(&room_id) {
+                state.joined.push(room_id);
+            }
+        }
+        self.session.join(room_id, user_id, &mut self.tries).await
+    }
+
+    /// Creates a room that no other client uses, and returns its id.
+    pub async fn create_room(&mut self, user: u32) -> Result<u64, Failed> {
+        let (nonce, client, nth) = (&self.world.nonce, self.number, self.creations);
+        let name = format!("{nonce}-new-{client}-{nth}");
+        self.creations += 1;
+        let creator = self.world.users[user as usize];
+        let room_id = self
+            .session
+            .create_room(name, creator, &mut self.tries)
+            .await?;
+        self.created.push(room_id);
+        Ok(room_id)
+    }
+}

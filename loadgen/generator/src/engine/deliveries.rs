@@ -1,0 +1,170 @@
+//! The operation `seen`: the time from a send's due time until an online member of its room has the message.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tokio::time::Instant;
+
+use super::recorder::{Counts, Window, put};
+use crate::workload::Workload;
+use crate::workload::body::MessageId;
+use crate::workload::plan::People;
+
+/// The most messages that wait for a member; about 200 MB. Further ones count as never seen.
+const MAX_OPEN: usize = 4_000_000;
+
+/// The messages that some online member does not have yet, and the times of all deliveries so far.
+#[derive(Debug)]
+pub struct Deliveries {
+    /// The messages that are due in this time count.
+    window: Window,
+    /// The number of users whose polls count. They are the first ones.
+    pollers: usize,
+    /// For each room, its members who poll, plus those who listen and read.
+    online: Vec<u32>,
+    state: Mutex<Delivering>,
+}
+
+#[derive(Debug, Default)]
+struct Delivering {
+    open: HashMap<MessageId, OpenMessage>,
+    counts: Counts,
+}
+
+#[derive(Debug)]
+struct OpenMessage {
+    due: Instant,
+    /// The number of members that do not have it.
+    missing: u32,
+    /// Whether it is in its room for certain: it was acknowledged, or a member has it.
+    exists: bool,
+}
+
+impl Deliveries {
+    /// Counts the messages of a load that is measured in `window`.
+    pub fn new(workload: &Workload, people: &People, mut window: Window) -> Self {
+        let polling = workload.polling.filter(|polling| polling.seen);
+        let pollers = polling.map_or(0, |polling| polling.online(&workload.population));
+        window.to = window.from + window.length().saturating_sub(workload.unpolled());
+        let listeners = workload.listening.map_or(0, |it| it.readers());
+        let mut online = vec![0; people.rooms()];
+        for user in (0..).take(pollers).chain((0..).take(listeners)) {
+            for room in people.rooms_of(user) {
+                online[*room as usize] += 1;
+            }
+        }
+        Deliveries {
+            window,
+            pollers,
+            online,
+            state: Mutex::default(),
+        }
+    }
+
+    /// Whether this user's reads of its inbox are polls that count.
+    pub(crate) fn is_poller(&self, user: u32) -> bool {
+        (user as usize) < self.pollers
+    }
+
+    /// Notes a message before it is sent. It may arrive before its acknowledgement.
+    pub(crate) fn sending(&self, id: MessageId, room: u32, due: Instant) {
+        let missing = self.online[room as usize];
+        if missing == 0 || !self.window.contains(due) {
+            return;
+        }
+        let mut state = self.state();
+        if state.open.len() >= MAX_OPEN {
+            state.counts.unfinished += u64::from(missing);
+            return;
+        }
+        let exists = false;
+        state.open.insert(
+            id,
+            OpenMessage {
+                due,
+                missing,
+                exists,
+            },
+        );
+    }
+
+    pub(crate) fn acknowledged(&self, id: MessageId) {
+        if let Some(message) = self.state().open.get_mut(&id) {
+            message.exists = true;
+        }
+    }
+
+    /// Notes that one member has got these messages just now.
+    pub(crate) fn arrived(&self, ids: &[MessageId]) {
+        let now = Instant::now();
+        let Delivering { open, counts } = &mut *self.state();
+        for id in ids {
+            let Some(message) = open.get_mut(id) else {
+                continue;
+            };
+            counts.ok += 1;
+            put(
+                &mut counts.response,
+                now.saturating_duration_since(message.due),
+            );
+            (message.missing, message.exists) = (message.missing - 1, true);
+            if message.missing == 0 {
+                open.remove(id);
+            }
+        }
+    }
+
+    /// Whether a member still lacks a message that exists.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.state().open.values().any(|message| message.exists)
+    }
+
+    /// Returns the counts. What has not arrived is unfinished, unless the message may not exist.
+    pub fn counts(&self) -> Counts {
+        let state = self.state();
+        let mut counts = state.counts.clone();
+        let open = state.open.values().filter(|message| message.exists);
+        counts.unfinished += open.map(|it| u64::from(it.missing)).sum::<u64>();
+        counts
+    }
+
+    fn state(&self) -> MutexGuard<'_, Delivering> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn each_online_member_of_an_existing_message_is_one_sample() {
+        let from = Instant::now();
+        let to = from + Duration::from_secs(1);
+        let deliveries = Deliveries {
+            window: Window { from, to },
+            pollers: 0,
+            online: vec![3],
+            state: Mutex::default(),
+        };
+        let [early, acknowledged, unknown, late] =
+            [0, 1, 2, 3].map(|number| MessageId { client: 0, number });
+        for (id, due) in [
+            (early, from),
+            (acknowledged, from),
+            (unknown, from),
+            (late, to),
+        ] {
+            deliveries.sending(id, 0, due);
+        }
+        assert!(!deliveries.is_waiting());
+        tokio::time::advance(Duration::from_millis(2)).await;
+        deliveries.arrived(&[early, late]);
+        deliveries.acknowledged(acknowledged);
+        let counts = deliveries.counts();
+        assert_eq!((counts.ok, counts.unfinished), (1, 2 + 3));
+        assert_eq!(counts.response.max(), 2000);
+    }
+}

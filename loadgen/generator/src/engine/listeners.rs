@@ -1,0 +1,223 @@
+//! The users of `[listening]`. Each subscribes to its inbox on a socket of its own, and goes on at the next replica if that
+//! fails. They have threads of their own, so that many deliveries do not delay the sends.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use std::{io, thread};
+
+use serde_json::json;
+use telegraft_cluster::http::api::InboxPage;
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::{Semaphore, mpsc};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::findings::Findings;
+use super::inbox::InboxSoFar;
+use super::world::World;
+use crate::driver::telegraft::routes::{ReplicaIndex, Routes, RoutesError};
+use crate::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
+use crate::driver::{Driver, Endpoint, Failed, InboxRead, Trouble};
+use crate::workload::{ListenOn, Listening, Targets};
+
+/// The most listeners that connect at once before the load. More could overflow a replica's queue of new connections.
+const CONNECTING: usize = 64;
+/// The pause before a listener tries the next replica.
+const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
+/// How often to look whether all messages have arrived.
+const POLL: Duration = Duration::from_millis(10);
+
+/// Why the listeners cannot begin.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ListenError {
+    /// The replicas' addresses cannot be used.
+    #[error(transparent)]
+    Routes(#[from] RoutesError),
+    /// The system gives no threads.
+    #[error("cannot start the listeners' threads: {0}")]
+    Threads(#[from] io::Error),
+    /// No replica has the role that the workload asks for.
+    #[error("[listening] has on = \"{0}\", and none of these replicas is one")]
+    NoReplica(ListenOn),
+    /// A first page did not come.
+    #[error("a listener cannot subscribe: {0}")]
+    Subscribe(Failed),
+}
+
+/// All listeners of a run. Dropping this ends them.
+#[derive(Debug)]
+pub struct Listeners {
+    runtime: Option<Runtime>,
+    shared: Arc<Listened>,
+}
+
+/// What the listeners share.
+#[derive(Debug)]
+struct Listened {
+    world: Arc<World>,
+    routes: Routes,
+    connecting: Semaphore,
+    findings: Mutex<Findings>,
+}
+
+impl Listeners {
+    /// Starts the listeners, and waits until each has its first page.
+    pub async fn start(
+        listening: Listening,
+        world: &Arc<World>,
+        driver: &dyn Driver,
+        endpoints: &[Endpoint],
+    ) -> Result<Self, ListenError> {
+        let urls: Vec<String> = endpoints.iter().map(|each| each.url.clone()).collect();
+        let leader = driver.leader(&urls).await;
+        let fits = |replica: &ReplicaIndex| match listening.on {
+            ListenOn::Any => true,
+            ListenOn::Leader => leader == Some(*replica),
+            ListenOn::Followers => leader != Some(*replica),
+        };
+        let replicas: Vec<ReplicaIndex> = (0..urls.len()).filter(fits).collect();
+        if replicas.is_empty() {
+            return Err(ListenError::NoReplica(listening.on));
+        }
+        let shared = Arc::new(Listened {
+            world: Arc::clone(world),
+            routes: Routes::to(endpoints, Targets::Any)?,
+            connecting: Semaphore::new(CONNECTING),
+            findings: Mutex::default(),
+        });
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(thread::available_parallelism().map_or(1, usize::from))
+            .thread_name("listen")
+            .enable_all()
+            .build()?;
+        let (ready, mut readies) = mpsc::channel(CONNECTING);
+        for (user, at) in (0..)
+            .zip(replicas.into_iter().cycle())
+            .take(listening.users)
+        {
+            let reads = (user as usize) < listening.readers();
+            runtime.spawn(listen(Arc::clone(&shared), user, at, reads, ready.clone()));
+        }
+        let listeners = Listeners {
+            runtime: Some(runtime),
+            shared,
+        };
+        drop(ready);
+        while let Some(subscribed) = readies.recv().await {
+            subscribed.map_err(ListenError::Subscribe)?;
+        }
+        Ok(listeners)
+    }
+
+    /// Waits until all messages have arrived, for `limit` at most. Returns the wrong pages.
+    pub async fn finish(&self, limit: Duration) -> Findings {
+        let deadline = Instant::now() + limit;
+        let deliveries = self.shared.world.deliveries.get();
+        while deliveries.is_some_and(|it| it.is_waiting()) && Instant::now() < deadline {
+            sleep(POLL).await;
+        }
+        let findings = self.shared.findings.lock();
+        findings.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl Drop for Listeners {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.runtime.take() {
+            // Waiting for the threads would block the caller's runtime.
+            runtime.shutdown_background();
+        }
+    }
+}
+
+/// Runs one listener. It reports its first page to `ready`. After that, it either `reads` or leaves its socket alone.
+async fn listen(
+    shared: Arc<Listened>,
+    user: u32,
+    at: ReplicaIndex,
+    reads: bool,
+    ready: mpsc::Sender<Result<(), Failed>>,
+) {
+    let mut listener = Listener {
+        shared: &shared,
+        inbox: InboxSoFar {
+            world: &shared.world,
+            user,
+            lasts: BTreeMap::new(),
+        },
+        at,
+        cursor: None,
+        subscription: None,
+    };
+    let connecting = shared.connecting.acquire().await;
+    let first = listener.next_page().await;
+    drop(connecting);
+    // The run may have ended; ignore the error.
+    let _ = ready.send(first).await;
+    drop(ready);
+    if !reads {
+        return std::future::pending().await;
+    }
+    loop {
+        match listener.next_page().await {
+            Ok(()) => {}
+            Err(failed) if failed.trouble.is_transient() => {
+                listener.at = (listener.at + 1) % shared.routes.count();
+                sleep(RECONNECT_PAUSE).await;
+            }
+            // The cluster has dropped messages. Those that follow count as unfinished.
+            Err(failed) if failed.trouble == Trouble::Status(410) => return,
+            Err(failed) => {
+                let mut findings = shared
+                    .findings
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner);
+                return findings.add(|| format!("listener {user} was told: {}", failed.detail));
+            }
+        }
+    }
+}
+
+struct Listener<'a> {
+    shared: &'a Listened,
+    inbox: InboxSoFar<'a>,
+    at: ReplicaIndex,
+    cursor: Option<String>,
+    subscription: Option<Subscription>,
+}
+
+impl Listener<'_> {
+    /// Takes the next page, and subscribes first if it must. After an error there is no subscription.
+    async fn next_page(&mut self) -> Result<(), Failed> {
+        let Listened { world, routes, .. } = self.shared;
+        let next = async {
+            let mut subscription = match self.subscription.take() {
+                Some(subscription) => subscription,
+                None => {
+                    let user_id = world.users[self.inbox.user as usize];
+                    let request =
+                        json!({"user_id": user_id, "after": self.cursor.as_deref().unwrap_or("0")});
+                    Box::pin(Subscription::open(routes, self.at, request)).await?
+                }
+            };
+            subscription.page().await.map(|page| (subscription, page))
+        };
+        let next = timeout(SILENCE_LIMIT, next).await;
+        let next = next.map_err(|_| Trouble::Timeout)?;
+        let (subscription, bytes) = next.map_err(|ended| ended.failed)?;
+        let wrong = |detail| Failed {
+            detail,
+            ..Trouble::Wrong.into()
+        };
+        let page = serde_json::from_slice::<InboxPage<'_>>(&bytes);
+        let page = page.map_err(|error| wrong(format!("a page cannot be read: {error}")))?;
+        let InboxRead { messages, cursor } = page.into();
+        let ids = self.inbox.next(&messages).map_err(wrong)?;
+        if let Some(deliveries) = world.deliveries.get() {
+            deliveries.arrived(&ids);
+        }
+        (self.cursor, self.subscription) = (Some(cursor), Some(subscription));
+        Ok(())
+    }
+}

@@ -1,0 +1,282 @@
+//! `environment.json`: the machine and the build.
+
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+use std::{fs, thread};
+
+use rustix::fs::statfs;
+use serde::{Deserialize, Serialize};
+
+use super::directory::ResultDir;
+use super::disk::{self, SyncStalls, Syncs};
+use super::error::ResultsError;
+use super::{SCHEMA_VERSION, memory, utc};
+
+/// The build of this program.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct BuildInfo {
+    /// The program's version.
+    pub version: String,
+    /// The git revision, if it is known.
+    pub git_revision: Option<String>,
+    /// The compiler: `rustc 1.93.0`.
+    pub rustc: String,
+    /// `release` or `debug`.
+    pub profile: String,
+}
+
+impl BuildInfo {
+    /// Describes a program of which only the version is known.
+    pub fn of_version(version: &str) -> Self {
+        let profile = if cfg!(debug_assertions) {
+            "debug"
+        } else {
+            "release"
+        };
+        BuildInfo {
+            version: version.to_owned(),
+            git_revision: None,
+            rustc: "unknown".to_owned(),
+            profile: profile.to_owned(),
+        }
+    }
+}
+
+/// Percentiles of the time of one fdatasync, in microseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SyncTimes {
+    /// The number of measured syncs.
+    pub samples: u64,
+    /// Median.
+    pub p50_us: f64,
+    /// 90th percentile.
+    pub p90_us: f64,
+    /// 99th percentile.
+    pub p99_us: f64,
+    /// The longest time.
+    pub max_us: f64,
+}
+
+/// `environment.json`: the machine and the build that measured the results.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Environment {
+    /// [`SCHEMA_VERSION`].
+    pub schema_version: u32,
+    /// When the suite started: RFC 3339, UTC.
+    pub started_at: String,
+    /// The host name. Each container has its own.
+    pub host: String,
+    /// The kernel's random ID for this boot: equal in all containers of one machine, and different on
+    /// every other machine. Earlier versions did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub boot_id: Option<String>,
+    /// The processor's model name.
+    pub cpu: String,
+    /// The number of processors that this process may use.
+    pub cpus: usize,
+    /// Bytes of memory that this process may use. A container's limit counts.
+    pub memory_bytes: u64,
+    /// The kernel's name and release.
+    pub kernel: String,
+    /// The type of the data directories' file system: `ext4`.
+    pub file_system: String,
+    /// fdatasync of 4 KiB in a preallocated file on that file system, without other load.
+    pub fdatasync: SyncTimes,
+    /// The same in blocks that were written before, like those of the replicas' logs. Earlier versions did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fdatasync_overwrite: Option<SyncTimes>,
+    /// This program's version.
+    pub version: String,
+    /// The git revision of the build, if it is known.
+    pub git_revision: Option<String>,
+    /// The compiler of the build.
+    pub rustc: String,
+    /// `release` or `debug`.
+    pub profile: String,
+}
+
+/// All of `environment.json`.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Probed {
+    /// The machine and the build.
+    #[serde(flatten)]
+    pub environment: Environment,
+    /// The syncs that stalled while the disk was probed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fdatasync_stalls: Option<SyncStalls>,
+}
+
+impl ResultDir {
+    /// Writes `environment.json`.
+    #[doc(hidden)]
+    pub fn write_probed(&self, probed: &Probed) -> Result<(), ResultsError> {
+        self.write_json("environment.json", probed)
+    }
+
+    /// Reads from `environment.json` how often the disk stalled before the first run; none if the file does not say it.
+    ///
+    /// # Errors
+    /// See [`ResultDir::read_environment`].
+    pub fn read_sync_stalls(&self) -> Result<Option<SyncStalls>, ResultsError> {
+        Ok(self
+            .read_json::<Probed>("environment.json")?
+            .fdatasync_stalls)
+    }
+}
+
+impl Probed {
+    /// Describes this machine and the file system of `directory`. Before a job that takes `job_length`, it first flushes the file
+    /// system, and then watches the disk for a share of that time. Without one, it is as quick as it can be.
+    pub fn measure(
+        directory: &Path,
+        build: &BuildInfo,
+        job_length: Option<Duration>,
+    ) -> Result<Probed, ResultsError> {
+        let started_at = utc::rfc3339(SystemTime::now());
+        if job_length.is_some() {
+            disk::flush(directory);
+        }
+        let syncs = Syncs::measure(directory, job_length.unwrap_or_default())?;
+        let file_system = statfs(directory)
+            .map(|found| file_system_name(found.f_type))
+            .map_err(|error| ResultsError::io("look at", directory)(error.into()))?;
+        let environment = Environment {
+            schema_version: SCHEMA_VERSION,
+            started_at,
+            host: host(),
+            boot_id: kernel("random/boot_id"),
+            cpu: cpu_name().unwrap_or_else(unknown),
+            cpus: thread::available_parallelism().map_or(1, usize::from),
+            memory_bytes: memory::usable_bytes(Path::new("/")).unwrap_or(0),
+            kernel: match (kernel("ostype"), kernel("osrelease")) {
+                (Some(name), Some(release)) => format!("{name} {release}"),
+                _ => unknown(),
+            },
+            file_system,
+            fdatasync: syncs.new_blocks,
+            fdatasync_overwrite: Some(syncs.old_blocks),
+            version: build.version.clone(),
+            git_revision: build.git_revision.clone(),
+            rustc: build.rustc.clone(),
+            profile: build.profile.clone(),
+        };
+        Ok(Probed {
+            environment,
+            fdatasync_stalls: Some(syncs.stalls),
+        })
+    }
+}
+
+impl Environment {
+    /// Describes this machine and the file system of `directory`, which must exist. The syncs take
+    /// up to two seconds, and nothing else should run meanwhile.
+    ///
+    /// # Errors
+    /// `directory` cannot be written to. Any other missing fact becomes `unknown`.
+    pub fn probe(directory: &Path, build: &BuildInfo) -> Result<Environment, ResultsError> {
+        Ok(Probed::measure(directory, build, None)?.environment)
+    }
+
+    /// Lists how the machine and the build of `other` differ: `kernel: Linux 6.1 → Linux 6.12`.
+    pub fn differences(&self, other: &Environment) -> Vec<String> {
+        type Value = fn(&Environment) -> String;
+        const VALUES: [(&str, Value); 8] = [
+            ("processor", |e| e.cpu.clone()),
+            ("processors", |e| e.cpus.to_string()),
+            ("kernel", |e| e.kernel.clone()),
+            ("file system", |e| e.file_system.clone()),
+            ("telegraft", |e| e.version.clone()),
+            ("git revision", |e| {
+                e.git_revision.clone().unwrap_or_else(unknown)
+            }),
+            ("compiler", |e| e.rustc.clone()),
+            ("profile", |e| e.profile.clone()),
+        ];
+        let mut differences = Vec::new();
+        let mut compare = |what: &str, one: String, another: String| {
+            if one != another {
+                differences.push(format!("{what}: {one} → {another}"));
+            }
+        };
+        // Containers of one machine have different host names.
+        if self.boot_id.is_none() || self.boot_id != other.boot_id {
+            compare("host", self.host.clone(), other.host.clone());
+        }
+        // The memory that the kernel leaves changes a little from boot to boot.
+        let mib = |environment: &Environment| environment.memory_bytes >> 20;
+        if mib(self).abs_diff(mib(other)) > mib(self) / 100 {
+            let text = |environment| format!("{} MiB", mib(environment));
+            compare("memory", text(self), text(other));
+        }
+        for (what, value) in VALUES {
+            compare(what, value(self), value(other));
+        }
+        differences
+    }
+}
+
+/// The host name.
+pub(super) fn host() -> String {
+    kernel("hostname").unwrap_or_else(unknown)
+}
+
+/// Reads a value from `/proc/sys/kernel`.
+fn kernel(name: &str) -> Option<String> {
+    first_line(&format!("/proc/sys/kernel/{name}"))
+}
+
+fn unknown() -> String {
+    "unknown".to_owned()
+}
+
+fn first_line(path: &str) -> Option<String> {
+    let text = fs::read_to_string(path).ok()?;
+    text.lines().next().map(|line| line.trim().to_owned())
+}
+
+/// Reads the first `key : value` line with one of these keys from a file in `/proc`.
+fn proc_value(path: &str, keys: &[&str]) -> Option<String> {
+    let text = fs::read_to_string(path).ok()?;
+    text.lines()
+        .filter_map(|line| line.split_once(':'))
+        .find(|(key, _)| keys.contains(&key.trim()))
+        .map(|(_, value)| value.trim().to_owned())
+}
+
+fn cpu_name() -> Option<String> {
+    // ARM and RISC-V kernels use other keys, or none.
+    proc_value(
+        "/proc/cpuinfo",
+        &["model name", "Model", "Hardware", "uarch"],
+    )
+}
+
+/// File systems by their number in statfs(2).
+const FILE_SYSTEMS: [(u32, &str); 14] = [
+    (0xef53, "ext4"),
+    (0x5846_5342, "xfs"),
+    (0x9123_683e, "btrfs"),
+    (0x2fc1_2fc1, "zfs"),
+    (0xf2f5_2010, "f2fs"),
+    (0xca45_1a4e, "bcachefs"),
+    (0x0102_1994, "tmpfs"),
+    (0x8584_58f6, "ramfs"),
+    (0x794c_7630, "overlay"),
+    (0x6969, "nfs"),
+    (0x6573_5546, "fuse"),
+    (0x0102_1997, "9p"),
+    (0xff53_4d42, "cifs"),
+    (0xfe53_4d42, "smb2"),
+];
+
+fn file_system_name(kind: impl TryInto<i64>) -> String {
+    // All numbers have 32 bits, but some machines extend the sign.
+    let kind = kind.try_into().unwrap_or_default() & 0xffff_ffff;
+    FILE_SYSTEMS
+        .iter()
+        .find(|(magic, _)| i64::from(*magic) == kind)
+        .map_or_else(
+            || format!("unknown ({kind:#x})"),
+            |(_, name)| (*name).to_owned(),
+        )
+}

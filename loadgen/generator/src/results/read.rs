@@ -1,0 +1,191 @@
+//! Reading the CSV files row by row in bounded memory. A bad row does not affect the other rows.
+
+use std::fs::{self, File};
+use std::io::ErrorKind;
+use std::path::Path;
+
+use super::error::{Problem, Reason, ResultsError, newer};
+use super::table::{Row, Rows};
+use super::{RunRow, SCHEMA_VERSION};
+use crate::csv_reader::{self, Cause, Failure, Wrong};
+
+/// The largest `runs.csv`, in bytes. Reports keep all its rows in memory. The largest suite writes
+/// 60,000 rows of about 430 bytes, a tenth of this.
+const MAX_RUNS_BYTES: u64 = 256 << 20;
+
+/// The most problems of one file that are listed.
+const MAX_PROBLEMS: usize = 20;
+
+/// The most listed problems with the same reason.
+const MAX_ALIKE: usize = 3;
+
+/// Why a row is left out.
+enum RowDefect {
+    /// The row has this later format version.
+    Newer(u64),
+    /// The row cannot be parsed.
+    Wrong(Wrong),
+}
+
+impl From<Wrong> for RowDefect {
+    fn from(wrong: Wrong) -> Self {
+        RowDefect::Wrong(wrong)
+    }
+}
+
+impl From<RowDefect> for Reason {
+    fn from(fault: RowDefect) -> Self {
+        match fault {
+            RowDefect::Newer(version) => newer(&version.to_string()).into(),
+            RowDefect::Wrong(wrong) => wrong.into(),
+        }
+    }
+}
+
+/// Reads a whole file. Bad rows are left out and listed; a row of a later format version is an error.
+pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
+    let mut all = Rows {
+        rows: Vec::new(),
+        problems: Vec::new(),
+    };
+    rows(directory, |line, row| {
+        match row {
+            Ok(row) => all.rows.push((line, row)),
+            Err(RowDefect::Newer(version)) => {
+                return Err(ResultsError::Newer {
+                    file: T::FILE.to_owned(),
+                    line,
+                    found: version.to_string(),
+                });
+            }
+            Err(fault) => all.problems.push(problem::<T>(line, fault)),
+        }
+        Ok(())
+    })?;
+    Ok(all)
+}
+
+/// Passes every good row to `each` with the number of its first line. Returns the first problems and the
+/// number of the others.
+pub(super) fn for_each<T: Row>(
+    directory: &Path,
+    mut each: impl FnMut(u64, T),
+) -> Result<Vec<Problem>, ResultsError> {
+    let mut problems: Vec<Problem> = Vec::new();
+    let mut more = 0_u64;
+    rows(directory, |line, row| {
+        match row {
+            Ok(row) => each(line, row),
+            Err(fault) => {
+                let problem = problem::<T>(line, fault);
+                let alike = problems.iter().filter(|one| one.reason == problem.reason);
+                if problems.len() < MAX_PROBLEMS && alike.count() < MAX_ALIKE {
+                    problems.push(problem);
+                } else {
+                    more += 1;
+                }
+            }
+        }
+        Ok(())
+    })?;
+    if more > 0 {
+        problems.push(Problem {
+            file: T::FILE.to_owned(),
+            line: None,
+            reason: format!("{more} more lines like these").into(),
+        });
+    }
+    Ok(problems)
+}
+
+fn problem<T: Row>(line: u64, fault: RowDefect) -> Problem {
+    Problem {
+        file: T::FILE.to_owned(),
+        line: Some(line),
+        reason: fault.into(),
+    }
+}
+
+/// Passes every row to `each`, or what is wrong with it, until `each` fails. A last row without a line
+/// break is passed on, and then a warning about it.
+fn rows<T: Row>(
+    directory: &Path,
+    mut each: impl FnMut(u64, Result<T, RowDefect>) -> Result<(), ResultsError>,
+) -> Result<(), ResultsError> {
+    let path = directory.join(T::FILE);
+    let failed = |error| ResultsError::io("read", &path)(error);
+    let file = open(T::FILE, &path)?;
+    let mut sheet = csv_reader::open(file, T::columns(), T::optional_columns()).map_err(
+        |failure| match failure {
+            Failure::Io(error) => failed(error),
+            Failure::Line(line, wrong) => ResultsError::unreadable(T::FILE, Some(line), wrong),
+        },
+    )?;
+    while let Some((line, row)) = sheet.next().map_err(failed)? {
+        let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::RawRow::may_be_cut_off);
+        let row = row.map_err(RowDefect::Wrong).and_then(|row| parse(&row));
+        let warn = may_be_cut_off && row.is_ok();
+        each(line, row)?;
+        if warn {
+            each(line, Err(Wrong::from(Cause::NoLineBreak).into()))?;
+        }
+    }
+    Ok(())
+}
+
+fn parse<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, RowDefect> {
+    // The version is the first column of every file. The other columns of a later version may differ.
+    if let Some(version) = row.first_number()
+        && version > u64::from(SCHEMA_VERSION)
+    {
+        return Err(RowDefect::Newer(version));
+    }
+    if row.has_control_characters() {
+        return Err(Wrong::from(Cause::ControlCharacter).into());
+    }
+    let row: T = row.read()?;
+    row.check()
+        .map_err(|error| Wrong::from(Cause::Other(error.to_string())))?;
+    Ok(row)
+}
+
+/// Opens a regular file of an allowed size. Reading a pipe or a device could block forever.
+fn open(file: &str, path: &Path) -> Result<File, ResultsError> {
+    let failed = |error: std::io::Error| match error.kind() {
+        ErrorKind::NotFound => ResultsError::unreadable(file, None, "there is no such file"),
+        _ => ResultsError::io("read", path)(error),
+    };
+    let metadata = fs::metadata(path).map_err(failed)?;
+    if !metadata.is_file() {
+        let reason = "it is no regular file";
+        return Err(ResultsError::unreadable(file, None, reason));
+    }
+    if file == RunRow::FILE && metadata.len() > MAX_RUNS_BYTES {
+        let reason = format!(
+            "it is larger than {} MiB: split its runs among several result directories",
+            MAX_RUNS_BYTES >> 20
+        );
+        return Err(ResultsError::unreadable(file, None, reason));
+    }
+    File::open(path).map_err(failed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_runs_csv_that_is_too_large_is_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        // The file is sparse and takes no space on the disk.
+        let file = File::create(directory.path().join(RunRow::FILE)).unwrap();
+        file.set_len(MAX_RUNS_BYTES + 1).unwrap();
+        let error = read::<RunRow>(directory.path()).unwrap_err().to_string();
+        assert!(
+            error.starts_with("runs.csv: it is larger than 256 MiB"),
+            "{error}"
+        );
+        let limit = format!("{} MiB", MAX_RUNS_BYTES >> 20);
+        assert!(include_str!("../../../../docs/limits.md").contains(&limit));
+    }
+}

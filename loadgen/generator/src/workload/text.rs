@@ -1,0 +1,156 @@
+//! Decoding of files: editors save them in encodings and with line ends that TOML does not allow.
+
+use std::io::Read as _;
+
+use crate::csv_reader;
+
+/// The file has NUL bytes, which no text has.
+#[derive(Debug, thiserror::Error)]
+#[error("this is UTF-16 without a byte-order mark, or no text: save the file as UTF-8")]
+pub struct NulBytes;
+
+/// Decodes a file in UTF-8, in Windows-1252, or in the encoding that its byte-order mark names. Lines
+/// end with `\n` in the result.
+pub fn decoded(bytes: &[u8]) -> Result<String, NulBytes> {
+    let mut text = Vec::new();
+    let read = csv_reader::decoded(bytes).read_to_end(&mut text);
+    read.expect("a slice can be read");
+    let text = csv_reader::utf8_or_windows_1252(&text);
+    if text.contains('\0') {
+        return Err(NulBytes);
+    }
+    Ok(unix_lines(&text))
+}
+
+/// Returns text from a file as one line that is safe to print. Tabs and line breaks become spaces. Other
+/// control characters, which could command a terminal, become U+FFFD.
+pub fn printable(text: &str) -> String {
+    let letters = text.chars().map(|letter| match letter {
+        '\t' | '\n' | '\r' => ' ',
+        _ if letter.is_control() => char::REPLACEMENT_CHARACTER,
+        _ => letter,
+    });
+    letters.collect()
+}
+
+/// Returns the beginning of an answer as one line that is safe to print.
+pub fn excerpt(body: &[u8]) -> String {
+    const MAX_BYTES: usize = 400;
+    let text = String::from_utf8_lossy(&body[..body.len().min(MAX_BYTES)]);
+    let more = if body.len() > MAX_BYTES { "…" } else { "" };
+    printable(text.trim()) + more
+}
+
+/// Converts the line ends of Windows (`\r\n`) and of old Macs (`\r`).
+fn unix_lines(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\r', "\n")
+}
+
+/// Finds a character that only looks like TOML, as word processors and web pages write it, and
+/// describes it. Characters in quotes and comments do not count.
+pub fn look_alike(line: &str) -> Option<String> {
+    if line.starts_with("```") {
+        return Some("``` belongs to Markdown: remove the line".to_owned());
+    }
+    let mut quote = None;
+    for letter in line.chars() {
+        match (quote, letter) {
+            (Some(open), _) => {
+                if letter == open {
+                    quote = None;
+                }
+                continue;
+            }
+            (None, '"' | '\'') => {
+                quote = Some(letter);
+                continue;
+            }
+            (None, '#') => return None,
+            (None, _) => {}
+        }
+        let (what, instead) = match letter {
+            '“' | '”' | '„' | '‟' | '«' | '»' | '‘' | '’' | '‚' | '″' => {
+                ("a typographic quotation mark", "\"")
+            }
+            '\u{a0}' | '\u{2007}' | '\u{202f}' | '\u{3000}' => {
+                ("a no-break space", "a plain space")
+            }
+            '＝' => ("a wide equals sign", "="),
+            '–' | '—' | '−' => ("a dash", "-"),
+            _ => continue,
+        };
+        let shown = if letter.is_whitespace() {
+            format!("U+{:04X}", u32::from(letter))
+        } else {
+            letter.to_string()
+        };
+        return Some(format!("{shown} is {what}: write {instead}"));
+    }
+    None
+}
+
+/// `1 room`, `3 rooms`.
+pub fn counted(count: usize, what: &str) -> String {
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{count} {what}{plural}")
+}
+
+/// Adds commas between the thousands of a number without a sign.
+pub fn with_commas(number: &str) -> String {
+    let (whole, rest) = number.split_at(number.find('.').unwrap_or(number.len()));
+    let mut text = String::new();
+    for (at, digit) in whole.chars().enumerate() {
+        if at > 0 && (whole.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_is_read_as_editors_save_it() {
+        let text = "# Größe\nname = \"a\"\n";
+        let utf16 = |mark: [u8; 2], bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
+            mark.into_iter()
+                .chain(text.encode_utf16().flat_map(bytes))
+                .collect()
+        };
+        for bytes in [
+            text.as_bytes().to_vec(),
+            [b"\xef\xbb\xbf", text.as_bytes()].concat(),
+            b"# Gr\xf6\xdfe\nname = \"a\"\n".to_vec(),
+            utf16([0xff, 0xfe], u16::to_le_bytes),
+            utf16([0xfe, 0xff], u16::to_be_bytes),
+            text.replace('\n', "\r\n").into_bytes(),
+            text.replace('\n', "\r").into_bytes(),
+        ] {
+            assert_eq!(decoded(&bytes).ok().as_deref(), Some(text));
+        }
+    }
+
+    #[test]
+    fn utf16_without_a_byte_order_mark_is_refused() {
+        let bytes: Vec<u8> = "a = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert!(decoded(&bytes).is_err());
+    }
+
+    #[test]
+    fn what_only_looks_like_toml_is_named() {
+        let named = |line| look_alike(line).unwrap_or_default();
+        assert_eq!(
+            named("name = “x”"),
+            "“ is a typographic quotation mark: write \""
+        );
+        assert_eq!(
+            named("name\u{a0}= 1"),
+            "U+00A0 is a no-break space: write a plain space"
+        );
+        assert_eq!(named("name = \"“x”\" # – “"), "");
+        assert!(named("```toml").contains("Markdown"));
+    }
+}
