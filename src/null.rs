@@ -1,14 +1,13 @@
 //! `telegraft null`: the HTTP server without a cluster behind it. It shows the highest rates that a
 //! cluster could reach.
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use telegraft_cluster::env::TcpTransport;
+use telegraft_cluster::env::{TcpTransport, with_long_queue};
 use telegraft_cluster::http::{self, Access, HttpOptions, Null};
 use telegraft_cluster::tls::ReplicaCerts;
-use tokio::net::TcpListener;
 
 use crate::exit::{Exit, Failure};
 use crate::runtime::{self, Interrupts};
@@ -69,7 +68,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 async fn serve(address: SocketAddr, access: Access) -> Result<Exit, Failure> {
     let mut interrupts = Interrupts::new()?;
     let cannot_listen = || Failure::io(format!("listen for clients on {address}"));
-    let listener = TcpListener::bind(address).await.map_err(cannot_listen())?;
+    let listener = TcpListener::bind(address).and_then(with_long_queue);
+    let listener = listener.map_err(cannot_listen())?;
     let scheme = if access.certs.is_some() {
         "https"
     } else {

@@ -19,7 +19,9 @@ pub use fs_disk::FsDisk;
 pub use observer::{Observer, Queues};
 pub(crate) use spawner::blocking;
 pub use spawner::{BlockingActor, BlockingWork, Spawner, ThreadSpawner};
-pub use transport::{BoxFuture, Listener, Stream, TcpAccept, TcpTransport, Transport};
+pub use transport::{
+    BoxFuture, Listener, Stream, TcpAccept, TcpTransport, Transport, with_long_queue,
+};
 
 /// The environment of a node.
 #[derive(Clone, Debug)]

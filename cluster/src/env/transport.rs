@@ -4,10 +4,11 @@ use std::fmt::Debug;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
 use std::pin::Pin;
 
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 /// A boxed future, for trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -54,6 +55,20 @@ impl Transport for TcpTransport {
     }
 }
 
+/// Hands a listening socket to the current runtime, and lets as many connections wait for it as the system allows.
+///
+/// The usual queue has 128 places. Further clients would wait a second for TCP to try again.
+///
+/// # Errors
+/// The system refuses a change of the socket.
+#[doc(hidden)]
+pub fn with_long_queue(listener: std::net::TcpListener) -> io::Result<TcpListener> {
+    /// Linux lowers it to `net.core.somaxconn`.
+    const PLACES: u32 = 65_535;
+    listener.set_nonblocking(true)?;
+    TcpSocket::from_std_stream(OwnedFd::from(listener).into()).listen(PLACES)
+}
+
 /// Accepts TCP connections.
 #[derive(Debug)]
 pub struct TcpAccept(TcpListener);
@@ -69,7 +84,7 @@ impl TcpAccept {
     /// # Errors
     /// The system cannot listen on this address.
     pub async fn bind(address: SocketAddr) -> io::Result<Self> {
-        TcpListener::bind(address).await.map(TcpAccept)
+        with_long_queue(TcpListener::bind(address).await?.into_std()?).map(TcpAccept)
     }
 }
 
@@ -80,5 +95,23 @@ impl Listener for TcpAccept {
             stream.set_nodelay(true)?;
             Ok(Box::new(stream) as Box<dyn Stream>)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn more_than_128_connections_can_wait() {
+        let listener = TcpAccept::bind(([127, 0, 0, 1], 0).into()).await.unwrap();
+        let address = listener.0.local_addr().unwrap();
+        let connect = |_| std::net::TcpStream::connect_timeout(&address, Duration::from_secs(5));
+        (0..200)
+            .map(connect)
+            .collect::<io::Result<Vec<_>>>()
+            .unwrap();
     }
 }

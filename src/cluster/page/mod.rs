@@ -127,14 +127,13 @@ impl Page {
     pub(super) fn bind(port: u16) -> io::Result<Page> {
         let bind = |port| std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port));
         let listener = bind(port).or_else(|_| bind(0))?;
-        listener.set_nonblocking(true)?;
         let port = listener.local_addr()?.port();
         let mut token = [0; 16];
         SysRng
             .try_fill_bytes(&mut token)
             .map_err(io::Error::other)?;
         Ok(Page {
-            listener: TcpListener::from_std(listener)?,
+            listener: telegraft_cluster::env::with_long_queue(listener)?,
             hosts: ["127.0.0.1", "localhost"].map(|name| format!("{name}:{port}")),
             token: format!("{:032x}", u128::from_le_bytes(token)),
         })
