@@ -69,7 +69,8 @@ impl Contents {
         &self,
         name: &str,
     ) -> Result<Vec<CertificateDer<'static>>, CertsError> {
-        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(self.bytes(name)).collect();
+        let text = separated(self.bytes(name));
+        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
         let found = found.ok().filter(|found| !found.is_empty());
         found.ok_or_else(|| self.invalid(name, "it has no whole certificate in the PEM format"))
     }
@@ -85,6 +86,48 @@ impl Contents {
 
     pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, CertsError> {
         let why = "it has no private key in the PEM format, or the key has a password";
-        PrivateKeyDer::from_pem_slice(self.bytes(KEY)).map_err(|_| self.invalid(KEY, why))
+        let text = separated(self.bytes(KEY));
+        PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| self.invalid(KEY, why))
+    }
+}
+
+/// Repairs the seams of appended PEM files: a missing line break, or a byte order mark. The parser would skip the next section.
+fn separated(pem: &[u8]) -> String {
+    let text = String::from_utf8_lossy(pem).replace('\u{feff}', "");
+    let lines = text.split_inclusive(['\n', '\r']).map(|line| {
+        if line.starts_with("-----END ") {
+            line.replace("-----BEGIN ", "\n-----BEGIN ")
+        } else {
+            line.to_owned()
+        }
+    });
+    lines.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tls::CertFiles;
+
+    #[test]
+    fn an_appended_authority_counts_whatever_the_seam_is() {
+        let [old, new] = [(); 2].map(|()| {
+            let directory = tempfile::tempdir().unwrap();
+            let files = CertFiles::generate(&[]).unwrap();
+            files.write(directory.path()).unwrap();
+            std::fs::read_to_string(directory.path().join(CA)).unwrap()
+        });
+        let count = |seam: &str| {
+            let joined = format!("{}{seam}{new}", old.trim_end());
+            let contents = Contents {
+                directory: PathBuf::new(),
+                files: [(CA, joined.into_bytes())].into(),
+            };
+            contents.authorities().unwrap().len()
+        };
+        for seam in ["", " ", "\n", "\r\n", "\u{feff}", "\n\u{feff}"] {
+            assert_eq!(count(seam), 2, "{seam:?}");
+        }
+        assert_eq!(count("\n# "), 1, "a comment disables an authority");
     }
 }
