@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use hyper::header::{ALLOW, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
+use hyper::header::{ALLOW, HeaderValue, RETRY_AFTER, SEC_WEBSOCKET_VERSION, WWW_AUTHENTICATE};
 
 use super::api::{PROBLEM_PREFIX, Problem};
 use super::listen::ListenError;
@@ -179,9 +179,17 @@ pub(super) const CHANGE_UNANSWERED: Kind = kind(
 pub(super) struct Failure {
     kind: Kind,
     detail: Cow<'static, str>,
-    allow: Option<&'static str>,
+    acceptable: Option<Acceptable>,
     first_seq: Option<u64>,
     cursor: Option<LogIndex>,
+}
+
+/// What the server would accept, as a header of the answer says it.
+#[derive(Debug)]
+enum Acceptable {
+    Methods(&'static str),
+    /// RFC 6455 requires it, in section 4.4.
+    SocketVersion,
 }
 
 impl Failure {
@@ -189,7 +197,7 @@ impl Failure {
         Failure {
             kind,
             detail: detail.into(),
-            allow: None,
+            acceptable: None,
             first_seq: None,
             cursor: None,
         }
@@ -205,8 +213,16 @@ impl Failure {
             shown(method.as_str())
         );
         Failure {
-            allow: Some(allow),
+            acceptable: Some(Acceptable::Methods(allow)),
             ..Failure::new(METHOD_NOT_ALLOWED, detail)
+        }
+    }
+
+    pub(super) fn bad_handshake(why: impl std::fmt::Display) -> Self {
+        let detail = format!("this path takes only the handshake of a WebSocket: {why}");
+        Failure {
+            acceptable: Some(Acceptable::SocketVersion),
+            ..Failure::bad_request(detail)
         }
     }
 
@@ -248,10 +264,14 @@ impl Failure {
                 .headers_mut()
                 .insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
-        if let Some(allow) = self.allow {
+        if let Some(acceptable) = self.acceptable {
+            let (name, value) = match acceptable {
+                Acceptable::Methods(methods) => (ALLOW, methods),
+                Acceptable::SocketVersion => (SEC_WEBSOCKET_VERSION, "13"),
+            };
             response
                 .headers_mut()
-                .insert(ALLOW, HeaderValue::from_static(allow));
+                .insert(name, HeaderValue::from_static(value));
         }
         response
     }

@@ -372,6 +372,10 @@ async fn only_programs_and_the_replicas_own_pages_get_a_socket() {
     }
     let plain = server.get("/v1/socket").await;
     plain.assert_problem("no handshake", 400, "bad-request", &["WebSocket"]);
+    let older = handshake("a", &server.url()).replace("version: 13", "version: 8");
+    let refused = server.send(older).await;
+    refused.assert_problem("version 8", 400, "bad-request", &["WebSocket"]);
+    assert_eq!(refused.header("sec-websocket-version"), Some("13"));
 }
 
 #[tokio::test]

@@ -99,10 +99,6 @@ impl Sockets {
     /// Answers a request for a socket with 101.
     pub(super) fn accept(&self, head: &Parts) -> Result<Reply, Failure> {
         let request = Request::from_parts(head.clone(), ());
-        create_response_with_body(&request, Outgoing::default).map_err(|error| {
-            Failure::bad_request(format!(
-                "this path takes only the handshake of a WebSocket: {error}"
-            ))
-        })
+        create_response_with_body(&request, Outgoing::default).map_err(Failure::bad_handshake)
     }
 }
