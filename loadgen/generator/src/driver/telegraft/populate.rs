@@ -4,8 +4,10 @@
 //! among them. It looks up the others that it needs by name until another machine has created them.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use telegraft_cluster::http::api::{RoomFound, UserFound};
+use tokio::time::Instant;
 
 use super::builder::Builder;
 use super::call::Caller;
@@ -18,6 +20,10 @@ use crate::workload::Transport;
 
 /// The most sessions of a shared socket that are opened at the same time.
 const MAX_OPENED_TOGETHER: usize = 256;
+/// So many sessions are opened together at first, and at least.
+const FEWEST_TOGETHER: usize = 4;
+/// How long the cluster may take for the requests that are made together. A request times out after 5 s.
+const ROUND: Duration = Duration::from_secs(2);
 
 pub(in crate::driver) async fn populate(
     scene: &Scene,
@@ -29,20 +35,14 @@ pub(in crate::driver) async fn populate(
     let scene = Arc::new(scene.clone());
     let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
     // A session is opened over HTTP, but clients that share sockets must not need a file each.
-    let together = match scene.transport {
+    let most = match scene.transport {
         Transport::WebSocket => MAX_OPENED_TOGETHER,
         _ => usize::MAX,
     };
-    let mut callers = scene
-        .clients()
-        .map(caller)
-        .collect::<Vec<Caller>>()
-        .into_iter();
-    let mut builders: Vec<Builder> = Vec::new();
-    while callers.len() > 0 {
-        let some = callers.by_ref().take(together).collect();
-        builders.extend(at_once(some, |caller| Builder::open(caller, promises)).await?);
-    }
+    let callers = scene.clients().map(caller).collect();
+    let (mut builders, together) = paced(callers, most, |it| Builder::open(it, promises)).await?;
+    // The cluster takes the population no faster than it took the sessions.
+    let idle = builders.split_off(together.min(builders.len()));
 
     let (users, rooms, unused_room);
     if promises.has(Promise::Accounts) {
@@ -56,6 +56,7 @@ pub(in crate::driver) async fn populate(
         unused_room = Some(scene.people.rooms() as u64 + 1);
     }
 
+    builders.extend(idle);
     let sessions = builders.into_iter().map(|Builder { mut caller, keys }| {
         caller.transport = scene.transport;
         let mut session = HttpSession::new(caller, keys, scene.consistency);
@@ -67,6 +68,30 @@ pub(in crate::driver) async fn populate(
         rooms,
         sessions: sessions.collect(),
     })
+}
+
+/// Runs `work` on all `items`, in rounds of at most `most` that the cluster can answer in time. Returns the results in the order
+/// of the items, and the size that suits a further round.
+async fn paced<T, R, F>(
+    items: Vec<T>,
+    most: usize,
+    work: impl Fn(T) -> F,
+) -> Result<(Vec<R>, usize), SetUpError>
+where
+    F: Future<Output = Result<R, SetUpError>> + Send + 'static,
+    R: Send + 'static,
+{
+    let (mut items, mut done, mut together) = (items.into_iter(), Vec::new(), FEWEST_TOGETHER);
+    while items.len() > 0 {
+        let began = Instant::now();
+        let round = at_once(items.by_ref().take(together).collect(), &work).await?;
+        if round.len() == together {
+            let fitting = together as f64 * ROUND.div_duration_f64(began.elapsed());
+            together = (fitting as usize).clamp(FEWEST_TOGETHER, most);
+        }
+        done.extend(round);
+    }
+    Ok((done, together))
 }
 
 /// Creates this machine's users, and looks up the others if its clients act for them. Returns the
@@ -148,4 +173,36 @@ async fn join_rooms(
         })
     });
     joined.await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::Semaphore;
+    use tokio::time::sleep;
+
+    use super::*;
+
+    /// Opens 512 sessions at a cluster that takes 20 ms for a `batch` of them. Returns the longest wait, and the whole time.
+    async fn waits(batch: usize) -> (Duration, Duration) {
+        let (cluster, began) = (Arc::new(Semaphore::new(batch)), Instant::now());
+        let open = |()| {
+            let (cluster, sent) = (Arc::clone(&cluster), Instant::now());
+            async move {
+                let _turn = cluster.acquire().await;
+                sleep(Duration::from_millis(20)).await;
+                Ok(sent.elapsed())
+            }
+        };
+        let (waits, _) = paced(vec![(); 512], usize::MAX, open).await.unwrap();
+        assert_eq!(waits.len(), 512);
+        (waits.into_iter().max().unwrap(), began.elapsed())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn sessions_open_as_fast_as_the_cluster_takes_them() {
+        let (longest, _) = waits(1).await;
+        assert!(longest <= ROUND, "{longest:?}");
+        let (_, all) = waits(1_024).await;
+        assert!(all <= Duration::from_millis(3 * 20), "{all:?}");
+    }
 }
