@@ -1,6 +1,7 @@
 //! Exports of other chats: their columns and times, and their busiest stretch.
 
 use std::fs;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -135,6 +136,119 @@ fn span(text: &str, order: Option<DateOrder>) -> Result<String, String> {
 fn span_of(times: &[&str], order: Option<DateOrder>) -> Result<String, String> {
     let rows = times.iter().map(|time| format!("{time}\tada\n"));
     span(&format!("time\tuser\n{}", rows.collect::<String>()), order)
+}
+
+#[test]
+fn the_default_formats_of_programs_are_read() {
+    for time in [
+        "2025-04-02 20:35:01.5 +0200 CEST",
+        "2025-04-02 21:35:01 +0300 +03 m=+0.000012",
+        "Wed Apr 02 2025 20:35:01 GMT+0200 (Central European Summer Time)",
+        "Wed Apr 02 2025 20:35:01 GMT+0200 (Mitteleuropäische Sommerzeit)",
+        "Wed Apr  2 18:35:01 UTC 2025",
+        "Wed Apr  2 06:35:01 PM UTC 2025",
+        "Wed  2 Apr 18:35:01 GMT 2025",
+        "Wed Apr 02 18:35:01 +0000 2025",
+        "Wed Apr 2 13:35:01 2025 -0500",
+    ] {
+        let expected = "2025-04-02 18:35:01 UTC to 2025-04-02 18:35:01 UTC.";
+        assert_eq!(span_of(&[time], None).as_deref(), Ok(expected), "{time}");
+    }
+    for time in [
+        "Wed Apr  2 18:35:01 CST 2025",
+        "Wed Apr  2 18:35:01 UTC",
+        "2025-04-02 8:35 +0200 PM",
+    ] {
+        let error = span_of(&[time], None).unwrap_err();
+        assert!(error.contains("is no time"), "{error}");
+    }
+}
+
+#[test]
+fn a_chat_may_begin_before_its_stream() {
+    assert_eq!(due_us("offset", &["3", "-12.5"]), Ok(vec![0, 15_500_000]));
+    let found = span("offset,user\n3,ada\n-12.5,bob\n", None);
+    assert_eq!(found.unwrap(), "offset -12.5 to offset 3.");
+}
+
+#[test]
+fn numbers_that_may_be_ticks_are_refused_unless_a_row_settles_it() {
+    let error = due_us("time", &["638800869010000000", "638800869610000000"]).unwrap_err();
+    let expected = ":2: column time: 638800869010000000 may be .NET ticks";
+    assert!(error.contains(expected), "{error}");
+    let nanoseconds = due_us("time", &["660000000000000000", "670000000000000000"]);
+    assert_eq!(nanoseconds, Ok(vec![0, 10_000_000_000_000]));
+}
+
+/// Runs the command that follows `title` in the manual on these files, and returns the sends of its export.
+fn converted(title: &str, files: &[(&str, &str)]) -> Vec<String> {
+    let manual =
+        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/replay.md")).unwrap();
+    let (_, section) = manual.split_once(&format!("\n{title}")).unwrap();
+    let command = section
+        .split("```")
+        .nth(1)
+        .unwrap()
+        .trim_start_matches("sh");
+    let dir = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        let path = dir.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    let status = Command::new("sh")
+        .args(["-ec", command])
+        .current_dir(&dir)
+        .status();
+    assert!(status.unwrap().success(), "{command}");
+    sends(&read(&fs::read_to_string(dir.path().join("export.csv")).unwrap()).unwrap())
+}
+
+#[test]
+fn the_commands_of_the_manual_keep_all_messages_and_no_notices() {
+    if Command::new("jq").arg("--version").output().is_err() {
+        println!("there is no jq");
+        return;
+    }
+    let general = r#"[{"ts": "1772366400.0", "user": "ada", "text": "hi"},
+        {"ts": "1772366401.0", "user": "bob", "subtype": "channel_join", "text": "bob has joined"}]"#;
+    let news =
+        r#"[{"ts": "1772366402.0", "bot_id": "bot", "subtype": "bot_message", "text": "hi"}]"#;
+    let days = [
+        ("general/2026-03-01.json", general),
+        ("news/2026-03-01.json", news),
+    ];
+    assert_eq!(
+        converted("Slack, ", &days),
+        ["0 ada general 32", "2000 bot news 32"]
+    );
+
+    let channel = r#"{"channel": {"id": "7"}, "messages": [
+        {"type": "GuildMemberJoin", "timestamp": "2026-03-01T12:00:00Z", "author": {"id": "bob"}, "content": "Joined"},
+        {"type": "Reply", "timestamp": "2026-03-01T12:00:01Z", "author": {"id": "ada"}, "content": "hi"}]}"#;
+    assert_eq!(
+        converted("Discord, ", &[("7.json", channel)]),
+        ["0 ada 7 32"]
+    );
+
+    let chat = |id| {
+        format!(
+            r#"{{"id": {id}, "messages": [{{"date_unixtime": "177236640{id}", "from_id": "ada", "text": "hi"}}]}}"#
+        )
+    };
+    let all = format!(
+        r#"{{"chats": {{"list": [{}]}}, "left_chats": {{"list": [{}]}}}}"#,
+        chat(1),
+        chat(2)
+    );
+    assert_eq!(
+        converted("Telegram ", &[("result.json", &all)]),
+        ["0 ada 1 32", "1000 ada 2 32"]
+    );
+    assert_eq!(
+        converted("Telegram ", &[("result.json", &chat(1))]),
+        ["0 ada 1 32"]
+    );
 }
 
 #[test]

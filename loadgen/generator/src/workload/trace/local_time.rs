@@ -1,6 +1,7 @@
 //! Reads dates with a time of day as phones and spreadsheets write them: `4/30/25, 1:12 PM`, `12.3.2022 klo 14.08.18`.
 //!
-//! Any word that is not known here makes the text no time, because it might move the time by hours.
+//! Any word that is not known here makes the text no time, because it might move the time by hours. Only the name of a zone may
+//! be unknown, if it follows its offset.
 
 use jiff::civil::Time;
 use jiff::fmt::strtime;
@@ -49,6 +50,21 @@ pub(super) fn parse(text: &str) -> Option<LocalTime> {
     let plain = text.replace(DIRECTION_MARKS, "").to_lowercase();
     let mut rest = Rest(plain.trim().trim_matches(['[', ']']));
     rest.skip_weekday();
+    in_usual_order(rest.0).or_else(|| in_usual_order(&with_year_in_date(rest.0)?))
+}
+
+/// Moves a year from behind the time of day to its date. `date`, Git and Twitter write `apr 12 20:35:01 +0000 2025`.
+fn with_year_in_date(text: &str) -> Option<String> {
+    let mut words: Vec<&str> = text.split_whitespace().collect();
+    let is_year = |word: &&str| word.len() == 4 && word.bytes().all(|it| it.is_ascii_digit());
+    let year = words.remove(words.iter().skip(3).position(is_year)? + 3);
+    words.insert(2, year);
+    Some(words.join(" "))
+}
+
+/// Reads a date, a time of day and a zone, in this order.
+fn in_usual_order(text: &str) -> Option<LocalTime> {
+    let mut rest = Rest(text);
     let date = rest.date()?;
     let (time, zone) = match rest.0 {
         "" => (None, None),
@@ -64,6 +80,15 @@ pub(super) fn is_time_of_day(text: &str) -> bool {
         Some(colon) => colon < 3,
         None => Rest(text).clock().is_some(),
     }
+}
+
+/// Whether the text after an offset only names it. JavaScript writes `(central european summer time)`. Go writes `cest` or `+03`,
+/// and perhaps its monotonic clock, as `m=+0.5`.
+fn is_name_of_offset(text: &str, offset: &str) -> bool {
+    let name = text.split_once(" m=").map_or(text, |(name, _)| name);
+    let is_letters = name.bytes().all(|it| it.is_ascii_alphabetic());
+    (name.starts_with('(') && name.ends_with(')'))
+        || ((3..=5).contains(&name.len()) && (is_letters || offset.starts_with(name)))
 }
 
 /// One of the three parts of a date.
@@ -210,7 +235,10 @@ impl<'a> Rest<'a> {
     /// Reads all the rest as a zone, which may be missing.
     fn zone(mut self) -> Option<Option<Offset>> {
         let names_utc = self.skip_one_of(&["utc", "gmt", "z"]);
-        match self.0.trim() {
+        let text = self.0.trim();
+        let named = text.split_once(char::is_whitespace);
+        let named = named.filter(|(offset, name)| is_name_of_offset(name.trim_start(), offset));
+        match named.map_or(text, |(offset, _)| offset) {
             "" => Some(names_utc.then_some(Offset::UTC)),
             hours if names_utc && hours.len() <= 3 && hours.starts_with(['+', '-']) => {
                 Offset::from_hours(hours.parse().ok()?).ok().map(Some)

@@ -10,11 +10,11 @@ use super::error::{FieldError, LineError, ParseError};
 use super::layout::{self, Layout};
 use super::other_format::{OtherFormat, START_BYTES};
 use super::row::Values;
-use super::time::Clock;
+use super::time::{Clock, OFFSET_ZERO_NS, TimeError};
 use super::{
     MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
 };
-use crate::csv_reader::{self, RawRow};
+use crate::csv_reader::{self, RawRow, shown};
 use crate::workload::body::MIN_BYTES;
 use crate::workload::plan::{Kind, NO_ROOM, Step};
 
@@ -49,6 +49,7 @@ pub(super) fn parse(
     let mut rows = ParsedRows {
         understood: Understood::new(layout, send_bytes),
         clock: None,
+        ticks: None,
         dates: OrderSearch::new(selection.columns.date_order),
         users: NameNumbers::default(),
         rooms: NameNumbers::default(),
@@ -68,6 +69,8 @@ struct ParsedRows {
     understood: Understood,
     /// The clock of the first row. All others must have the same.
     clock: Option<Clock>,
+    /// The first line and its time, as long as all times may be .NET's ticks.
+    ticks: Option<(u64, String)>,
     dates: OrderSearch,
     users: NameNumbers,
     rooms: NameNumbers,
@@ -96,6 +99,10 @@ impl ParsedRows {
             return Err(LineError::TooManyLines(max_lines));
         }
         let due_ns = values.time_ns(&mut self.clock, &mut self.dates, self.steps.len(), line)?;
+        if self.steps.is_empty() {
+            self.ticks = values.ticks().map(|text| (line, shown(&text)));
+        }
+        self.ticks.take_if(|_| values.ticks().is_none());
         let user = self
             .users
             .number(user)
@@ -137,12 +144,13 @@ impl ParsedRows {
             return Err(ParseError::Line(head_line, error));
         };
         let layout = &understood.layout;
-        understood.dates = self
-            .dates
-            .settle(&mut self.steps)
-            .map_err(|(line, error)| {
-                ParseError::Line(line, layout.error_in(layout.time().0)(error.into()))
-            })?;
+        let ambiguous = |(line, error): (u64, TimeError)| {
+            ParseError::Line(line, layout.error_in(layout.time().0)(error.into()))
+        };
+        if let Some((line, text)) = self.ticks {
+            return Err(ambiguous((line, TimeError::Ticks(text))));
+        }
+        understood.dates = self.dates.settle(&mut self.steps).map_err(ambiguous)?;
         let mut trace = Trace {
             steps: self.steps,
             users: self.users.names,
@@ -160,7 +168,7 @@ impl ParsedRows {
         }
         // Offsets count from the start of their run, which may be before its first operation.
         let start_ns = match (clock, selection.busiest) {
-            (Clock::Offset, None) => 0,
+            (Clock::Offset, None) => OFFSET_ZERO_NS.min(trace.steps[0].due_ns),
             _ => trace.steps[0].due_ns,
         };
         let min = u32::try_from(MIN_BYTES).expect("an id is short");

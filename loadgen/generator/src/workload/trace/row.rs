@@ -56,6 +56,13 @@ impl<'a> Values<'a> {
         time_ns.map_err(self.layout.error_in(self.layout.time().0))
     }
 
+    /// Returns the time, if it is a number that may count .NET's ticks.
+    pub(super) fn ticks(&self) -> Option<Cow<'a, str>> {
+        let text = self.time_text(|at| self.row.text(at));
+        let number = self.row.real_in(&text).ok()?;
+        time::TICKS.contains(&number).then_some(text)
+    }
+
     /// Returns the date of a row that need not have one.
     pub(super) fn date(&self) -> Option<WrittenDate> {
         let text = self.time_text(|at| self.row.text(at));
@@ -92,7 +99,9 @@ impl<'a> Values<'a> {
     fn moment(&self, text: &str) -> Result<Moment, FieldError> {
         let number = (!text.contains(':')).then(|| self.row.real_in(text));
         let moment = match (number, self.layout.time().0) {
-            (Some(Ok(number)), Meaning::Offset) => time::offset(number, text),
+            (Some(Ok(number)), Meaning::Offset) => {
+                time::offset(number, text, self.layout.is_recording)
+            }
             (Some(Ok(number)), _) => time::unix(number, text),
             (None | Some(Err(Cause::NoNumber(_))), _) => time::calendar(text),
             (Some(Err(cause)), _) => return Err(cause.into()),

@@ -17,13 +17,19 @@ const UNIX_S: Range<f64> = 315_532_800.0..4_102_444_800.0;
 /// The units of Unix times, in parts of a second.
 const UNITS_PER_S: [f64; 4] = [1.0, 1e3, 1e6, 1e9];
 
+/// The same years in .NET's ticks, which count 100 ns from the year 1. As Unix nanoseconds, they are the months around 1990.
+pub(super) const TICKS: Range<f64> = 6.245_112_96e17..6.623_804_16e17;
+
+/// The time of offset 0 on [`Clock::Offset`]. The chat of a stream has negative offsets before the stream begins.
+pub(super) const OFFSET_ZERO_NS: u64 = MAX_OFFSET_S * 1_000_000_000;
+
 /// The digits that a Unix time needs to be precise to a second.
 const SECOND_DIGITS: usize = 10;
 
 /// What a time counts from. Times on different clocks cannot be put in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 pub(super) enum Clock {
-    /// From the start of a run.
+    /// From the start of a run, which is at [`OFFSET_ZERO_NS`].
     #[strum(to_string = "an offset in seconds")]
     Offset,
     /// From the start of 1970 in UTC.
@@ -47,11 +53,17 @@ pub(super) struct Moment {
 /// A value that is no time. Each variant has the value.
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub(super) enum TimeError {
+    /// The value, and the lowest offset.
     #[error(
-        "{0} is out of range: an offset is the seconds from the beginning, 0 to {MAX_OFFSET_S}, or a \
+        "{0} is out of range: an offset is the seconds from the beginning, {1} to {MAX_OFFSET_S}, or a \
          Unix time"
     )]
-    Offset(String),
+    Offset(String, f64),
+    #[error(
+        "{0} may be .NET ticks or nanoseconds, and no other row settles that: save the times as dates or as Unix seconds. \
+         For ticks, these are TICKS / 10000000 - 62135596800"
+    )]
+    Ticks(String),
     #[error(
         "{0} is no Unix time from 1980 to 2099: save dates as 2026-03-01 12:00:00, or name a column of \
          seconds from the start with --columns offset=NAME"
@@ -88,23 +100,25 @@ pub(super) enum TimeError {
     OtherClock(String, Clock, Clock),
 }
 
-/// Reads a number in the column `offset`: the seconds from the start, or a Unix time.
-pub(super) fn offset(number: f64, text: &str) -> Result<Moment, TimeError> {
-    if !(0.0..=MAX_OFFSET_S as f64).contains(&number) {
+/// Reads a number in the column `offset`: the seconds from the start, or a Unix time. A recording has nothing before its start.
+pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Moment, TimeError> {
+    let highest = MAX_OFFSET_S as f64;
+    let lowest = if is_recording { 0.0 } else { -highest };
+    if !(lowest..=highest).contains(&number) {
         return unix(number, text).map_err(|error| match error {
-            TimeError::Unix(text) => TimeError::Offset(text),
+            TimeError::Unix(text) => TimeError::Offset(text, lowest),
             other => other,
         });
     }
     // An `f64` is precise to a nanosecond for 52 days, and to a microsecond for a year.
-    let ns = if number < 4e6 {
+    let ns = if number.abs() < 4e6 {
         (number * 1e9).round()
     } else {
         (number * 1e6).round() * 1e3
     };
     Ok(Moment {
         clock: Clock::Offset,
-        ns: ns as u64,
+        ns: OFFSET_ZERO_NS.saturating_add_signed(ns as i64),
         date: None,
     })
 }

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use super::date_order::{DateOrder, Settled};
 use super::layout::Layout;
-use super::time::Clock;
+use super::time::{Clock, OFFSET_ZERO_NS};
 use super::{MAX_SEND_BYTES, Meaning, Trace};
 use crate::csv_reader::{Cause, shown};
 use crate::workload::body::MIN_BYTES;
@@ -151,7 +151,11 @@ impl Understood {
     fn time_text(&self, ns: u64) -> String {
         let time = Timestamp::from_nanosecond(ns.into()).expect("times end with 2099");
         match self.clock {
-            Clock::Offset => format!("offset {}", Duration::from_nanos(ns).as_secs_f64()),
+            Clock::Offset => {
+                let sign = if ns < OFFSET_ZERO_NS { "-" } else { "" };
+                let offset = Duration::from_nanos(ns.abs_diff(OFFSET_ZERO_NS));
+                format!("offset {sign}{}", offset.as_secs_f64())
+            }
             Clock::Utc => time.strftime("%F %T UTC").to_string(),
             Clock::Local => time.strftime("%F %T").to_string(),
         }
