@@ -7,7 +7,7 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot};
-use crate::runs::{Ended, Results, file, path_in, run, suite_of_sends};
+use crate::runs::{Ended, Results, Running, file, path_in, run, suite_of_sends, telegraft};
 
 /// Writes a shell script that passes for a program.
 fn script(dir: &Path, name: &str, text: &str) -> String {
@@ -168,5 +168,27 @@ async fn a_baseline_that_cannot_be_used_is_refused_with_the_reason() {
         !failed.stderr.contains("build-current"),
         "{}",
         failed.stderr
+    );
+}
+
+#[tokio::test]
+async fn a_baseline_needs_no_temporary_directory() {
+    let dir = TempDir::new().expect("a directory");
+    let other = script(dir.path(), "other", "echo other 1.0");
+    let out = path_in(dir.path(), "results");
+    let mut command = telegraft(&[
+        "bench",
+        "send-only",
+        "--out",
+        &out,
+        "--baseline-bin",
+        &other,
+    ]);
+    command.env("TMPDIR", dir.path().join("missing"));
+    let ended = Running::start(&mut command).ended().await;
+    assert!(
+        ended.stderr.contains("does not name telegraft"),
+        "{}",
+        ended.stderr
     );
 }

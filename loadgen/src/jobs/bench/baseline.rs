@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use rustix::fs::{MemfdFlags, memfd_create};
 use telegraft_cluster::say;
 use tokio::time::{Instant, sleep};
 use xxhash_rust::xxh3::Xxh3;
@@ -127,8 +128,8 @@ fn content_hash(path: &Path) -> io::Result<u64> {
 
 /// Returns the start of what the program prints for `--version`.
 async fn ask_version(binary: &Path) -> io::Result<String> {
-    // Unlike a pipe, a file never makes its reader wait.
-    let mut output = tempfile::tempfile()?;
+    // Unlike a pipe, a file never makes its reader wait. This one is in memory, so it needs no temporary directory.
+    let mut output = File::from(memfd_create("version", MemfdFlags::CLOEXEC)?);
     let mut command = Command::new(binary);
     command
         .arg("--version")
