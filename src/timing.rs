@@ -5,6 +5,7 @@ use std::time::Duration;
 use telegraft_cluster::node::{ElectionTimeout, Timing};
 use telegraft_cluster::say;
 use telegraft_cluster::testbed::conditions::Conditions;
+use telegraft_loadgen::settings::check_delays;
 use telegraft_loadgen::workload::units::parse_duration;
 
 use crate::exit::Failure;
@@ -29,6 +30,7 @@ impl TimingArgs {
     pub(crate) fn checked(self, conditions: &Conditions) -> Result<Timing, Failure> {
         let timing = Timing::new(self.election_timeout, self.heartbeat)
             .map_err(|error| Failure::usage(format!("--heartbeat: {error}")))?;
+        check_delays(conditions, self.election_timeout).map_err(Failure::usage)?;
         for warning in timing.warnings(conditions.network.round_trip) {
             say!("warning: {warning}");
         }

@@ -13,6 +13,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
 use telegraft_cluster::tls::{ClientCerts, ReplicaCerts, Right};
+use telegraft_loadgen::settings::check_delays;
 use tokio::sync::{mpsc, watch};
 
 use crate::args::{self, Format};
@@ -144,6 +145,8 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     let page = page.map_err(Failure::io("listen for the page"))?;
     let added = args.tuning.added()?;
     let timeout = added.timing().map_err(Failure::usage)?.election_timeout();
+    let conditions = (&args.conditions).into();
+    check_delays(&conditions, timeout).map_err(Failure::usage)?;
     let options = LocalOptions {
         binary: args::binary()?,
         system: System::Telegraft,
@@ -162,7 +165,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         segment_bytes: None,
         http_threads: args.http_threads.map(usize::from),
         retention: args.retention.into(),
-        conditions: (&args.conditions).into(),
+        conditions,
         program: None,
     };
     // Each replica would print the same error.

@@ -92,6 +92,7 @@ fn conditions_without_a_stable_leader_are_refused() {
     for (option, value, reason) in [
         ("--rtt", "1s", "at most 300ms is possible"),
         ("--sync-time", "1s", "at most 300ms is possible"),
+        ("--rtt", "2s", "at most 1s is possible"),
         ("--bandwidth", "10kB", "at least 1MB a second is needed"),
     ] {
         let output = Command::new(BINARY)
@@ -101,6 +102,20 @@ fn conditions_without_a_stable_leader_are_refused() {
         let text = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{text}");
         assert!(text.contains(option) && text.contains(reason), "{text}");
+    }
+}
+
+#[test]
+fn a_timeout_that_is_short_for_the_sites_gets_a_warning() {
+    for (placement, warns) in [("virginia-ohio-tokyo", true), ("virginia-ohio-ohio", false)] {
+        let output = Command::new(BINARY)
+            .args(["bench", "send-only", "--explain", "--network", "world"])
+            .args(["--election-timeout", "150ms", "--placement", placement])
+            .output()
+            .expect("the program runs");
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{text}");
+        assert_eq!(text.contains("below three round trips"), warns, "{text}");
     }
 }
 

@@ -7,9 +7,9 @@ use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 use telegraft_cluster::testbed::conditions::{Conditions as ClusterConditions, Network};
 
 use super::document::{Invalid, Item, Table};
-use super::{Overrides, sweep};
+use super::{Overrides, SuiteError, sweep};
 use crate::places::WORLD;
-use crate::settings::Setting;
+use crate::settings::{Added, Setting, check_delays};
 use crate::workload::names::UnknownName;
 
 /// What the systems and the clients of a suite pretend to have.
@@ -97,6 +97,12 @@ impl ConditionOverrides {
             client_rtt: self.client_rtt.unwrap_or(conditions.client_rtt),
         }
     }
+}
+
+/// Checks that the conditions suit the election timeout.
+pub(super) fn check(conditions: &Conditions, added: &Added) -> Result<(), SuiteError> {
+    let timeout = added.election_timeout().unwrap_or_default();
+    check_delays(&conditions.cluster, timeout).map_err(|why| SuiteError::Override(why.to_string()))
 }
 
 const NETWORK_EXAMPLE: &str =

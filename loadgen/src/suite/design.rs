@@ -12,7 +12,7 @@ use super::fields::Assignment;
 use super::sweep::Combination;
 use super::{
     Conditions, ListenOn, Overrides, Suite, SuiteError, Sweep, System, Targets, Tls, Transport,
-    Workload, overrides, places,
+    Workload, conditions, overrides, places,
 };
 use crate::driver::Promise;
 use crate::settings::Added;
@@ -333,8 +333,12 @@ impl Product<'_> {
                 "{system} allows {most} replicas at most: leave {system} out, or {replicas} replicas"
             )));
         }
-        if let Some(why) = changes.sweep.added().timing_refusal(system, replicas) {
+        let added = changes.sweep.added();
+        if let Some(why) = added.timing_refusal(system, replicas) {
             return Err(SuiteError::Override(why));
+        }
+        if replicas > 0 {
+            conditions::check(&conditions, &added)?;
         }
         let mut workload = workload.clone();
         overrides::apply_to_workloads(std::slice::from_mut(&mut workload), changes)?;

@@ -202,6 +202,7 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
     suite.mailbox = overrides.mailbox.unwrap_or(suite.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
+    conditions::check(&suite.conditions, &suite.sweep.added())?;
     if overrides.duration.is_none() {
         stages::lengthen(&mut suite)?;
     }

@@ -21,6 +21,7 @@ mod overrides;
 mod parts;
 mod places;
 mod read;
+mod round_trips;
 mod short;
 mod source;
 mod stages;

@@ -1,51 +1,22 @@
-//! The table `[round_trips]`, and the checks of a suite's places.
-
-use std::time::Duration;
+//! Reads the places of a suite, and checks that they fit together.
 
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::testbed::conditions::MAX_ROUND_TRIP;
 
 use super::document::{Invalid, Item, Table};
-use super::{Configuration, SuiteError, Sweep, System};
+use super::{Configuration, SuiteError, Sweep, System, round_trips};
 use crate::driver::Promise;
 use crate::places::{Form, Places};
 use crate::settings::{Added, Setting, Topic, Value};
-use crate::workload::bounds::{MAX_LISTED, MAX_RUNS};
-use crate::workload::units::duration_text;
-
-const EXAMPLE: &str = "round trips to other sites, as { office = \"10ms\", cloud = \"80ms\" }";
+use crate::workload::bounds::MAX_RUNS;
 
 /// Reads a site, a placement or round trips.
 pub(super) fn read(form: Form, item: &Item<'_>) -> Result<&'static str, Invalid> {
     let text = match form {
-        Form::RoundTrips if item.is_table() => pairs(&item.table(EXAMPLE)?)?,
+        Form::RoundTrips => round_trips::read(item)?,
         _ => item.text("names of sites, as text")?.to_owned(),
     };
     let parsed = form.parse(&text);
     parsed.map_err(|why| item.invalid(why.to_string()))
-}
-
-/// Returns the table's pairs as the text of the setting, in the file's order.
-fn pairs(table: &Table<'_>) -> Result<String, Invalid> {
-    let mut pairs = Vec::new();
-    for (one, others) in table.items() {
-        for (other, item) in others.table(EXAMPLE)?.items() {
-            for site in [one, other] {
-                let checked = Form::Site.parse(site);
-                checked.map_err(|why| item.invalid(why.to_string()))?;
-            }
-            let time = duration_text(item.duration(Duration::ZERO..=MAX_ROUND_TRIP)?);
-            pairs.push((item.offset, format!("{one}-{other}-{time}")));
-        }
-    }
-    if !(1..=MAX_LISTED).contains(&pairs.len()) {
-        return Err(table.invalid(format!(
-            "round_trips takes 1 to {MAX_LISTED} pairs of sites"
-        )));
-    }
-    pairs.sort();
-    let texts: Vec<String> = pairs.into_iter().map(|(_, text)| text).collect();
-    Ok(texts.join("-"))
 }
 
 /// Checks that the places of a suite or a part fit together. An error points at the setting, if the table has it.
@@ -109,8 +80,9 @@ pub(super) fn check_configuration(one: &Configuration, added: &Added) -> Result<
         why.to_owned()
     } else {
         let rtt = one.conditions.cluster.network.round_trip;
+        let timeout = added.election_timeout().unwrap_or_default();
         let places = Places::of(added, one.replicas);
-        match places.and_then(|it| it.map_or(Ok(()), |it| it.check_with(rtt))) {
+        match places.and_then(|it| it.map_or(Ok(()), |it| it.check_with(rtt, timeout))) {
             Ok(()) => return Ok(()),
             Err(error) => error.to_string(),
         }

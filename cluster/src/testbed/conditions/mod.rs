@@ -17,9 +17,9 @@ use network::SlowTransport;
 use crate::env::Env;
 use crate::raft::NodeId;
 
-/// The longest round trip between replicas, and the largest jitter. With longer ones, elections would time out.
+/// The longest round trip between replicas, and the largest jitter, that the default election timeout allows.
 pub const MAX_ROUND_TRIP: Duration = Duration::from_millis(300);
-/// The longest sync. With a longer one, a new leader may be deposed before its first entry is durable.
+/// The same for a sync. With a longer one, a new leader may be deposed before its first entry is durable.
 pub const MAX_SYNC_TIME: Duration = Duration::from_millis(300);
 
 /// The lowest bandwidth of a connection, in bytes a second. With much less, a large frame would delay heartbeats for longer

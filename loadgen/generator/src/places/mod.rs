@@ -5,22 +5,30 @@
 mod floor;
 mod sites;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use floor::Even;
 use sites::RoundTrips;
 pub use sites::{BadText, Form, WORLD, WORLD_SOURCE};
+use telegraft_cluster::node::ElectionTimeout;
 use telegraft_cluster::raft::NodeId;
-use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, Uneven};
+use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME, Uneven};
 
-use crate::settings::{Added, NO_CONDITION, Setting, Topic, Value};
+use crate::settings::{Added, MAX_DELAY, NO_CONDITION, Setting, TooSlow, Topic, Value};
 use crate::workload::Targets;
 use crate::workload::names::did_you_mean;
 use crate::workload::units::duration_text;
 
+/// Two directions differ much if the longer one takes more than this many times as long, and [`NOTABLE_GAP`] more.
+const NOTABLE_RATIO: f64 = 1.2;
+/// Published tables are rounded to milliseconds.
+const NOTABLE_GAP: Duration = Duration::from_millis(2);
+
 /// The places of one cluster and its clients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Places {
+    /// Only the pairs in use.
     round_trips: RoundTrips<'static>,
     /// The site of each replica, from id 1 on. Without round trips, all have the same.
     sites: Vec<&'static str>,
@@ -37,7 +45,7 @@ pub enum PlaceError {
     #[error("{} needs sites: add network = \"{WORLD}\" (--network {WORLD}), or [round_trips] in a suite", .0.key())]
     NoSites(Setting),
     /// A setting names a site that does not exist.
-    #[error("{} names the unknown site {site:?}{} (there are {})", setting.key(), did_you_mean(site, known.iter().copied()), known.join(", "))]
+    #[error("{} names the unknown site {site:?}{} (there are {}){}", setting.key(), did_you_mean(site, known.iter().copied()), known.join(", "), hyphen_hint(*setting, known))]
     UnknownSite {
         /// The setting.
         setting: Setting,
@@ -57,12 +65,27 @@ pub enum PlaceError {
     /// The slow replica is not in the cluster.
     #[error("slow_replica is {0}, and the cluster has no such replica: the last one is {1}")]
     NoSuchReplica(usize, usize),
-    /// A round trip is too long for elections.
+    /// Two sites in use have no round trip.
+    #[error("the round trip between {0} and {1} is missing")]
+    MissingPair(&'static str, &'static str),
+    /// A round trip is too long for requests.
     #[error(
-        "with rtt, a round trip between two replicas is above {}: elections would time out",
-        duration_text(MAX_ROUND_TRIP)
+        "the round trip between {0} and {1} is {time}, and at most {most} is possible: with more, requests would time out",
+        time = duration_text(*.2),
+        most = duration_text(MAX_DELAY)
     )]
-    TooFar,
+    TooFar(&'static str, &'static str, Duration),
+    /// A delay is too long for elections.
+    #[error(transparent)]
+    TooSlow(#[from] TooSlow),
+}
+
+/// Explains how a placement names sites of several words, if there are any.
+fn hyphen_hint(setting: Setting, known: &[&str]) -> &'static str {
+    if setting == Setting::Placement && known.iter().any(|site| site.contains('_')) {
+        return ". A - separates two sites: write _ for it in a name, or join the sites with +";
+    }
+    ""
 }
 
 impl PlaceError {
@@ -73,7 +96,8 @@ impl PlaceError {
             PlaceError::Count(..) => Setting::Placement,
             PlaceError::LeaderAlone(..) => Setting::LeaderSite,
             PlaceError::NoSuchReplica(..) => Setting::SlowReplica,
-            PlaceError::TooFar => Setting::RoundTrips,
+            PlaceError::MissingPair(..) | PlaceError::TooFar(..) => Setting::RoundTrips,
+            PlaceError::TooSlow(_) => Setting::ElectionTimeout,
         }
     }
 }
@@ -97,7 +121,7 @@ impl Places {
             _ => None,
         };
         let round_trips = RoundTrips::parse(word(Setting::RoundTrips).unwrap_or(NO_CONDITION));
-        let round_trips = round_trips.expect("the value was parsed");
+        let mut round_trips = round_trips.expect("the value was parsed");
         let known = &round_trips.sites;
         let site = |setting, site: &'static str| match known[..] {
             [] => Err(PlaceError::NoSites(setting)),
@@ -135,6 +159,18 @@ impl Places {
             _ => None,
         };
         let clients = site_in(Setting::ClientSite)?;
+        let ends: Vec<&str> = sites.iter().copied().chain(clients).collect();
+        let links = (0..ends.len()).flat_map(|a| (0..a).map(move |b| (a, b)));
+        let links: BTreeSet<_> = links.map(|(a, b)| [ends[b], ends[a]]).collect();
+        let is_used = |[a, b]: [_; 2]| links.contains(&[a, b]) || links.contains(&[b, a]);
+        round_trips.pairs.retain(|(pair, _)| is_used(*pair));
+        for &[one, other] in &links {
+            match round_trips.between(one, other) {
+                None => return Err(PlaceError::MissingPair(one, other)),
+                Some(time) if time > MAX_DELAY => return Err(PlaceError::TooFar(one, other, time)),
+                Some(_) => {}
+            }
+        }
         Ok(Some(Places {
             round_trips,
             sites,
@@ -144,13 +180,68 @@ impl Places {
         }))
     }
 
-    /// Checks that the replicas can elect a leader if every link has `rtt` too.
-    pub fn check_with(&self, rtt: Duration) -> Result<(), PlaceError> {
-        let mut times = self.uneven().round_trips.into_values();
-        if times.any(|time| time.saturating_add(rtt) > MAX_ROUND_TRIP) {
-            return Err(PlaceError::TooFar);
+    /// Checks that the replicas can elect a leader with this timeout, if every link has `rtt` too.
+    #[doc(hidden)]
+    pub fn check_with(&self, rtt: Duration, timeout: ElectionTimeout) -> Result<(), PlaceError> {
+        if let Some(((a, b), time)) = self.links().max_by_key(|(_, time)| *time) {
+            let (one, other, time) = (self.site(b), self.site(a), time + rtt);
+            if time > MAX_DELAY {
+                return Err(PlaceError::TooFar(one, other, time));
+            }
+            let what = format!("the round trip between {one} and {other}");
+            TooSlow::check(&what, time, MAX_ROUND_TRIP, timeout)?;
+        }
+        if let Some((_, time)) = self.slow_disk {
+            TooSlow::check("--slow-sync-time", time, MAX_SYNC_TIME, timeout)?;
         }
         Ok(())
+    }
+
+    /// Returns the longest round trip between two replicas.
+    #[doc(hidden)]
+    pub fn longest_round_trip(&self) -> Duration {
+        self.links().map(|(_, time)| time).max().unwrap_or_default()
+    }
+
+    /// Names the pairs in use whose two directions differ much.
+    #[doc(hidden)]
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        let pairs = self.round_trips.pairs.iter();
+        pairs.filter_map(|&([from, to], there)| {
+            let back = self.round_trips.directed(to, from)?;
+            let differs = there > back.mul_f64(NOTABLE_RATIO) && there > back + NOTABLE_GAP;
+            let mean = self.round_trips.between(from, to)?;
+            let [there, back, mean] = [there, back, mean].map(|it| it.as_micros() as f64 / 1e3);
+            differs.then(|| {
+                format!(
+                    "the round trip takes {there} ms from {from} to {to}, and {back} ms from {to} to {from}: both get the mean, {mean} ms"
+                )
+            })
+        })
+    }
+
+    /// Whether both have the same sites and delays. The order of the replicas, and the rest of the tables, do not matter.
+    #[doc(hidden)]
+    pub fn is_like(&self, other: &Places) -> bool {
+        let essence = |places: &Places| {
+            let sync_time = |id| places.slow_disk.filter(|it| it.0 == id).map(|it| it.1);
+            let replica = |id| (places.site(id), id == places.leader, sync_time(id));
+            let mut replicas: Vec<_> = places.ids().map(replica).collect();
+            replicas.sort_unstable();
+            let pairs = places.pairs().filter(|(_, time)| !time.is_zero());
+            let pairs: BTreeSet<_> = pairs
+                .map(|([a, b], time)| (a.min(b), a.max(b), time))
+                .collect();
+            (replicas, places.clients, pairs)
+        };
+        essence(self) == essence(other)
+    }
+
+    /// Returns each connection from one replica to another, with its round trip.
+    fn links(&self) -> impl Iterator<Item = ((NodeId, NodeId), Duration)> {
+        let all = self.ids().flat_map(|a| self.ids().map(move |b| (a, b)));
+        let links = all.filter(|(a, b)| a != b);
+        links.map(|(a, b)| ((a, b), self.between(self.site(a), b)))
     }
 
     fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
@@ -184,14 +275,15 @@ impl Places {
 
     /// Returns the pairs of sites that the replicas and the clients use, with their round trips.
     pub fn pairs(&self) -> impl Iterator<Item = ([&'static str; 2], Duration)> {
-        let is_used = |site: &&str| self.sites.contains(site) || self.clients == Some(*site);
-        let pairs = self.round_trips.pairs.iter().copied();
-        pairs.filter(move |(sites, _)| sites.iter().all(is_used))
+        let mut seen = BTreeSet::new();
+        let pairs = self.round_trips.pairs.iter().map(|(sites, _)| *sites);
+        let once = pairs.filter(move |&[a, b]| seen.insert([a.min(b), a.max(b)]));
+        once.filter_map(|[a, b]| Some(([a, b], self.round_trips.between(a, b)?)))
     }
 
     fn between(&self, site: &str, id: NodeId) -> Duration {
         let time = self.round_trips.between(site, self.site(id));
-        time.expect("each pair of sites has a round trip")
+        time.expect("each pair in use has a round trip")
     }
 
     /// Returns the replica that all clients talk to, and their round trip to it. Clients at a site take the leader or else the
@@ -211,10 +303,8 @@ impl Places {
 
     /// Returns what the replicas must pretend.
     pub fn uneven(&self) -> Uneven {
-        let links = self.ids().flat_map(|a| self.ids().map(move |b| (a, b)));
-        let timed = links.map(|(a, b)| ((a, b), self.between(self.site(a), b)));
         Uneven {
-            round_trips: timed.filter(|(_, time)| !time.is_zero()).collect(),
+            round_trips: self.links().filter(|(_, time)| !time.is_zero()).collect(),
             slow_disk: self.slow_disk,
         }
     }

@@ -1,6 +1,6 @@
 //! Sites, the round trips between them, and the texts that settings have for both.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -22,17 +22,19 @@ const WORLD_PAIRS: &str = "virginia-frankfurt-86ms-virginia-tokyo-152ms-virginia
                            frankfurt-tokyo-244ms-frankfurt-ohio-96ms-frankfurt-oregon-158ms-\
                            tokyo-ohio-155ms-tokyo-oregon-101ms-ohio-oregon-49ms";
 
-/// The names of all sites of a cluster are part of a file's name.
-const MAX_LETTERS: usize = 16;
+/// The names of all sites of a cluster are part of a file's name. Google's `northamerica-northeast1` has 23 letters.
+const MAX_LETTERS: usize = 32;
+/// Each row of `runs.csv` has the whole table. Azure publishes one of 50 regions.
+const MAX_SITES: usize = 64;
 
 /// What a text names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
     /// One site.
     Site,
-    /// A site for each replica: `virginia-ohio-tokyo`.
+    /// A site for each replica: `virginia-ohio-tokyo`, or `us-east-1+eu-west-1+sa-east-1`.
     Placement,
-    /// [`WORLD`], or pairs of sites with their round trips: `a-b-10ms-a-c-80ms-b-c-75ms`.
+    /// [`WORLD`], or pairs of sites with their round trips: `a-b-10ms-a-c-80ms-b-c-75ms`. A pair may have both directions.
     RoundTrips,
 }
 
@@ -40,7 +42,7 @@ pub enum Form {
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum BadText {
     /// A name has other characters, or too many.
-    #[error("{0:?} is no name for a site: use 1 to {MAX_LETTERS} letters, digits or _")]
+    #[error("{0:?} is no name for a site: use 1 to {MAX_LETTERS} letters, digits, spaces, - or _")]
     Name(String),
     /// A site has the name that stands for no site.
     #[error("no site can be called {NO_CONDITION}")]
@@ -48,26 +50,35 @@ pub enum BadText {
     /// The text is no list of pairs.
     #[error("{0:?} is neither \"{WORLD}\" nor a table, as {{ home = {{ office = \"10ms\" }} }}")]
     Pairs(String),
-    /// Two sites have no round trip.
-    #[error("the round trip between {0} and {1} is missing")]
-    MissingPair(String, String),
-    /// Two sites have several round trips, or a site has one to itself.
-    #[error("the round trip between {0} and {1} is one too many: each pair of two sites has one")]
+    /// The round trip from one site to another is there twice.
+    #[error("the round trip from {0} to {1} is given twice")]
     SparePair(String, String),
+    /// The table is too large.
+    #[error("round_trips takes at most {MAX_SITES} sites")]
+    TooManySites,
 }
 
 impl Form {
     /// Checks a text, and keeps it for the life of the process, as values of settings need it. Equal texts are kept once.
     pub fn parse(self, text: &str) -> Result<&'static str, BadText> {
-        static KEPT: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-        match self {
-            Form::Site => check_name(text)?,
-            Form::Placement => text.split('-').try_for_each(check_name)?,
-            Form::RoundTrips => drop(RoundTrips::parse(text)?),
-        }
+        static KEPT: Mutex<[BTreeSet<&str>; 3]> = Mutex::new([const { BTreeSet::new() }; 3]);
         let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = kept.get(text).copied();
-        let text = known.unwrap_or_else(|| &*text.to_owned().leak());
+        let kept = &mut kept[self as usize];
+        // A report reads the setting very often, and a table may be long.
+        if let Some(known) = kept.get(text) {
+            return Ok(known);
+        }
+        let text = match self {
+            Form::Site => site_name(text)?,
+            Form::Placement => {
+                let names = text.split(if text.contains('+') { '+' } else { '-' });
+                let names: Result<Vec<_>, _> = names.map(site_name).collect();
+                names?.join("-")
+            }
+            Form::RoundTrips => RoundTrips::parse(text).map(|_| text.to_owned())?,
+        };
+        let known = kept.get(text.as_str()).copied();
+        let text = known.unwrap_or_else(|| &*text.leak());
         kept.insert(text);
         Ok(text)
     }
@@ -83,25 +94,40 @@ impl Form {
     }
 }
 
-fn check_name(name: &str) -> Result<(), BadText> {
-    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    if is_plain && (1..=MAX_LETTERS).contains(&name.len()) {
-        return Ok(());
+/// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for `São Paulo`.
+fn site_name(written: &str) -> Result<String, BadText> {
+    let words = written.split(|c: char| c.is_whitespace() || "-.()".contains(c));
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    let plain = |c: char| match c {
+        // macOS writes an accent as a character of its own.
+        '\u{300}'..='\u{36f}' => String::new(),
+        _ if c.is_ascii() || !c.is_alphabetic() => c.to_string(),
+        _ => slug::slugify(c.to_string()),
+    };
+    let name: String = words.join("_").chars().map(plain).collect();
+    if is_name(&name) {
+        return Ok(name);
     }
-    Err(BadText::Name(name.to_owned()))
+    Err(BadText::Name(written.to_owned()))
 }
 
-/// Sites with a round trip for each pair.
+fn is_name(name: &str) -> bool {
+    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    is_plain && (1..=MAX_LETTERS).contains(&name.len())
+}
+
+/// Sites with the round trips that a table has for them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct RoundTrips<'a> {
     /// In the order in which the text names them first.
     pub(super) sites: Vec<&'a str>,
+    /// From one site to another, or within one.
     pub(super) pairs: Vec<([&'a str; 2], Duration)>,
 }
 
 impl<'a> RoundTrips<'a> {
     pub(super) fn parse(text: &'a str) -> Result<Self, BadText> {
-        let mut all = RoundTrips::default();
+        let (mut all, mut seen) = (RoundTrips::default(), HashSet::new());
         let words: Vec<&str> = match text {
             NO_CONDITION => Vec::new(),
             WORLD => WORLD_PAIRS.split('-').collect(),
@@ -112,13 +138,15 @@ impl<'a> RoundTrips<'a> {
             let &[one, other, time] = pair else {
                 return Err(wrong());
             };
-            if all.between(one, other).is_some() {
+            if !seen.insert([one, other]) {
                 return Err(BadText::SparePair(one.to_owned(), other.to_owned()));
             }
             let time = parse_duration(time).map_err(|_| wrong())?;
             all.pairs.push(([one, other], time));
             for site in [one, other] {
-                check_name(site)?;
+                if !is_name(site) {
+                    return Err(BadText::Name(site.to_owned()));
+                }
                 if site == NO_CONDITION {
                     return Err(BadText::Reserved);
                 }
@@ -126,20 +154,24 @@ impl<'a> RoundTrips<'a> {
                     all.sites.push(site);
                 }
             }
-        }
-        for one in &all.sites {
-            if let Some(other) = all.sites.iter().find(|it| all.between(one, it).is_none()) {
-                return Err(BadText::MissingPair(one.to_string(), other.to_string()));
+            if all.sites.len() > MAX_SITES {
+                return Err(BadText::TooManySites);
             }
         }
         Ok(all)
     }
 
-    /// Returns the round trip between two sites. Within a site, it takes no time.
+    /// Returns the round trip as it was measured from one site.
+    pub(super) fn directed(&self, from: &str, to: &str) -> Option<Duration> {
+        let found = self.pairs.iter().find(|(sites, _)| *sites == [from, to]);
+        found.map(|(_, time)| *time)
+    }
+
+    /// Returns the round trip between two sites, or the mean of both directions. Within a site, it takes no time by default.
     pub(super) fn between(&self, one: &str, other: &str) -> Option<Duration> {
-        let mut pairs = self.pairs.iter();
-        let found = pairs.find(|(sites, _)| *sites == [one, other] || *sites == [other, one]);
-        let within = (one == other).then_some(Duration::ZERO);
-        found.map(|(_, time)| *time).or(within)
+        match (self.directed(one, other), self.directed(other, one)) {
+            (Some(there), Some(back)) => Some(there.saturating_add(back) / 2),
+            (there, back) => there.or(back).or((one == other).then_some(Duration::ZERO)),
+        }
     }
 }

@@ -19,6 +19,8 @@ mod value;
 pub use added::Added;
 use strum::VariantArray as _;
 pub use table::Setting;
+pub(crate) use timing::MAX_DELAY;
+pub use timing::{TooSlow, check_delays};
 pub use value::within;
 pub use value::{Kind, Refusal, Value, count, rate};
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use strum::{EnumString, IntoStaticStr, VariantArray};
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::node::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
-use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
+use super::timing::MAX_DELAY;
 use super::value::DEFAULT;
 use super::{Definition, Kind, NO_CONDITION, Names, Topic, Value};
 use crate::driver::{Promise, System};
@@ -157,7 +157,7 @@ impl Setting {
                 about: "The added round trip between replicas",
                 label: "added rtt",
                 names: names("rtt_ms", "added rtt", "added rtt (ms)", "rtt ms"),
-                ..row("rtt", Topic::Conditions, Kind::Delay(MAX_ROUND_TRIP))
+                ..row("rtt", Topic::Conditions, Kind::Delay(MAX_DELAY))
             },
             Setting::Jitter => Definition {
                 reaches: stores,
@@ -173,7 +173,7 @@ impl Setting {
                     "added jitter (ms)",
                     "jitter ms",
                 ),
-                ..row("jitter", Topic::Conditions, Kind::Delay(MAX_ROUND_TRIP))
+                ..row("jitter", Topic::Conditions, Kind::Delay(MAX_DELAY))
             },
             Setting::Bandwidth => Definition {
                 usual: Some(Value::Word(NO_CONDITION)),
@@ -207,7 +207,7 @@ impl Setting {
                     "least sync time (ms)",
                     "sync ms",
                 ),
-                ..row("sync_time", Topic::Conditions, Kind::Delay(MAX_SYNC_TIME))
+                ..row("sync_time", Topic::Conditions, Kind::Delay(MAX_DELAY))
             },
             Setting::ClientRtt => Definition {
                 option: Some((
@@ -222,11 +222,7 @@ impl Setting {
                     "added client rtt (ms)",
                     "client rtt ms",
                 ),
-                ..row(
-                    "client_rtt",
-                    Topic::ClientNetwork,
-                    Kind::Delay(MAX_ROUND_TRIP),
-                )
+                ..row("client_rtt", Topic::ClientNetwork, Kind::Delay(MAX_DELAY))
             },
             Setting::Consistency => Definition {
                 sweeps: true,
@@ -440,8 +436,8 @@ impl Setting {
                 option: Some((
                     "N",
                     "Kill the leader so many times after the load of each run, and time each election.\n\n\
-                     Before each kill, all replicas run and have caught up. It needs three replicas of \
-                     Telegraft or more.",
+                     Before each kill, all replicas run and have caught up. It needs three replicas or more, of \
+                     Telegraft or of a system file.",
                 )),
                 about: "How often the leader is killed after the load",
                 ..row(
@@ -457,7 +453,8 @@ impl Setting {
             Setting::Placement => Definition {
                 option: Some((
                     "SITES",
-                    "Site of each replica, as virginia-ohio-tokyo [default: the sites in turn]",
+                    "Site of each replica, as virginia-ohio-tokyo [default: the sites in turn].\n\n\
+                     Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
                 )),
                 about: "The site of each replica",
                 ..place("placement", "placement", Kind::Sites(Form::Placement))
@@ -491,7 +488,7 @@ impl Setting {
                 ..place(
                     "slow_sync_time",
                     "slow replica's sync",
-                    Kind::Delay(MAX_SYNC_TIME),
+                    Kind::Delay(MAX_DELAY),
                 )
             },
             Setting::SlowReplica => Definition {

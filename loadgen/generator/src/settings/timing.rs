@@ -4,14 +4,63 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use telegraft_cluster::node::{ElectionTimeout, Timing, TimingError};
+use telegraft_cluster::testbed::conditions::{Conditions, MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::{Added, Setting, Value};
 use crate::driver::System;
+use crate::workload::units::duration_text;
 
 /// The fewest replicas that can elect a leader while one is down.
 const FEWEST_VOTERS: usize = 3;
 /// Longer timeouts do not lengthen the waits any further, so that no time overflows.
 const MAX_SLOWNESS: u32 = 1_000;
+/// The longest round trip or sync with any election timeout. A send may wait for several, and a request has 5 s.
+pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
+
+/// A delay with which elections would time out.
+#[doc(hidden)]
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{what} is {}, and at most {} is possible with this election timeout: use --election-timeout {}ms or more",
+    duration_text(*delay),
+    duration_text(*longest),
+    delay.as_millis().next_multiple_of(100) * 3
+)]
+pub struct TooSlow {
+    what: String,
+    delay: Duration,
+    longest: Duration,
+}
+
+impl TooSlow {
+    /// A delay may take half of the shortest timeout. It may always take as long as is `usual`, because experiments on
+    /// elections need timeouts that are too short.
+    pub(crate) fn check(
+        what: &str,
+        delay: Duration,
+        usual: Duration,
+        timeout: ElectionTimeout,
+    ) -> Result<(), TooSlow> {
+        let longest = usual.max(timeout.shortest() / 2);
+        if delay <= longest {
+            return Ok(());
+        }
+        Err(TooSlow {
+            what: what.to_owned(),
+            delay,
+            longest,
+        })
+    }
+}
+
+/// Checks that replicas with these conditions can elect a leader.
+#[doc(hidden)]
+pub fn check_delays(conditions: &Conditions, timeout: ElectionTimeout) -> Result<(), TooSlow> {
+    let network = conditions.network;
+    TooSlow::check("--rtt", network.round_trip, MAX_ROUND_TRIP, timeout)?;
+    TooSlow::check("--jitter", network.jitter, MAX_ROUND_TRIP, timeout)?;
+    TooSlow::check("--sync-time", conditions.sync_time, MAX_SYNC_TIME, timeout)
+}
 
 impl Added {
     /// Returns the election timeout, unless it is the system's own.
@@ -74,7 +123,7 @@ impl Added {
     /// Says why a cluster cannot have this timing or these elections, if it cannot.
     pub fn timing_refusal(&self, system: System, replicas: usize) -> Option<String> {
         match self.elections() {
-            1.. if system != System::Telegraft => Some(format!(
+            1.. if system != System::Telegraft && system.file().is_none() => Some(format!(
                 "the elections of {system} cannot be timed: leave {system} out, or --elections"
             )),
             1.. if replicas < FEWEST_VOTERS => Some(format!(

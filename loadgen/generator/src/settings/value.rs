@@ -78,7 +78,7 @@ pub enum Refusal {
     #[error("{0:?} is not a rate above zero")]
     NoRate(String),
     /// The delay is longer than this time.
-    #[error("at most {} is possible: with more, elections would time out", duration_text(*.0))]
+    #[error("at most {} is possible: with more, requests would time out", duration_text(*.0))]
     TooLong(Duration),
     /// The bandwidth is too low.
     #[error("at least 1MB a second is needed: with less, heartbeats would be late")]

@@ -161,18 +161,24 @@ fn load_suite(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
     Ok(loaded)
 }
 
-/// Warns once of each unwise timeout and heartbeat. Runs with elections are experiments on just these.
+/// Warns once of each doubtful round trip, and of each unwise timeout and heartbeat. Runs with elections are experiments on
+/// the last two.
 fn warn_of_timing(suite: &Suite) -> Result<(), SuiteError> {
     let (configurations, added) = suite.configurations_and_added()?;
     let mut warnings = BTreeSet::new();
     for each in &configurations {
         let added = &added[&each.name];
+        let mut round_trip = each.conditions.cluster.network.round_trip;
+        if let Ok(Some(places)) = Places::of(added, each.replicas) {
+            round_trip += places.longest_round_trip();
+            warnings.extend(places.warnings());
+        }
         let is_given = added.election_timeout().is_some() || added.heartbeat().is_some();
         if let Ok(timing) = added.timing()
             && is_given
             && added.elections() == 0
         {
-            warnings.extend(timing.warnings(each.conditions.cluster.network.round_trip));
+            warnings.extend(timing.warnings(round_trip));
         }
     }
     for warning in warnings {

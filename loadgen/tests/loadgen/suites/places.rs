@@ -48,14 +48,19 @@ fn wrong_places_are_refused_with_their_line() {
         ),
         (
             "{ cloud",
-            "{ home = \"9ms\", cloud",
-            ":5: the round trip between office and home is one too many",
+            "{ \"(home)\" = \"9ms\", cloud",
+            ":7: \"home\" and \"(home)\" are both the site home",
         ),
-        ("\"75ms\"", "\"1s\"", ":7: round_trips.office.cloud"),
+        ("\"75ms\"", "-75", ":7: round_trips.office.cloud"),
+        (
+            "\"75ms\"",
+            "\"2s\"",
+            ":5: the round trip between office and cloud is 2s",
+        ),
         (
             "{ cloud",
-            "{ us-east",
-            ":7: \"us-east\" is no name for a site",
+            "{ \"us/east\"",
+            ":7: \"us/east\" is no name for a site",
         ),
         (
             "= \"office\"",
@@ -97,10 +102,141 @@ fn wrong_places_are_refused_with_their_line() {
             "\"slow\"\ndurability = \"none\"",
             "has no effect",
         ),
-        ("\"slow\"", "\"slow\"\nrtt = \"295ms\"", "is above 300ms"),
+        (
+            "\"slow\"",
+            "\"slow\"\nrtt = \"295ms\"",
+            "between home and office is 305ms, and at most 300ms is possible with this election timeout",
+        ),
+        (
+            "\"5ms\"",
+            "\"400ms\"",
+            "--slow-sync-time is 400ms, and at most 300ms",
+        ),
     ] {
         let found = load(&replaced(SITES, from, to)).unwrap_err();
         assert!(found.contains(error), "{found}");
+    }
+}
+
+/// Returns the places of three replicas in a suite with these lines. They come from the text that `--resume` reads.
+fn own_places(lines: &str) -> Result<Places, String> {
+    let suite = load(&format!("workloads = [\"small\"]\n{lines}"))?;
+    let mut added = Added::default();
+    for line in suite::resolved_text(&suite, "0badcafe").lines() {
+        for setting in [Setting::RoundTrips, Setting::Placement, Setting::ClientSite] {
+            if let Some(value) = line.strip_prefix(&format!("{} = ", setting.key())) {
+                added.set(setting, value.trim_matches(['[', '"', ']']).to_owned());
+            }
+        }
+    }
+    Ok(Places::of(&added, 3).unwrap().unwrap())
+}
+
+fn pairs(places: &Places) -> Vec<String> {
+    let text = |([one, other], time): ([&str; 2], Duration)| format!("{one} {other} {time:?}");
+    places.pairs().map(text).collect()
+}
+
+/// It has both directions, a diagonal, a gap, and a far site.
+const PUBLISHED: &str = "\
+| ms | us-east-1 | São Paulo | West Europe | moon |
+|---|---:|---:|---:|---:|
+| **us-east-1** | 2 | 110 | 80 | 2600 |
+| **São Paulo** | 112.5 | | 150 ms | - |
+| **West Europe** | 81 | 200 | 1.5 | |
+";
+
+fn pasted(settings: &str, matrix: &str) -> Result<Places, String> {
+    own_places(&format!("{settings}\nround_trips = \'\'\'\n{matrix}\'\'\'"))
+}
+
+#[test]
+fn a_published_table_is_read_in_each_of_its_forms() {
+    let nested = r#"[round_trips]
+us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2.6s" }
+"São Paulo" = { us-east-1 = 112.5, "West Europe" = "150ms" }
+"West Europe" = { us-east-1 = 81, "São Paulo" = 200, "West Europe" = 1.5 }"#;
+    let places = own_places(nested).unwrap();
+    let means = [
+        "us_east_1 Sao_Paulo 111.25ms",
+        "us_east_1 West_Europe 80.5ms",
+        "Sao_Paulo West_Europe 175ms",
+    ];
+    assert_eq!(pairs(&places), means);
+    let warning = "the round trip takes 200 ms from West_Europe to Sao_Paulo, and 150 ms from Sao_Paulo to West_Europe: \
+                   both get the mean, 175 ms";
+    assert_eq!(places.warnings().collect::<Vec<_>>(), [warning]);
+    assert_eq!(pasted("", PUBLISHED).as_ref(), Ok(&places));
+    let decomposed = PUBLISHED.replace('ã', "a\u{303}");
+    assert_eq!(pasted("", &decomposed).as_ref(), Ok(&places));
+    for separator in ["\t", ";", ","] {
+        let line = |it: &str| it[1..it.len() - 1].replace('|', separator) + "\r\n";
+        let matrix: String = PUBLISHED.lines().map(line).collect();
+        assert_eq!(pasted("", &matrix).as_ref(), Ok(&places), "{matrix}");
+    }
+}
+
+#[test]
+fn a_matrix_that_could_be_misread_is_refused() {
+    for (matrix, error) in [
+        ("a,b,c\na,1,2\nb,1,3\n", "begin it with an empty cell"),
+        (
+            ",a,b,c\na,1,2\n",
+            "the row \"a\" has 3 cells, and the first line has 4",
+        ),
+        (";a;b\na;;1,5\n", "from \"a\" to \"b\""),
+        (",a,b\na,,1\na,,2\n", "from a to b is given twice"),
+        ("a b\na 0 1\n", "must name the sites"),
+    ] {
+        let found = pasted("", matrix).unwrap_err();
+        assert!(found.contains(error), "{found}");
+    }
+}
+
+#[test]
+fn a_placement_names_sites_with_hyphens() {
+    let placed = |sites: &str| pasted(&format!("placement = '{sites}'"), PUBLISHED);
+    let places = placed("us-east-1+us-east-1+West Europe").unwrap();
+    assert_eq!(
+        pairs(&places),
+        ["us_east_1 us_east_1 2ms", "us_east_1 West_Europe 80.5ms"]
+    );
+    assert_eq!(placed("us_east_1-us_east_1-West_Europe"), Ok(places));
+    let error = placed("us-east-1-us-east-1-moon").unwrap_err();
+    assert!(error.contains("join the sites with +"), "{error}");
+}
+
+#[test]
+fn only_the_sites_in_use_make_places_alike() {
+    let of = |table: &str| own_places(&format!("round_trips = {{ {table} }}")).unwrap();
+    let places = of("a = { b = 4, c = 9 }, b.c = 7");
+    for (table, is_like) in [
+        ("a = { c = 9, b = 4 }, c.b = 7", true),
+        ("a = { b = 3, c = 9, d = 500 }, b = { a = 5, c = 7 }", true),
+        ("a = { b = 4, c = 9 }, b.c = 8", false),
+        // The first site leads.
+        ("b = { a = 4, c = 7 }, a.c = 9", false),
+    ] {
+        assert_eq!(places.is_like(&of(table)), is_like, "{table}");
+    }
+}
+
+#[test]
+fn a_longer_election_timeout_allows_longer_delays() {
+    for delay in [
+        "round_trips.a = { b = 327, c = 1 }\nround_trips.b.c = 1",
+        "rtt = '327ms'",
+        "sync_time = '327ms'",
+    ] {
+        let with = |timeout| {
+            let suite = format!("workloads = ['small']\nelection_timeout = '{timeout}'\n{delay}");
+            load(&suite)?.configurations().map_err(|it| it.to_string())
+        };
+        for short in ["default", "653ms"] {
+            let error = with(short).unwrap_err();
+            assert!(error.contains("use --election-timeout 1200ms"), "{error}");
+        }
+        with("654ms").unwrap();
     }
 }
 

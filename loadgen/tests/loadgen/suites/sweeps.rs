@@ -121,8 +121,8 @@ fn wrong_lists_are_refused_with_their_place() {
             "all.toml:5: clients = 1: this is listed twice",
         ),
         (
-            "rtt = [\"1ms\", \"1s\"]",
-            "all.toml:5: rtt = \"1s\": it is out",
+            "rtt = [\"1ms\", \"2s\"]",
+            "all.toml:5: rtt = \"2s\": it is out",
         ),
         ("mailbox = [\"lanes\", \"fifi\"]", "did you mean \"fifo\""),
         ("clients = []", "not an empty list"),
