@@ -11,12 +11,13 @@ use super::explore::Fingerprint;
 use super::io::{
     Append, Committed, Completion, Config, Effects, Fetch, ReadContext, ReadRefusal, Restored,
 };
+use super::leader::lost_entries::OlderCopy;
 use super::log::RaftLog;
 use super::members::Members;
 use super::message::{Body, Message};
 use super::options::Options;
 use super::outbox::Outbox;
-use super::progress::OlderCopy;
+use super::timeouts::Backoff;
 use super::types::{Entry, HardState, LogIndex, NodeId, Payload, Term};
 use crate::time::Time;
 
@@ -38,6 +39,9 @@ pub(super) struct Common {
     pub(super) election_at: Time,
     /// ⚠ This replica grants no vote before this time: the leader's lease relies on it.
     pub(super) promised_until: Time,
+    pub(super) backoff: Backoff,
+    /// A follower is behind if it lacks this entry. Only the driver sets it, and until then each follower is behind.
+    pub(super) fresh_from: LogIndex,
     /// ⚠ This replica was restored from an older copy, and may have forgotten entries up to this term and index. It does not
     /// campaign, and votes only for candidates whose logs reach so far. None once its own log does.
     refill_to: Option<(Term, LogIndex)>,
@@ -94,6 +98,8 @@ impl Common {
             commit: restored.base.0,
             election_at: now,
             promised_until,
+            backoff: Backoff::default(),
+            fresh_from: LogIndex::MAX,
             refill_to: None,
             forked_in: None,
             stands_aside: false,
@@ -138,6 +144,8 @@ impl Common {
             commit: self.commit,
             election_at: self.election_at,
             promised_until: self.promised_until,
+            backoff: self.backoff,
+            fresh_from: self.fresh_from,
             refill_to: self.refill_to,
             forked_in: self.forked_in,
             stands_aside: self.stands_aside,
@@ -278,6 +286,7 @@ impl Common {
     /// this leader needs. Earlier promises no longer count: the leases of earlier leaders ended before its election.
     pub(super) fn heard_from_leader(&mut self, now: Time, promise: Duration) {
         self.promised_until = now + self.config.election_timeout.max(promise);
+        self.backoff = Backoff::default();
         self.reset_election_timer(now);
     }
 
@@ -448,6 +457,7 @@ impl Common {
                     lease_limit: _,
                     earlier_promise: _,
                     least_patience: _,
+                    longest_backoff: _,
                 },
             // The log and the first members determine these, and a model checker keeps the first ones.
             members: _,
@@ -457,6 +467,8 @@ impl Common {
             commit,
             election_at: _,
             promised_until: _,
+            backoff: _,
+            fresh_from: _,
             // These matter only if a disk forgets, or if the driver sets them. A model checker does neither.
             refill_to: _,
             forked_in: _,

@@ -91,13 +91,15 @@ impl PreCandidate {
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     ballot: Ballot,
+    /// When it entered the term.
+    since: Time,
 }
 
 impl Candidate {
     /// Enters the next term, votes for itself and requests the other voters' votes. ⚠ The requests
     /// leave once the new term and vote are durable. `transfer` tells the voters that the leader
     /// asked for this election.
-    pub(super) fn stand(common: &mut Common, transfer: bool) -> (Self, Outcome) {
+    pub(super) fn stand(common: &mut Common, now: Time, transfer: bool) -> (Self, Outcome) {
         common.enter_term(common.term() + 1);
         common.vote_for(common.id());
         let mut ballot = Ballot::default();
@@ -111,7 +113,7 @@ impl Candidate {
             };
             common.send(voter, request);
         }
-        (Candidate { ballot }, outcome)
+        (Candidate { ballot, since: now }, outcome)
     }
 
     pub(super) fn count(&mut self, common: &Common, voter: NodeId, granted: bool) -> Outcome {
@@ -164,7 +166,8 @@ impl Raft {
     /// Becomes a candidate in the next term. `transfer` means that the leader asked for it.
     pub(super) fn stand(&mut self, now: Time, transfer: bool) {
         self.common.reset_election_timer(now);
-        let (candidate, outcome) = Candidate::stand(&mut self.common, transfer);
+        self.common.election_at = self.common.election_at + self.common.backoff.wait;
+        let (candidate, outcome) = Candidate::stand(&mut self.common, now, transfer);
         let role = RoleState::Candidate(candidate);
         if let RoleState::Follower(follower) = mem::replace(&mut self.role, role) {
             follower.dismiss(&mut self.common);
@@ -176,7 +179,10 @@ impl Raft {
         match outcome {
             Outcome::Open => {}
             Outcome::Won => {
-                let leader = Leader::elected(&mut self.common, now);
+                let RoleState::Candidate(candidate) = &self.role else {
+                    unreachable!("only a candidate counts votes");
+                };
+                let leader = Leader::elected(&mut self.common, now, now.since(candidate.since));
                 self.role = RoleState::Leader(Box::new(leader));
             }
             Outcome::Lost => self.become_follower(now, self.common.term(), None),

@@ -1,10 +1,10 @@
 //! A leader: replicates its log, commits entries, and checks that it still leads.
 
 mod changes;
+pub(super) mod lost_entries;
 mod upkeep;
 
 use std::collections::BTreeMap;
-use std::mem;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -52,6 +52,8 @@ pub(super) struct Leader {
     pub(super) committed: (LogIndex, Time),
     rounds: Rounds,
     reads: LeaderReads,
+    /// CheckQuorum counts from this time at the earliest, because the first answers may take as long as the votes.
+    answers_due: Time,
     heartbeat_at: Time,
     heartbeat_due: bool,
     pub(super) transfer: Option<Transfer>,
@@ -62,8 +64,8 @@ pub(super) struct Leader {
 
 impl Leader {
     /// Starts a leadership with a no-op entry, which commits the entries of earlier terms (§5.4.2,
-    /// §8).
-    pub(super) fn elected(common: &mut Common, now: Time) -> Self {
+    /// §8). The election took `votes_took`.
+    pub(super) fn elected(common: &mut Common, now: Time, votes_took: Duration) -> Self {
         let next_index = common.log.last() + 1;
         let first_kept = common.log.base() + 1;
         let peers = common
@@ -73,7 +75,7 @@ impl Leader {
             .filter(|id| *id != common.id())
             .map(|id| {
                 let mut peer = Progress::new(next_index, first_kept, now);
-                peer.acknowledged = common.acknowledged.get(&id).copied().unwrap_or(0);
+                peer.history.acknowledged = common.acknowledged.get(&id).copied().unwrap_or(0);
                 (id, peer)
             })
             .collect();
@@ -86,6 +88,7 @@ impl Leader {
             committed: (common.commit, now),
             rounds: Rounds::default(),
             reads: LeaderReads::default(),
+            answers_due: now + votes_took.min(common.options.longest_backoff),
             heartbeat_at: now + common.config.heartbeat_interval,
             heartbeat_due: true,
             transfer: None,
@@ -148,7 +151,7 @@ impl Leader {
         members.reached(|voter| self.peers.get(&voter).map_or(own, &value))
     }
 
-    /// Handles a follower's answer to an AppendEntries.
+    /// Handles a follower's answer to an AppendEntries (Figure 2, Rules for Servers, Leaders).
     pub(super) fn append_reply(
         &mut self,
         common: &mut Common,
@@ -160,41 +163,21 @@ impl Leader {
         let Some(peer) = self.peers.get_mut(&from) else {
             return Ok(());
         };
-        if round > self.rounds.newest() {
+        let newest = self.rounds.newest();
+        if round > newest {
             return Err(Contradiction::UnknownRound(round));
         }
-        // ⚠ A follower acknowledges its committed entries unasked. If this leader has lost them, it may have other entries
-        // at their indexes by now.
-        if let AppendResult::Matched { durable } = result
-            && durable > peer.offered.max(common.commit)
-        {
-            let newest = self.rounds.newest();
-            // Once a round, since a follower of an earlier version just repeats its answer.
-            if mem::replace(&mut peer.challenged_in, newest) < newest {
-                challenge(common, from, newest, durable.min(common.log.last()));
-            }
-            return Err(Contradiction::UnsentEntry(durable));
-        }
+        let answer = (round, result);
+        lost_entries::check(common, from, peer, answer, newest, self.first_index)?;
         peer.heard_at = now;
         if round > peer.round {
             peer.round = round;
             peer.round_sent_at = self.rounds.sent_at(round).or(peer.round_sent_at);
         }
         match result {
-            AppendResult::Matched { durable } => {
-                peer.matched(&common.log, now, self.rounds.newest(), durable);
-            }
-            AppendResult::Conflict { hint_index, .. }
-                if peer.has_lost_entries(round, hint_index) =>
-            {
-                // Later entries are left out: this leader may lose them in a crash, and then need the follower's vote.
-                let index = self
-                    .first_index
-                    .max(common.commit)
-                    .max(common.log.durable());
-                let copy = peer.begin_refill((common.term(), index), hint_index);
-                common.older_copies.insert(from, copy);
-            }
+            // If successful: update the follower's next index and match index.
+            AppendResult::Matched { durable } => peer.matched(&common.log, now, durable),
+            // If the logs are inconsistent: lower the next index. `flush` then retries.
             AppendResult::Conflict {
                 prev_index,
                 hint_index,
@@ -202,6 +185,7 @@ impl Leader {
             } => peer.refused(&common.log, prev_index, hint_index, hint_term),
         }
         self.confirm_reads(common);
+        // Commit what a majority has now.
         self.advance(common, now);
         self.go_on_with_transfer(common);
         Ok(())
@@ -309,7 +293,7 @@ impl Leader {
     /// §6.2).
     pub(super) fn is_deserted(&self, common: &Common, now: Time) -> bool {
         let heard_at = self.quorum_of(common, now, |peer| peer.heard_at);
-        now >= heard_at + common.patience()
+        now >= heard_at.max(self.answers_due) + common.patience()
     }
 
     pub(super) fn handle_timeout(&mut self, common: &Common, now: Time) {
@@ -352,7 +336,8 @@ impl Leader {
                 peer.fetch_failed = false;
             }
             let is_spare = spare.contains(id);
-            if is_spare {
+            peer.notice_return(common, now);
+            if is_spare && peer.is_returning {
                 peer.allowance.refill(common, now);
             } else {
                 peer.allowance = Allowance::unlimited(now);
@@ -381,7 +366,8 @@ impl Leader {
     pub(super) fn dismiss(self, common: &mut Common) {
         // Later leaders may supersede entries that are not committed.
         let peers = self.peers.iter();
-        let acknowledged = peers.map(|(id, peer)| (*id, peer.acknowledged.min(common.commit)));
+        let acknowledged =
+            peers.map(|(id, peer)| (*id, peer.history.acknowledged.min(common.commit)));
         common.acknowledged = acknowledged.collect();
         self.reads.dismiss(common);
     }
@@ -396,6 +382,7 @@ impl Leader {
             committed: _,
             rounds,
             reads,
+            answers_due: _,
             heartbeat_at: _,
             heartbeat_due,
             transfer,
@@ -415,22 +402,6 @@ impl Leader {
             reads.fingerprint(out);
         }
     }
-}
-
-/// Names the term of the entry at `index` to a follower that has committed another one there. It could not notice that from
-/// heartbeats which name an earlier entry.
-fn challenge(common: &mut Common, id: NodeId, round: u64, index: LogIndex) {
-    let Some(prev_term) = common.log.term(index) else {
-        return;
-    };
-    let message = Body::AppendEntries {
-        prev_index: index,
-        prev_term,
-        entries: Vec::new(),
-        commit: common.commit,
-        round,
-    };
-    common.send(id, message);
 }
 
 /// Sends a follower the next entries, as far as its window and its allowance permit.

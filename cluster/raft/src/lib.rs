@@ -58,20 +58,27 @@
 //! | file | subject |
 //! |---|---|
 //! | `types`, `message`, `io` | the interface: entries, messages between replicas, input and effects |
-//! | `contradiction` | messages that no correct peer sends |
-//! | `options` | the settings that a core can do without |
 //! | `lib` | dispatches input to the current role and changes roles |
 //! | `follower`, `election`, `leader` | the roles, one type each, with the state that only this role has |
 //! | `progress`, `reads` | what a leader knows of each follower; pending reads |
-//! | `announce` | tells followers of a commit before the next heartbeat |
-//! | `spare` | paces the followers that no majority needs |
 //! | `common` | the state that every role needs: term, vote, timers |
 //! | `members` | who decides |
 //! | `log` | the entries in memory, the terms of all entries, and what is durable |
-//! | `upkeep` | what operators and the driver ask of the core besides writes and reads |
 //! | `outbox` | delays messages until the term and vote that they depend on are durable |
-//! | `explore` | copies and hashes a core, for the exhaustive search in `proofs/model/` |
 //! | [`time`], [`codec`] | time as a number; the binary form of integers and strings |
+//!
+//! The other files extend the protocol. You can skip them on a first reading:
+//!
+//! | file | subject |
+//! |---|---|
+//! | `options` | the settings that a core can do without |
+//! | `timeouts` | replicas with different election timeouts, or with too short ones |
+//! | `announce` | tells followers of a commit before the next heartbeat |
+//! | `spare` | paces the followers that no majority needs |
+//! | `contradiction` | messages that no correct peer sends |
+//! | `leader/lost_entries` | replicas that have lost durable entries |
+//! | `upkeep` | what operators and the driver ask of the core besides writes and reads |
+//! | `explore` | copies and hashes a core, for the exhaustive search in `proofs/model/` |
 
 mod announce;
 pub mod codec;
@@ -91,6 +98,7 @@ mod progress;
 mod reads;
 mod spare;
 pub mod time;
+mod timeouts;
 mod types;
 mod upkeep;
 
@@ -102,12 +110,12 @@ pub use io::{
     ProposeRefusal, ReadContext, ReadMode, ReadRefusal, Restored, Role, Status,
 };
 #[doc(hidden)]
+pub use leader::lost_entries::OlderCopy;
+#[doc(hidden)]
 pub use log::Superseded;
 pub use members::Members;
 pub use message::{AppendResult, Body, Envelope, Message};
 pub use options::Options;
-#[doc(hidden)]
-pub use progress::OlderCopy;
 pub use spare::SparePace;
 pub use types::{Configuration, Entry, HardState, LogIndex, NodeId, Payload, Term};
 #[doc(hidden)]
@@ -172,35 +180,15 @@ impl Raft {
 
     /// Handles a message from another replica. Drops a message that no correct peer could have sent.
     pub fn step(&mut self, now: Time, from: NodeId, message: Message) {
-        let _ = self.try_step(now, from, message);
+        let _ = self.dispatch(now, from, message, Duration::ZERO);
     }
 
-    /// Like [`Raft::step`], for a driver that reports dropped messages.
+    /// Passes a message to the current role. If `from` leads, its lease relies on `promise`.
     ///
     /// # Errors
     /// No correct peer could have sent the message.
     #[doc(hidden)]
-    pub fn try_step(
-        &mut self,
-        now: Time,
-        from: NodeId,
-        message: Message,
-    ) -> Result<(), Contradiction> {
-        self.try_step_promising(now, from, message, Duration::ZERO)
-    }
-
-    /// Like [`Raft::step`], for replicas with different election timeouts. ⚠ If `from` leads, its lease relies on `promise`. So
-    /// this replica grants no vote for that long, also if its own timeout is shorter.
-    pub fn step_promising(&mut self, now: Time, from: NodeId, message: Message, promise: Duration) {
-        let _ = self.try_step_promising(now, from, message, promise);
-    }
-
-    /// Like [`Raft::step_promising`], for a driver that reports dropped messages.
-    ///
-    /// # Errors
-    /// No correct peer could have sent the message.
-    #[doc(hidden)]
-    pub fn try_step_promising(
+    pub fn dispatch(
         &mut self,
         now: Time,
         from: NodeId,
@@ -211,6 +199,7 @@ impl Raft {
             return Err(Contradiction::Malformed);
         }
         let Message { term, body } = message;
+        self.notice_late_vote(term, &body);
         let own_term = self.common.term();
         if term < own_term {
             self.answer_the_past(from, &body);

@@ -22,6 +22,8 @@ pub struct Options {
     pub(crate) earlier_promise: Duration,
     /// The least time that a leader waits for a majority's answers, and for its successor.
     pub(crate) least_patience: Duration,
+    /// The most that a candidate adds to its timeout for late votes, and a new leader to its wait for the first answers.
+    pub(crate) longest_backoff: Duration,
 }
 
 impl Options {
@@ -70,6 +72,13 @@ impl Options {
     /// waits for one election timeout. No leader lasts if that is shorter than a round trip.
     pub fn wait_for_followers(mut self, patience: Duration) -> Self {
         self.least_patience = patience;
+        self
+    }
+
+    /// Lets a candidate wait up to this much longer if its votes have come too late, until it hears from a leader. As a new
+    /// leader, it also waits for the first answers as much longer as its votes took. By default, neither waits longer.
+    pub fn wait_for_late_votes(mut self, longest: Duration) -> Self {
+        self.longest_backoff = longest;
         self
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::announce::Announced;
 use super::explore::Fingerprint;
+use super::leader::lost_entries::History;
 use super::log::RaftLog;
 use super::spare::{Allowance, StoreTime};
 use super::types::{LogIndex, Term};
@@ -26,18 +27,6 @@ enum Pace {
     },
 }
 
-/// A follower that lacks entries which it has acknowledged. Its data directory was restored from an older copy, or its disk
-/// has lost synced writes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
-pub struct OlderCopy {
-    /// The last entry that it had acknowledged.
-    pub acknowledged: LogIndex,
-    /// Term and index of the entry that ends the refill. It has the leader's term, and no later entry was committed when the
-    /// leader noticed the copy.
-    pub refill_to: (Term, LogIndex),
-}
-
 /// What the leader knows about one follower.
 #[derive(Clone, Debug)]
 pub(super) struct Progress {
@@ -47,8 +36,6 @@ pub(super) struct Progress {
     pub(super) next_index: LogIndex,
     /// The last entry that a message to the follower has carried or named.
     pub(super) offered: LogIndex,
-    /// The last round in which the follower has acknowledged more than that.
-    pub(super) challenged_in: u64,
     /// The leader's first entry. It cannot send earlier ones.
     first_index: LogIndex,
     /// Whether the follower lacks an entry before that one.
@@ -57,7 +44,9 @@ pub(super) struct Progress {
     /// When to send the entries that wait for further ones; none if none wait.
     pub(super) send_by: Option<Time>,
     pub(super) announced: Announced,
-    /// Limits what the follower gets while no majority needs it.
+    /// Whether it has joined or come back, and is still behind.
+    pub(super) is_returning: bool,
+    /// Limits what such a follower gets while no majority needs it.
     pub(super) allowance: Allowance,
     pub(super) store_time: StoreTime,
     /// The newest round that the follower answered.
@@ -72,12 +61,7 @@ pub(super) struct Progress {
     checkpoint_bytes: u64,
     /// Whether the leader has dropped entries since it last sent the follower a piece of a checkpoint.
     dropped_since_piece: bool,
-    /// The last entry that the follower has acknowledged. Unlike `match_index`, it may date from an earlier leadership.
-    pub(super) acknowledged: LogIndex,
-    /// The newest round when that acknowledgement arrived. Answers to later rounds are surely newer than it.
-    acknowledged_in: u64,
-    /// Set while the leader refills the follower.
-    pub(super) older_copy: Option<OlderCopy>,
+    pub(super) history: History,
     /// Whether reading the log for this follower failed. The leader tries again at the next
     /// heartbeat.
     pub(super) fetch_failed: bool,
@@ -89,12 +73,12 @@ impl Progress {
             match_index: 0,
             next_index,
             offered: next_index - 1,
-            challenged_in: 0,
             first_index,
             needs_checkpoint: false,
             pace: Pace::Probe { waiting: false },
             send_by: None,
             announced: Announced::default(),
+            is_returning: true,
             allowance: Allowance::unlimited(now),
             store_time: StoreTime::default(),
             round: 0,
@@ -103,9 +87,7 @@ impl Progress {
             progressed_at: now,
             checkpoint_bytes: 0,
             dropped_since_piece: false,
-            acknowledged: 0,
-            acknowledged_in: 0,
-            older_copy: None,
+            history: History::default(),
             fetch_failed: false,
         }
     }
@@ -147,22 +129,12 @@ impl Progress {
         }
     }
 
-    /// Records that the follower's log equals the leader's and is durable up to `durable`. `newest_round` is the leader's.
-    pub(super) fn matched(
-        &mut self,
-        log: &RaftLog,
-        now: Time,
-        newest_round: u64,
-        durable: LogIndex,
-    ) {
+    /// Records that the follower's log equals the leader's and is durable up to `durable`.
+    pub(super) fn matched(&mut self, log: &RaftLog, now: Time, durable: LogIndex) {
         if durable > self.match_index || durable == log.last() {
             self.progressed_at = now;
             self.checkpoint_bytes = 0;
         }
-        if durable > self.acknowledged {
-            (self.acknowledged, self.acknowledged_in) = (durable, newest_round);
-        }
-        self.older_copy.take_if(|copy| durable >= copy.refill_to.1);
         self.match_index = self.match_index.max(durable);
         self.store_time.stored(durable, now);
         self.needs_checkpoint = false;
@@ -191,27 +163,11 @@ impl Progress {
         }
     }
 
-    /// Whether a refusal shows that the follower has lost acknowledged entries. ⚠ The answer to an earlier round shows
-    /// nothing: it may have left the follower before the acknowledgement.
-    pub(super) fn has_lost_entries(&self, round: u64, hint_index: LogIndex) -> bool {
-        round > self.acknowledged_in && hint_index < self.acknowledged
-    }
-
-    /// Forgets all that the follower has acknowledged, and searches again where the logs agree.
-    pub(super) fn begin_refill(
-        &mut self,
-        refill_to: (Term, LogIndex),
-        hint_index: LogIndex,
-    ) -> OlderCopy {
-        let copy = OlderCopy {
-            acknowledged: self.acknowledged,
-            refill_to,
-        };
-        self.older_copy = Some(copy);
-        (self.match_index, self.acknowledged) = (0, 0);
+    /// Forgets what has matched, and searches from `hint_index` where the logs agree.
+    pub(super) fn start_over(&mut self, hint_index: LogIndex) {
+        self.match_index = 0;
         self.next_index = self.first_index.max(hint_index + 1);
         self.pace = Pace::Probe { waiting: false };
-        copy
     }
 
     /// Handles a refusal: the follower has no entry at `prev_index`, or one of another term. The
@@ -280,6 +236,7 @@ impl Progress {
             // Times are not part of the fingerprint.
             send_by: _,
             announced: _,
+            is_returning: _,
             allowance: _,
             store_time: _,
             round,
@@ -290,10 +247,7 @@ impl Progress {
             dropped_since_piece: _,
             // These matter only if a disk forgets.
             offered: _,
-            challenged_in: _,
-            acknowledged: _,
-            acknowledged_in: _,
-            older_copy: _,
+            history: _,
             fetch_failed,
         } = self;
         out.numbers([*match_index, *next_index, *first_index]);

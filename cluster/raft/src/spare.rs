@@ -1,10 +1,11 @@
 //! How a leader treats the followers that it does not need for a majority. They get their entries in fewer messages, and one
-//! that lacks many entries gets them slowly enough to leave the others undisturbed.
+//! that joins or returns gets what it lacks slowly enough to leave the others undisturbed.
 
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use super::Raft;
 use super::common::Common;
 use super::leader::Leader;
 use super::progress::Progress;
@@ -114,7 +115,24 @@ fn is_clearly_shorter(one: Duration, other: Duration) -> bool {
     one + one / 16 + Duration::from_millis(1) < other
 }
 
+impl Raft {
+    /// Says that a follower is behind only if it lacks the entry at `index`. [`SparePace::bytes_per_second`] then limits only
+    /// those that are behind because they have been away.
+    #[doc(hidden)]
+    #[inline]
+    pub fn set_fresh_from(&mut self, index: LogIndex) {
+        self.common.fresh_from = index;
+    }
+}
+
 impl Progress {
+    /// Updates whether this follower is behind because it has been away. One that stays and stores all the time is never
+    /// limited, however much clients send at once.
+    pub(super) fn notice_return(&mut self, common: &Common, now: Time) {
+        let is_away = self.is_probing() || now >= self.progressed_at + common.patience();
+        self.is_returning = (self.is_returning || is_away) && self.match_index < common.fresh_from;
+    }
+
     /// Times the entries from `first` on, if the leader has just sent some. The log ends with `last`.
     pub(super) fn time_entries_from(&mut self, first: LogIndex, last: LogIndex, now: Time) {
         let has_sent = self.next_index > first;

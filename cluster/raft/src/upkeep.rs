@@ -24,6 +24,8 @@ pub struct FollowerHealth {
     pub election_timeout: Duration,
     /// Set while the leader refills it.
     pub older_copy: Option<OlderCopy>,
+    /// The last entry that it has stored.
+    pub match_index: LogIndex,
 }
 
 impl Raft {
@@ -73,6 +75,16 @@ impl Raft {
     /// Whether this replica leads, and is transferring its leadership.
     pub fn is_transferring(&self) -> bool {
         matches!(&self.role, RoleState::Leader(leader) if leader.is_transferring())
+    }
+
+    /// The bytes that count towards [`Config::max_open_bytes`](crate::Config::max_open_bytes); none unless this replica leads.
+    #[doc(hidden)]
+    #[inline]
+    pub fn open_bytes(&self) -> Option<usize> {
+        match &self.role {
+            RoleState::Leader(leader) => Some(leader.open_bytes()),
+            _ => None,
+        }
     }
 
     /// The last entry that the core may forget. All followers that made progress within `patience` have it, unless they
@@ -129,7 +141,8 @@ impl Raft {
                 silent_for: now.since(peer.heard_at),
                 stuck_for: now.since(peer.progressed_at),
                 election_timeout: self.common.config.election_timeout,
-                older_copy: peer.older_copy,
+                older_copy: peer.history.older_copy,
+                match_index: peer.match_index,
             };
             (*id, health)
         });

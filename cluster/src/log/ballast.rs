@@ -4,7 +4,8 @@
 //! another segment. It removes the ballast to get room for these, and makes it again before its next usual segment.
 //!
 //! The ballast has two parts. Clients' entries may take the first one, because some are always on their way when the disk
-//! becomes full, and the command comes after them. The second part is only for what frees the disk.
+//! becomes full, and the command comes after them. A leader has no more entries open than fit (`node/consensus/admission.rs`).
+//! The second part is only for what frees the disk.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,6 +25,15 @@ const GUESS_PART: u64 = 32;
 /// The whole ballast takes at most this fraction of the disk.
 const MOST_PART: u64 = 4;
 
+/// The room for entries on a disk, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Room {
+    /// What is free besides the whole ballast and one more segment; none if these two do not fit.
+    pub(crate) beside_ballast: Option<u64>,
+    /// The ballast's first part.
+    pub(crate) in_ballast: u64,
+}
+
 /// The ballast of a data directory. All its state is on the disk, so several actors may have a clone. Its calls block.
 #[derive(Clone, Debug)]
 pub(crate) struct Ballast {
@@ -42,10 +52,12 @@ impl Ballast {
         }
     }
 
-    /// The free bytes besides the whole ballast and one more segment; none if these two do not fit.
-    pub(crate) fn room_beside(&self) -> Option<u64> {
+    pub(crate) fn measure_room(&self) -> Room {
         let space = self.disk.space(&self.directory);
-        space.map_or(Some(u64::MAX), |space| self.room_in(space))
+        Room {
+            beside_ballast: space.map_or(Some(u64::MAX), |space| self.room_in(space)),
+            in_ballast: space.map_or(0, entry_bytes),
+        }
     }
 
     /// Brings the ballast to its size, if that leaves room for one more segment. Returns whether it does.

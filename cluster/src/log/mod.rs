@@ -76,7 +76,7 @@ mod zeros;
 use std::path::{Path, PathBuf};
 
 pub(crate) use allocate::is_out_of_space;
-pub(crate) use ballast::Ballast;
+pub(crate) use ballast::{Ballast, Room};
 pub use check::Check;
 pub use checkpoint::{Checkpoint, CheckpointError, CheckpointFile, NewCheckpoint};
 pub(crate) use identity::descends_from;

@@ -181,6 +181,11 @@ impl Log {
         self.written
     }
 
+    /// The number of the segment that the log appends to.
+    pub(crate) fn current_segment(&self) -> u64 {
+        self.segment.id.sequence
+    }
+
     /// A reader of the durable entries.
     pub fn reader(&self) -> LogReader {
         LogReader {

@@ -1,7 +1,6 @@
 //! The node as the HTTP server sees it: requests go into the mailboxes, and answers come back.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -88,7 +87,7 @@ impl Node {
 
     /// Whether the log's disk is full.
     pub fn disk_full(&self) -> bool {
-        self.0.context.shared.disk_full.load(Ordering::Relaxed)
+        self.0.context.shared.health.is_full()
     }
 
     fn refuse_if_diverged(&self) -> Result<(), Refusal> {

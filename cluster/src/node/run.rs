@@ -153,7 +153,7 @@ pub(super) async fn run_until(
 
 /// Listens on an address. The socket does not belong to a runtime.
 async fn bind(address: SocketAddr) -> io::Result<std::net::TcpListener> {
-    TcpListener::bind(address).await?.into_std()
+    crate::env::with_long_queue(TcpListener::bind(address).await?.into_std()?)?.into_std()
 }
 
 /// Runs the replica from one start to the next.

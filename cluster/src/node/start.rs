@@ -11,7 +11,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinHandle;
 
 use super::applier::{self, Applier};
-use super::consensus::{self, Consensus, LeaseNotes};
+use super::consensus::{self, Admission, Consensus, LeaseNotes};
 use super::error::NodeError;
 use super::handle::{Inner, Node};
 use super::mailboxes::applier::{LISTENERS_CAPACITY, READS_CAPACITY, WORK_CAPACITY};
@@ -22,6 +22,7 @@ use super::peers::local::Local;
 use super::peers::transfers::Transfers;
 use super::peers::{Peers, addresses, links};
 use super::settings::bounds::MAX_BATCH;
+use super::settings::timing::LONGEST_WISE_TIMEOUT;
 use super::settings::{Settings, StartOptions};
 use super::shared::context::Context;
 use super::shared::metrics::LastingCounters;
@@ -57,12 +58,8 @@ const SPARE_PACE: SparePace = SparePace {
 /// How long after a commit an idle follower is told of it, so that its subscribers get the message. Under load, the next
 /// entries tell it before that.
 const ANNOUNCE_DELAY: Duration = Duration::from_millis(1);
-/// The most proposals that are not committed yet, or not durable on the leader's own disk, in bytes.
-/// These are 100,000 messages of 128 bytes, far more than all clients together have open. The bound
-/// limits the memory that a hanging disk takes. It is half of
-/// [`Limits::applier_tail_bytes`](super::Limits), because entries that are applied but not durable are
-/// read from that memory.
-const MAX_OPEN_BYTES: usize = 16 << 20;
+/// The core takes so many bytes of proposals beyond the bound for clients. So a drop gets through while clients are refused.
+const OPEN_DROP_BYTES: usize = 128 << 10;
 /// The most reads that wait for a round of heartbeats.
 const MAX_PENDING_READS: usize = 8192;
 
@@ -218,6 +215,8 @@ pub(super) async fn start_as(
     log.limit_batches(batch);
     let writer = LogWriter {
         log,
+        ballast: ballast.clone(),
+        measured_in: None,
         batch,
         queue: writer_queue,
         context: context.clone(),
@@ -276,7 +275,7 @@ pub(super) async fn start_as(
         core,
         mailbox,
         reader,
-        settings.limits.follower_patience,
+        Admission::new(&settings.limits, options.bounds),
         LeaseNotes::new(local.data_dir.clone(), options.timing.promise_for_lease()),
         consensus::Channels {
             peers,
@@ -317,7 +316,7 @@ fn raft_config(settings: &Settings, options: &StartOptions) -> Config {
         heartbeat_interval: timing.heartbeat(),
         max_append_bytes: (MAX_APPEND_BYTES / MAX_BATCH * batch).max(SHORT_APPEND_BYTES),
         max_inflight_appends: MAX_INFLIGHT_APPENDS,
-        max_open_bytes: MAX_OPEN_BYTES,
+        max_open_bytes: options.bounds.open_bytes + OPEN_DROP_BYTES,
         tail_bytes: settings.limits.raft_tail_bytes,
         max_pending_reads: MAX_PENDING_READS,
     }
@@ -328,6 +327,7 @@ fn raft_options(start: &StartOptions) -> Options {
         .longest_election_timeout(start.timing.election_timeout().longest())
         .limit_lease(start.timing.promise_for_lease())
         .wait_for_followers(LEAST_PATIENCE)
+        .wait_for_late_votes(LONGEST_WISE_TIMEOUT)
         .pace_spare_followers(SPARE_PACE)
         .announce_commits_after(ANNOUNCE_DELAY);
     if start.leads_first {

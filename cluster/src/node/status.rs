@@ -46,15 +46,6 @@ pub(super) enum NotReady {
     NoMember,
 }
 
-/// What is wrong with a replica's disk.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-enum DiskTrouble {
-    #[error("its disk is full")]
-    Full,
-    #[error("its disk hangs: a write has taken {} s so far", .0.as_secs())]
-    Hangs(Duration),
-}
-
 /// How long a request for the status or digest may take. It waits behind the messages in the mailbox.
 pub(super) const STATUS_DEADLINE: Duration = Duration::from_secs(2);
 
@@ -110,10 +101,7 @@ impl Node {
 
     pub(super) fn report_details(&self) -> StatusDetails {
         let shared = &self.0.context.shared;
-        let is_full = shared.disk_full.load(Ordering::Relaxed);
-        let hangs = shared.disk_hangs_for(self.0.context.now());
-        let disk = hangs.map(DiskTrouble::Hangs);
-        let disk = disk.or(is_full.then_some(DiskTrouble::Full));
+        let disk = shared.health.check_disk(self.0.context.now()).err();
         let standing = self.check_standing().err();
         let errors = standing.iter().map(ToString::to_string);
         let errors: Vec<String> = errors.chain(disk.iter().map(ToString::to_string)).collect();
@@ -169,7 +157,7 @@ impl Node {
     /// Checks that the applier can answer a read soon.
     fn check_reads(&self) -> Result<(), NotReady> {
         let applied = self.0.applied.borrow().index;
-        self.0.context.shared.check_fresh(applied)?;
+        self.0.context.shared.health.check_fresh(applied)?;
         if !self.0.context.shared.has_texts.load(Ordering::Relaxed) {
             return Err(NotReady::NoTexts);
         }

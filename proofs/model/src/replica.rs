@@ -180,7 +180,7 @@ impl Replica {
                 if asks && !self.view.leads() {
                     clock = clock + LONG;
                 }
-                core.try_step(clock, letter.from, letter.message.clone())
+                core.dispatch(clock, letter.from, letter.message.clone(), Duration::ZERO)
                     .expect("correct replicas do not contradict each other");
             }
             Input::Complete => {

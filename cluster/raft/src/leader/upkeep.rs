@@ -25,6 +25,10 @@ impl Leader {
         matched.unwrap_or(LogIndex::MAX)
     }
 
+    pub(crate) fn open_bytes(&self) -> usize {
+        self.open_bytes
+    }
+
     pub(crate) fn is_transferring(&self) -> bool {
         self.transfer.is_some()
     }
@@ -39,7 +43,7 @@ impl Leader {
     /// Forgets what would show that a follower has lost entries.
     pub(crate) fn forget_acknowledgements(&mut self) {
         for peer in self.peers.values_mut() {
-            peer.acknowledged = 0;
+            peer.history.acknowledged = 0;
         }
     }
 

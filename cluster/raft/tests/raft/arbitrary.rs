@@ -194,7 +194,7 @@ impl Target {
             }
             _ => {
                 let message = self.message();
-                if let Err(contradiction) = self.core.try_step(now, from, message) {
+                if let Err(contradiction) = self.core.dispatch(now, from, message, Duration::ZERO) {
                     let name = format!("{contradiction:?}");
                     self.seen.extend(name.split('(').next().map(str::to_owned));
                 }

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::future::pending;
 use std::mem::take;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Context;
 use std::time::Duration;
 
@@ -23,9 +24,31 @@ use crate::http::refusal::Refusal;
 use crate::http::reply::{self, Reply};
 
 /// The most sends of one socket that a follower forwards at once. So a busy socket leaves connections for the others.
-pub(super) const MAX_FORWARDS_PER_SOCKET: usize = 64;
+const MAX_FORWARDS_PER_SOCKET: usize = 64;
 /// How often a forwarded send looks for a new leader, and how long the old one may then take to answer.
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
+/// What the forwarded sends of one socket share.
+pub(super) struct Forwards {
+    permits: Semaphore,
+    /// How long the last one took, from its permit to its answer.
+    last_took_ms: AtomicU64,
+}
+
+impl Forwards {
+    pub(super) fn new() -> Self {
+        Forwards {
+            permits: Semaphore::new(MAX_FORWARDS_PER_SOCKET),
+            last_took_ms: AtomicU64::new(0),
+        }
+    }
+
+    /// How much of its deadline a send must have left to be forwarded. A send that has hardly waited always has enough.
+    fn least_left(&self, deadline: Duration) -> Duration {
+        let last = Duration::from_millis(self.last_took_ms.load(Ordering::Relaxed));
+        (2 * last).clamp(deadline / 10, deadline / 2)
+    }
+}
 
 /// The sends of one turn, in the order of their frames.
 #[derive(Default)]
@@ -36,18 +59,17 @@ struct Batch {
 
 pub(super) struct Sends<'a> {
     handler: &'a Handler,
-    /// The permits of this socket to forward a send.
-    permits: &'a Semaphore,
+    forwards: &'a Forwards,
     gathered: Batch,
     proposed: Tasks<'a, (Batch, Vec<WriteResult>)>,
     forwarded: Tasks<'a, Answer>,
 }
 
 impl<'a> Sends<'a> {
-    pub(super) fn new(handler: &'a Handler, permits: &'a Semaphore) -> Self {
+    pub(super) fn new(handler: &'a Handler, forwards: &'a Forwards) -> Self {
         Sends {
             handler,
-            permits,
+            forwards,
             gathered: Batch::default(),
             proposed: Tasks::new(),
             forwarded: Tasks::new(),
@@ -94,12 +116,12 @@ impl<'a> Sends<'a> {
     /// Answers the sends of a batch, or forwards those that this replica has not proposed because it does not lead.
     fn settle(&mut self, batch: Batch, results: Vec<WriteResult>, answers: &mut VecDeque<Answer>) {
         assert_eq!(results.len(), batch.sends.len(), "each send has a result");
-        let (handler, permits) = (self.handler, self.permits);
+        let (handler, forwards) = (self.handler, self.forwards);
         for ((request, send), result) in batch.requests.into_iter().zip(batch.sends).zip(results) {
             match result {
                 Err(Refusal::NotLeader) => self
                     .forwarded
-                    .push(async move { request.answer(forward(handler, permits, send).await) }),
+                    .push(async move { request.answer(forward(handler, forwards, send).await) }),
                 result => answers.push_back(request.answer(result)),
             }
         }
@@ -110,23 +132,26 @@ impl<'a> Sends<'a> {
     }
 }
 
-async fn forward(handler: &Handler, permits: &Semaphore, send: NewSend) -> Result<Reply, Failure> {
-    let until = Instant::now() + handler.options.deadline;
+async fn forward(handler: &Handler, forwards: &Forwards, send: NewSend) -> Result<Reply, Failure> {
+    let deadline = handler.options.deadline;
+    let until = Instant::now() + deadline;
     let permits = async {
         (
-            permits.acquire().await,
+            forwards.permits.acquire().await,
             handler.sockets.forwards.acquire().await,
         )
     };
     let permits = timeout_at(until, permits).await;
-    let left = until.saturating_duration_since(Instant::now());
-    if permits.is_err() || left < Duration::from_millis(1) {
+    let begun = Instant::now();
+    let left = until.saturating_duration_since(begun);
+    // With too little time, the leader would propose the send and answer 504. After this 503, the client knows the outcome.
+    if permits.is_err() || left < forwards.least_left(deadline).max(Duration::from_millis(1)) {
         return Err(Failure::overloaded(
             "too many sends wait to be forwarded to the leader",
         ));
     }
     // The box keeps this large future out of the sends that wait for a permit.
-    Box::pin(async {
+    let answer = Box::pin(async {
         tokio::select! {
             biased;
             // A frozen leader would keep the permits until the deadline. ⚠ It may have proposed the send, so this is no 503.
@@ -137,7 +162,10 @@ async fn forward(handler: &Handler, permits: &Semaphore, send: NewSend) -> Resul
             answer = ask_leader(handler, send, left) => answer,
         }
     })
-    .await
+    .await;
+    let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+    forwards.last_took_ms.store(took_ms, Ordering::Relaxed);
+    answer
 }
 
 /// Waits until another replica leads than now, and the former leader has had time for its last answers.
@@ -178,4 +206,19 @@ async fn ask_leader(handler: &Handler, send: NewSend, left: Duration) -> Result<
     handler
         .pass_to_leader(&head, &headers, body.into(), left)
         .await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_send_needs_time_for_two_forwards_but_never_its_whole_deadline() {
+        let forwards = Forwards::new();
+        for (last_ms, least_ms) in [(0, 500), (60, 500), (400, 800), (6_000, 2_500)] {
+            forwards.last_took_ms.store(last_ms, Ordering::Relaxed);
+            let least = forwards.least_left(Duration::from_secs(5));
+            assert_eq!(least, Duration::from_millis(least_ms));
+        }
+    }
 }

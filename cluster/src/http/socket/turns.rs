@@ -9,7 +9,6 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, spawn_blocking, yield_now};
 use tokio_tungstenite::tungstenite::Message;
 
@@ -18,7 +17,7 @@ use super::metered::Metered;
 use super::reads::{NextPage, PageRoom, Reads};
 use super::request::{self, Operation, Parsed, RequestId};
 use super::rounds::{REQUEST_WORK, TURN_WORK};
-use super::send::{MAX_FORWARDS_PER_SOCKET, Sends};
+use super::send::{Forwards, Sends};
 use super::trim;
 use super::wire::{Ending, Wire};
 use crate::env::Stream;
@@ -52,7 +51,7 @@ pub(in crate::http) async fn serve(
 ) {
     let _counted = Counted::new(&handler.counters.sockets);
     let stream = Metered::new(stream, read, handler.sockets.long_frames.clone());
-    let forwards = Semaphore::new(MAX_FORWARDS_PER_SOCKET);
+    let forwards = Forwards::new();
     let mut socket = Socket {
         handler,
         phase,

@@ -146,7 +146,7 @@ impl Applier {
         if let Some(index) = shared.diverged() {
             return Err(Refusal::Diverged { index }.into());
         }
-        let fresh = shared.check_fresh(self.chat.applied().0);
+        let fresh = shared.health.check_fresh(self.chat.applied().0);
         if fresh.is_err() && !shared.has_leader.load(Ordering::Relaxed) {
             return Err(Refusal::NoLeader.into());
         }

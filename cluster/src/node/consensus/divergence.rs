@@ -78,7 +78,7 @@ impl Consensus {
     /// Passes a peer's message to the core, and reports one that no correct peer sends.
     pub(super) fn step(&mut self, now: Time, from: NodeId, message: Message, promise: Duration) {
         let term = message.term;
-        let Err(contradiction) = self.core.try_step_promising(now, from, message, promise) else {
+        let Err(contradiction) = self.core.dispatch(now, from, message, promise) else {
             return;
         };
         self.context.metrics.drop_frame("contradiction");

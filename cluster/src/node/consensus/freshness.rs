@@ -1,19 +1,16 @@
-//! Decides how much a replica must have applied, so that it is ready and keeps its subscribers.
+//! Remembers what was committed in the last seconds. A replica that lacks the oldest of these entries is behind.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
 use super::{Consensus, HOUSEKEEPING};
+use crate::node::shared::health::BEHIND_AFTER;
 use crate::raft::{LogIndex, NodeId};
 use crate::time::Time;
-
-/// A replica must have applied what was committed this long ago. An election takes about a second, and a read may take five.
-const MAX_STALENESS: Duration = Duration::from_secs(3);
 
 /// What a replica has lately heard of its leader's commit index.
 #[derive(Debug, Default)]
 pub(super) struct RecentCommits {
-    /// Those of the last [`MAX_STALENESS`], oldest first, and [`HOUSEKEEPING`] apart at least.
+    /// Those of the last [`BEHIND_AFTER`], oldest first, and [`HOUSEKEEPING`] apart at least.
     samples: VecDeque<(Time, LogIndex)>,
     /// When the actor last woke up.
     woke_at: Option<Time>,
@@ -21,14 +18,22 @@ pub(super) struct RecentCommits {
     waits_until: Option<Time>,
 }
 
+impl RecentCommits {
+    /// An entry that was committed by this time; none if the samples are all later.
+    pub(super) fn as_of(&self, time: Time) -> Option<LogIndex> {
+        let sample = self.samples.iter().rfind(|(at, _)| *at <= time);
+        sample.map(|(_, commit)| *commit)
+    }
+}
+
 impl Consensus {
     /// Publishes the oldest of the recent commit indexes. After a start or a long silence, that is the first one that arrives.
-    pub(super) fn publish_must_apply(&mut self, leader: Option<NodeId>, now: Time) {
+    pub(super) fn publish_fresh_from(&mut self, leader: Option<NodeId>, now: Time) {
         let commits = &mut self.recent_commits;
         if commits
             .woke_at
             .replace(now)
-            .is_some_and(|before| now.since(before) >= MAX_STALENESS)
+            .is_some_and(|before| now.since(before) >= BEHIND_AFTER)
         {
             // The process was stopped. What its leader has sent meanwhile is still in the sockets.
             commits.waits_until = Some(now + HOUSEKEEPING);
@@ -37,7 +42,7 @@ impl Consensus {
             return;
         }
         let recent = &mut commits.samples;
-        let is_old = |(at, _): &mut (Time, LogIndex)| now.since(*at) >= MAX_STALENESS;
+        let is_old = |(at, _): &mut (Time, LogIndex)| now.since(*at) >= BEHIND_AFTER;
         while recent.pop_front_if(is_old).is_some() {}
         if recent.back().is_none_or(|(at, _)| now >= *at + HOUSEKEEPING)
             && let Some((leader, commit)) = leader.zip(self.core.leader_commit())
@@ -47,6 +52,7 @@ impl Consensus {
             recent.push_back((now, commit));
         }
         let oldest = recent.front().map(|(_, commit)| *commit);
-        self.context.shared.set_must_apply(oldest);
+        self.context.shared.health.set_fresh_from(oldest);
+        self.core.set_fresh_from(oldest.unwrap_or(LogIndex::MAX));
     }
 }

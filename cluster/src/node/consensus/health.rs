@@ -1,6 +1,6 @@
-//! What the consensus actor knows about the health of this replica and of its peers.
+//! How a leader judges its followers, with the thresholds by which each replica judges itself (`shared/health.rs`).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -9,46 +9,78 @@ use crate::http::PeerError;
 use crate::log::Refill;
 use crate::node::peers::outbox::Reach;
 use crate::node::peers::wire::Frame;
-use crate::node::settings::ELECTION_TIMEOUT;
-use crate::raft::{FollowerHealth, NodeId, OlderCopy};
+use crate::node::shared::health::STALLED_AFTER;
+use crate::raft::{LogIndex, NodeId, OlderCopy};
 use crate::time::Time;
 
-/// A follower that has not answered or has stored nothing for so long is of no use to a majority.
-pub(super) const UNWELL_AFTER: Duration = ELECTION_TIMEOUT.saturating_mul(2);
-
-/// [`UNWELL_AFTER`], or more if the leader's heartbeats are rarer than usual.
-fn unwell_after(follower: &FollowerHealth) -> Duration {
-    UNWELL_AFTER.max(2 * follower.election_timeout)
+/// Why a follower stores nothing.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+enum Stall {
+    #[error("it has not answered for {} s: it is paused, or cannot reach the leader's address for peers", .0.as_secs())]
+    Silent(Duration),
+    #[error("it has stored nothing for {} s: its disk may be full, or hang", .0.as_secs())]
+    Stuck(Duration),
 }
 
-/// Whether a follower stores what it gets, and may lead.
-pub(super) fn is_well(follower: &FollowerHealth) -> bool {
-    follower.stuck_for < unwell_after(follower) && follower.older_copy.is_none()
+/// A leader's judgement of a follower.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Judgement {
+    /// The last entry that it has stored.
+    pub(super) match_index: LogIndex,
+    /// The newest round that it has answered.
+    round: u64,
+    stall: Option<Stall>,
+    is_full: bool,
+    older_copy: Option<OlderCopy>,
+    /// Whether its state differs from the leader's.
+    differs: bool,
 }
 
-/// What is wrong with a follower.
-pub(super) fn trouble(follower: &FollowerHealth) -> Option<String> {
-    if let Some(copy) = follower.older_copy {
-        Some(format!(
-            "its data directory is an older copy: it has lost entries up to {}, and is being refilled",
-            copy.acknowledged
-        ))
-    } else if follower.silent_for >= unwell_after(follower) {
-        let seconds = follower.silent_for.as_secs();
-        Some(format!(
-            "it has not answered for {seconds} s: it is paused, or cannot reach the leader's address for peers"
-        ))
-    } else if follower.stuck_for >= unwell_after(follower) {
-        let seconds = follower.stuck_for.as_secs();
-        Some(format!(
-            "it has stored nothing for {seconds} s: its disk may be full, or hang"
-        ))
-    } else {
-        None
+impl Judgement {
+    /// Whether it takes further entries.
+    pub(super) fn can_store(&self) -> bool {
+        self.stall.is_none() && !self.is_full
+    }
+
+    /// Whether it could serve as the leader. A full disk does not rule that out: a leader frees its disk by a drop.
+    pub(super) fn can_lead(&self) -> bool {
+        self.stall.is_none() && self.older_copy.is_none() && !self.differs
+    }
+
+    /// Why it does not catch up, for an operator.
+    pub(super) fn trouble(&self) -> Option<String> {
+        match self.older_copy {
+            Some(copy) => Some(format!(
+                "its data directory is an older copy: it has lost entries up to {}, and is being refilled",
+                copy.acknowledged
+            )),
+            None => self.stall.map(|stall| stall.to_string()),
+        }
     }
 }
 
 impl Consensus {
+    /// Judges each follower; none unless this replica leads.
+    pub(super) fn judge_followers(&self, now: Time) -> BTreeMap<NodeId, Judgement> {
+        let followers = self.core.followers(now).into_iter();
+        let judged = followers.map(|(id, seen)| {
+            // The leader's heartbeats may be rarer than usual.
+            let limit = STALLED_AFTER.max(2 * seen.election_timeout);
+            let silent = (seen.silent_for >= limit).then_some(Stall::Silent(seen.silent_for));
+            let stuck = (seen.stuck_for >= limit).then_some(Stall::Stuck(seen.stuck_for));
+            let judgement = Judgement {
+                match_index: seen.match_index,
+                round: seen.round,
+                stall: silent.or(stuck),
+                is_full: self.full_disks.contains(id),
+                older_copy: seen.older_copy,
+                differs: self.divergence.differs(id),
+            };
+            (id, judgement)
+        });
+        judged.collect()
+    }
+
     /// Tells the followers that the core has just found to be older copies. The frame leaves before their refill.
     pub(super) fn tell_older_copies(&mut self, now: Time) {
         for (peer, copy) in self.core.take_older_copies() {
@@ -71,7 +103,7 @@ impl Consensus {
 
     /// Repeats the frames for older copies, which may be lost, and publishes what is wrong with each peer.
     pub(super) fn look_after_peers(&self, now: Time) {
-        let followers = self.core.followers(now);
+        let followers = self.judge_followers(now);
         for (peer, follower) in &followers {
             if let Some(copy) = follower.older_copy {
                 self.tell_older_copy(*peer, copy);
@@ -88,7 +120,7 @@ impl Consensus {
                     "it answers at {address}, but the log has it at {logged}: run `telegraft admin move {id} --peer {address}`"
                 ),
                 _ if self.divergence.differs(id) => format!("its state differs from that of replica {own}, which leads"),
-                Reach::At(_) | Reach::Unknown => trouble(followers.get(&id)?)?,
+                Reach::At(_) | Reach::Unknown => followers.get(&id)?.trouble()?,
             };
             Some(PeerError { id, error })
         });
@@ -114,17 +146,14 @@ impl Consensus {
         }
     }
 
-    /// The replicas that a majority can rely on: this leader if its disk works, and each follower that is well, has
-    /// the same state, and has answered `round` or a later one.
+    /// The replicas that a majority can rely on: this leader if it can store, and each follower that could lead and has
+    /// answered `round` or a later one.
     pub(super) fn reliable(&self, now: Time, round: u64) -> BTreeSet<NodeId> {
-        let shared = &self.context.shared;
-        let stores =
-            !shared.disk_full.load(Ordering::Relaxed) && shared.disk_hangs_for(now).is_none();
-        let followers = self.core.followers(now).into_iter();
+        let stores = self.context.shared.health.check_disk(now).is_ok();
+        let followers = self.judge_followers(now).into_iter();
         followers
-            .filter(|(_, follower)| follower.round >= round && is_well(follower))
+            .filter(|(_, follower)| follower.round >= round && follower.can_lead())
             .map(|(id, _)| id)
-            .filter(|id| !self.divergence.differs(*id))
             .chain(stores.then_some(self.context.id))
             .collect()
     }

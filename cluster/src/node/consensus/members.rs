@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::Consensus;
-use super::health::{UNWELL_AFTER, trouble};
 use crate::http::{ChangeRefused, MAX_MEMBERS, MemberChange};
 use crate::node::mailboxes::ChangeReply;
 use crate::node::peers::outbox::Reach;
+use crate::node::shared::health::STALLED_AFTER;
 use crate::node::shared::state::Roster;
 use crate::raft::{ChangeRefusal, Configuration, NodeId, Role, Status, Term};
 use crate::time::Time;
@@ -58,7 +58,7 @@ impl Consensus {
             change,
             term: self.core.status().term,
             round,
-            until: now + UNWELL_AFTER,
+            until: now + STALLED_AFTER,
             reply,
         });
     }
@@ -246,7 +246,7 @@ impl Consensus {
         Err(match self.channels.peers.reach(id) {
             Reach::NoAnswer(reason) => ChangeRefused::Unreachable { id, reason },
             Reach::Refused(reason) => ChangeRefused::WrongPeer { id, reason },
-            Reach::Unknown | Reach::At(_) => match trouble(&self.core.followers(now)[&id]) {
+            Reach::Unknown | Reach::At(_) => match self.judge_followers(now)[&id].trouble() {
                 Some(reason) => ChangeRefused::Stuck { id, reason },
                 None => ChangeRefused::Behind { id, entries: lacks },
             },

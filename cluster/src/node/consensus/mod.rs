@@ -1,5 +1,6 @@
 //! The consensus actor owns the Raft core. It passes the core all input and carries out its effects.
 
+mod admission;
 mod details;
 mod divergence;
 mod freshness;
@@ -35,6 +36,7 @@ use crate::raft::{
     Role, Status, Term,
 };
 use crate::time::Time;
+pub(crate) use admission::Admission;
 use divergence::Divergence;
 pub(crate) use lease::LeaseNotes;
 use members::{AskedChange, OpenChange};
@@ -97,8 +99,7 @@ pub(crate) struct Consensus {
     next_housekeeping: Time,
     /// Whether this replica transfers its leadership because it is about to stop.
     handing_over: bool,
-    /// See [`Limits::follower_patience`](crate::node::Limits).
-    follower_patience: Duration,
+    admission: Admission,
     /// The chat has dropped the messages before this entry, and a checkpoint has its state.
     dropped_before: LogIndex,
     full_disks: room::FullDisks,
@@ -122,12 +123,12 @@ impl Consensus {
         core: Raft,
         mailbox: Mailbox,
         reader: LogReader,
-        follower_patience: Duration,
+        admission: Admission,
         lease_notes: LeaseNotes,
         channels: Channels,
     ) -> Self {
         Consensus {
-            follower_patience,
+            admission,
             lease_notes,
             dropped_before: 0,
             full_disks: room::FullDisks::default(),
@@ -224,7 +225,7 @@ impl Consensus {
         self.carry_out(effects, now);
         let status = self.core.status();
         self.publish(&status);
-        self.publish_must_apply(status.leader, now);
+        self.publish_fresh_from(status.leader, now);
         self.follow_changes(&status);
         self.lease_notes.update(&self.context.env, &status);
         if now >= self.next_housekeeping {
@@ -281,11 +282,7 @@ impl Consensus {
                     // The client has given up.
                     return;
                 }
-                if self.context.shared.refuses_writes() {
-                    reply.refuse(Refusal::DiskFull);
-                } else {
-                    self.propose(now, commands, reply);
-                }
+                self.admit(now, commands, reply);
             }
             Input::Client(ClientInput::Read {
                 query,
@@ -348,10 +345,7 @@ impl Consensus {
             ProposeRefusal::NotLeader { leader: None } | ProposeRefusal::Transferring => {
                 Refusal::NoLeader
             }
-            ProposeRefusal::Overloaded => {
-                metrics.overload_many("open-proposals", writes);
-                Refusal::Overloaded("open proposals")
-            }
+            ProposeRefusal::Overloaded => self.too_many_open(writes),
         })
     }
 

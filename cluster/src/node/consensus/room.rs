@@ -1,21 +1,21 @@
-//! Decisions that depend on the room on the disks: what a leader keeps for its followers, whether it takes writes, and whether
-//! it goes on leading.
+//! Decisions that depend on the room on the disks: what a leader keeps for its followers, and whether its majority has room.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::health::is_well;
+use super::health::Judgement;
 use super::{Consensus, HOUSEKEEPING};
 use crate::node::mailboxes::writer::Queued;
 use crate::node::peers::wire::Frame;
-use crate::node::settings::ELECTION_TIMEOUT;
-use crate::raft::{LogIndex, NodeId, PeerProgress};
+use crate::raft::{LogIndex, NodeId};
 use crate::time::Time;
 
 /// The most dropped entries that a leader keeps for its followers, in bytes. Clients send far less while a follower gets a
 /// checkpoint, so the follower can go on from there.
 const MAX_HELD_BYTES: u64 = 1 << 30;
+/// How long a follower's report of a full disk counts.
+const REPORT_LIFETIME: Duration = HOUSEKEEPING.saturating_mul(6);
 
 /// The reports of full disks that followers send to their leader.
 #[derive(Debug, Default)]
@@ -59,7 +59,10 @@ impl Consensus {
             let forgettable = self.core.forgettable_without(now, patience, &full);
             self.dropped_before.clamp(1, forgettable + 1)
         };
-        let (for_followers, for_itself) = (first(self.follower_patience), first(Duration::ZERO));
+        let (for_followers, for_itself) = (
+            first(self.admission.follower_patience),
+            first(Duration::ZERO),
+        );
         let held_bytes = self.reader.bytes_between(for_followers, for_itself);
         if held_bytes > self.context.shared.room_bytes().min(MAX_HELD_BYTES) {
             for_itself
@@ -71,7 +74,7 @@ impl Consensus {
     /// Tells the leader while this replica's disk is full, and when it has room again. ⚠ The report must leave before the
     /// acknowledgement of entries in the ballast's room, or the leader would take further writes.
     pub(super) fn report_disk(&mut self, now: Time) {
-        let is_full = self.context.shared.disk_full.load(Ordering::Relaxed);
+        let is_full = self.context.shared.health.is_full();
         let is_due = match self.full_disks.sent {
             Some(sent) => !is_full || now >= sent + HOUSEKEEPING,
             None => is_full,
@@ -81,24 +84,6 @@ impl Consensus {
             && self.channels.peers.send(leader, Frame::Disk { is_full })
         {
             self.full_disks.sent = is_full.then_some(now);
-        }
-    }
-
-    /// While writes are refused for lack of room, lets another replica lead if a majority without this one is better off: each
-    /// has room, or has stored more. Only the leader drops messages, so a leader with a slow disk lets all disks fill.
-    pub(super) fn give_way_if_full(&mut self, now: Time) {
-        if !self.context.shared.refuses_writes() {
-            return;
-        }
-        let (status, followers) = (self.core.status(), self.core.followers(now));
-        let is_better_off = |id| {
-            let has_more =
-                |peer: &PeerProgress| peer.id == id && peer.match_index > status.durable_index;
-            followers.get(&id).is_some_and(is_well)
-                && (!self.full_disks.contains(id) || status.peers.iter().any(has_more))
-        };
-        if self.core.members().1.agree(is_better_off) {
-            self.hand_over_unless_recent(now);
         }
     }
 
@@ -116,14 +101,9 @@ impl Consensus {
     /// ballast that this follower needs to free its disk.
     pub(super) fn publish_room_of_majority(&mut self, now: Time) {
         let full = &mut self.full_disks.received;
-        full.retain(|_, at| now.since(*at) < ELECTION_TIMEOUT);
-        let followers = self.core.followers(now);
-        let has_room = |id| {
-            followers.get(&id).is_none_or(|follower| {
-                follower.silent_for < ELECTION_TIMEOUT.max(follower.election_timeout)
-                    && !full.contains_key(&id)
-            })
-        };
+        full.retain(|_, at| now.since(*at) < REPORT_LIFETIME);
+        let (full, followers) = (&self.full_disks.received, self.judge_followers(now));
+        let has_room = |id| followers.get(&id).is_none_or(Judgement::can_store);
         let lacks_room = !full.is_empty() && !self.core.members().1.agree(has_room);
         let published = &self.context.shared.majority_lacks_room;
         if published.swap(lacks_room, Ordering::Relaxed) != lacks_room && lacks_room {

@@ -2,11 +2,9 @@
 //! leadership, reading the log for followers, and work for a slow applier.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Consensus;
-use super::health::is_well;
 use crate::env::blocking;
 use crate::log::LogError;
 use crate::node::mailboxes::applier::Work;
@@ -14,7 +12,7 @@ use crate::node::mailboxes::consensus::Input;
 use crate::node::mailboxes::writer::Queued;
 use crate::node::peers::wire::{Frame, Transfer};
 use crate::node::shared::state::Applied;
-use crate::raft::{Committed, Entry, Fetch, LogIndex, NodeId, Role};
+use crate::raft::{Committed, Entry, Fetch, LogIndex, NodeId, PeerProgress, Role};
 use crate::time::Time;
 
 /// If a timer fires this much too late, the process was stopped. Messages that its peers have sent
@@ -121,7 +119,7 @@ impl Consensus {
         self.feed_applier(Work::default());
         self.shorten_log(now);
         self.publish_room_of_majority(now);
-        self.give_way_if_full(now);
+        self.give_way_if_refusing(now);
         self.judge_digests(now);
         self.look_after_peers(now);
         let view = *self.channels.view.borrow();
@@ -141,7 +139,7 @@ impl Consensus {
                 self.reported = index;
             }
         }
-        if self.context.shared.disk_full.load(Ordering::Relaxed) {
+        if self.context.shared.health.is_full() {
             let retry = Queued {
                 append: None,
                 beginning: None,
@@ -167,18 +165,14 @@ impl Consensus {
         let status = self.core.status();
         let mut candidates = status.peers;
         let voters = &self.core.members().1.configuration.voters;
-        let followers = self.core.followers(now);
+        let followers = self.judge_followers(now);
         candidates.retain(|peer| {
-            let can_lead = voters.contains_key(&peer.id)
-                && is_well(&followers[&peer.id])
-                && !self.divergence.differs(peer.id);
+            let can_lead = voters.contains_key(&peer.id) && followers[&peer.id].can_lead();
             can_lead && !peer.probing && peer.match_index >= status.commit_index
         });
-        if candidates
-            .iter()
-            .any(|peer| !self.full_disks.contains(peer.id))
-        {
-            candidates.retain(|peer| !self.full_disks.contains(peer.id));
+        let can_store = |peer: &PeerProgress| followers[&peer.id].can_store();
+        if candidates.iter().any(can_store) {
+            candidates.retain(can_store);
         }
         let turn = status.term as usize % candidates.len().max(1);
         if let Some(peer) = candidates.get(turn)

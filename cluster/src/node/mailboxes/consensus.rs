@@ -120,13 +120,24 @@ impl Input {
                 reply,
                 queued_at,
             }) if count < commands.len() => Some(ClientInput::Write {
-                commands: commands.split_off(count),
+                commands: split_commands(commands, count),
                 reply: reply.split_off(count),
                 queued_at: *queued_at,
             }),
             _ => None,
         }
     }
+}
+
+/// Keeps the first `count` commands of a message, and returns the others. The commands share one buffer, so each gets a copy
+/// of its own first. Otherwise one accepted command would keep all the refused ones in memory.
+pub(crate) fn split_commands(commands: &mut Vec<Bytes>, count: usize) -> Vec<Bytes> {
+    if !commands[0].is_unique() {
+        for command in commands.iter_mut() {
+            *command = Bytes::copy_from_slice(command);
+        }
+    }
+    commands.split_off(count)
 }
 
 /// What the lengths of the lanes do not tell.
@@ -301,6 +312,7 @@ mod tests {
         let bounds = Bounds {
             batch: 4,
             mailbox_size: 10,
+            ..Bounds::default()
         };
         for kind in [Kind::Lanes, Kind::Fifo] {
             let (lanes, mut mailbox) = mailbox(kind, bounds);
@@ -320,10 +332,20 @@ mod tests {
     }
 
     #[test]
+    fn no_part_of_a_split_message_keeps_the_whole_buffer() {
+        let buffer = Bytes::from(b"abc".to_vec());
+        let mut first: Vec<_> = (0..3).map(|at| buffer.slice(at..=at)).collect();
+        let rest = split_commands(&mut first, 1);
+        assert!(buffer.is_unique());
+        assert_eq!([first, rest].concat(), ["a", "b", "c"]);
+    }
+
+    #[test]
     fn a_mailbox_that_is_full_of_writes_takes_a_request_for_the_status() {
         let bounds = Bounds {
             batch: 1,
             mailbox_size: 1,
+            ..Bounds::default()
         };
         let (lanes, _mailbox) = mailbox(Kind::Lanes, bounds);
         assert_eq!(lanes.ask(writes(2)), Ok(1));
@@ -336,6 +358,7 @@ mod tests {
         let bounds = Bounds {
             batch: 1,
             mailbox_size: 2,
+            ..Bounds::default()
         };
         for (kind, expected) in [(Kind::Lanes, 0), (Kind::Fifo, 2)] {
             let (lanes, mut mailbox) = mailbox(kind, bounds);

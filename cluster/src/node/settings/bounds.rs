@@ -7,6 +7,12 @@ pub const MAX_BATCH: usize = 1024;
 pub const DEFAULT_MAILBOX_SIZE: usize = 4096;
 /// The largest size of that mailbox, in requests.
 pub const MAX_MAILBOX_SIZE: usize = 65_536;
+/// The most proposals that are not committed yet, or not durable on the leader's own disk, in bytes.
+/// These are 100,000 messages of 128 bytes, far more than all clients together have open. The bound
+/// limits the memory that a hanging disk takes. It is half of
+/// [`Limits::applier_tail_bytes`](super::Limits), because entries that are applied but not durable are
+/// read from that memory.
+pub(crate) const MAX_OPEN_BYTES: usize = 16 << 20;
 
 /// The bounds of a node's actors.
 #[derive(Clone, Copy, Debug)]
@@ -15,6 +21,8 @@ pub(crate) struct Bounds {
     pub(crate) batch: usize,
     /// The most waiting client requests. More are refused with 503. Each write of a message counts.
     pub(crate) mailbox_size: usize,
+    /// The most open proposals of clients, in bytes.
+    pub(crate) open_bytes: usize,
 }
 
 impl Default for Bounds {
@@ -22,6 +30,7 @@ impl Default for Bounds {
         Bounds {
             batch: MAX_BATCH,
             mailbox_size: DEFAULT_MAILBOX_SIZE,
+            open_bytes: MAX_OPEN_BYTES,
         }
     }
 }

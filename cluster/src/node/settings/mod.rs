@@ -12,7 +12,7 @@ use crate::chat::SessionLimits;
 use crate::log::Durability;
 use crate::raft::{Configuration, NodeId};
 use advertise::Advertise;
-use bounds::{Bounds, MAX_BATCH, MAX_MAILBOX_SIZE};
+use bounds::{Bounds, MAX_BATCH, MAX_MAILBOX_SIZE, MAX_OPEN_BYTES};
 use timing::Timing;
 
 /// How long a follower waits for its leader before it starts an election, at least, by default. A failover may take
@@ -129,6 +129,13 @@ impl StartOptions {
     /// the nearest of these. The default is [`DEFAULT_MAILBOX_SIZE`](super::DEFAULT_MAILBOX_SIZE).
     pub fn mailbox_size(mut self, requests: usize) -> Self {
         self.bounds.mailbox_size = requests.clamp(1, MAX_MAILBOX_SIZE);
+        self
+    }
+
+    /// Lowers the bound of open proposals, so that a simulation reaches it with short messages.
+    #[doc(hidden)]
+    pub fn open_bytes(mut self, bytes: usize) -> Self {
+        self.bounds.open_bytes = bytes.min(MAX_OPEN_BYTES);
         self
     }
 

@@ -18,7 +18,7 @@ const LONGEST_DERIVED_HEARTBEAT: Duration = Duration::from_millis(200);
 /// A busy machine or a slow sync can delay a replica for longer than this.
 const SHORTEST_WISE_TIMEOUT: Duration = Duration::from_millis(100);
 /// Requests wait about so long for a leader.
-const LONGEST_WISE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const LONGEST_WISE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timers fire in steps of this length.
 const TIMER_STEP: Duration = Duration::from_millis(1);
 

@@ -3,19 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
-use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 
+use super::health::OwnHealth;
 use crate::chat::Digest;
+use crate::http::PeerError;
 use crate::http::api::RaftDetails;
-use crate::http::{Behind, PeerError};
+use crate::log::Room;
 use crate::raft::{LogIndex, Members, NodeId, Raft, Role, Term};
-use crate::time::Time;
 
 const NO_PANIC: &str = "no holder of this lock panics";
-/// A disk hangs if one write takes longer than this.
-const HANGS_AFTER: Duration = Duration::from_secs(2);
 
 /// The current leader and this replica's role, as the consensus actor last published them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,14 +121,13 @@ impl Life {
 /// Facts that any thread may read.
 #[derive(Debug, Default)]
 pub(crate) struct Shared {
-    /// Whether the log's disk is full, so that writes are refused. The log writer sets it.
-    pub(crate) disk_full: AtomicBool,
+    pub(crate) health: OwnHealth,
     /// Whether this replica leads, and has no majority without a follower whose disk is full. The consensus actor sets it.
     pub(crate) majority_lacks_room: AtomicBool,
-    /// The free bytes of the disk besides the ballast and the next segment. The actor of the checkpoints sets them.
+    /// The two parts of the disk's last [`Room`]. The log writer measures it for each segment, and the actor of the checkpoints
+    /// in between.
     room_bytes: AtomicU64,
-    /// When the log writer began its current write; none between writes.
-    writing_since: RwLock<Option<Time>>,
+    ballast_entry_bytes: AtomicU64,
     /// Whether this replica is an older copy that waits for its refill. The consensus actor sets it.
     pub(crate) awaits_refill: AtomicBool,
     /// Whether a peer has told this replica of its removal. The consensus actor sets it.
@@ -143,8 +140,6 @@ pub(crate) struct Shared {
     pub(crate) has_texts: AtomicBool,
     /// The first index at which this replica's digest differs from the leader's; 0 if there is none.
     diverged: AtomicU64,
-    /// What the leader had committed a few seconds ago; 0 if that is not known. The consensus actor sets it.
-    must_apply: AtomicU64,
     /// Whether this replica knows the leader of its term. The consensus actor sets it.
     pub(crate) has_leader: AtomicBool,
     /// The replicas' HTTP addresses, which they tell each other when they connect.
@@ -177,45 +172,30 @@ impl Shared {
         }
     }
 
-    /// Checks that a replica which has applied the entries up to `applied` keeps up with its leader.
-    pub(crate) fn check_fresh(&self, applied: LogIndex) -> Result<(), Behind> {
-        match self.must_apply.load(Ordering::Relaxed) {
-            0 => Err(Behind::UnknownCommit),
-            committed if applied < committed => Err(Behind::Lacks { applied, committed }),
-            _ => Ok(()),
-        }
-    }
-
-    pub(crate) fn set_must_apply(&self, index: Option<LogIndex>) {
-        self.must_apply.store(index.unwrap_or(0), Ordering::Relaxed);
-    }
-
     /// Whether clients' writes are refused for lack of room, here or on the followers.
     pub(crate) fn refuses_writes(&self) -> bool {
-        self.disk_full.load(Ordering::Relaxed) || self.majority_lacks_room.load(Ordering::Relaxed)
+        self.health.is_full() || self.majority_lacks_room.load(Ordering::Relaxed)
     }
 
     /// By how many bytes the log may still grow, as last measured.
     pub(crate) fn room_bytes(&self) -> u64 {
-        if self.disk_full.load(Ordering::Relaxed) {
+        if self.health.is_full() {
             return 0;
         }
         self.room_bytes.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn set_room_bytes(&self, bytes: u64) {
+    /// How many bytes of entries the disk surely takes before a drop must free it.
+    pub(crate) fn room_for_entries(&self) -> u64 {
+        let in_ballast = self.ballast_entry_bytes.load(Ordering::Relaxed);
+        self.room_bytes().saturating_add(in_ballast)
+    }
+
+    pub(crate) fn set_room(&self, room: Room) {
+        let bytes = room.beside_ballast.unwrap_or(0);
         self.room_bytes.store(bytes, Ordering::Relaxed);
-    }
-
-    /// Records that the log writer begins a write at this time, or that it has ended one.
-    pub(crate) fn set_writing_since(&self, since: Option<Time>) {
-        *self.writing_since.write().expect(NO_PANIC) = since;
-    }
-
-    /// How long the current write has taken, if it hangs.
-    pub(crate) fn disk_hangs_for(&self, now: Time) -> Option<Duration> {
-        let since = (*self.writing_since.read().expect(NO_PANIC))?;
-        Some(now.since(since)).filter(|taken| *taken > HANGS_AFTER)
+        self.ballast_entry_bytes
+            .store(room.in_ballast, Ordering::Relaxed);
     }
 
     pub(crate) fn peer_errors(&self) -> Vec<PeerError> {

@@ -100,9 +100,9 @@ impl Checkpoints {
     /// Publishes how much room the disk has left. Returns whether another segment fits.
     async fn measure_room(&self) -> bool {
         let ballast = self.ballast.clone();
-        let room = self.blocking(move || ballast.room_beside()).await;
-        self.context.shared.set_room_bytes(room.unwrap_or(0));
-        room.is_some()
+        let room = self.blocking(move || ballast.measure_room()).await;
+        self.context.shared.set_room(room);
+        room.beside_ballast.is_some()
     }
 
     /// Makes a state the durable checkpoint, unless that has this state or a later one.

@@ -1,12 +1,11 @@
 //! The log writer. It blocks in fdatasync, so it has a thread of its own.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
 
 use crate::env::{BlockingActor, BoxFuture};
-use crate::log::{Beginning, DirectoryLock, Log, LogError};
+use crate::log::{Ballast, Beginning, DirectoryLock, Log, LogError};
 use crate::node::mailboxes::consensus::Input;
 use crate::node::mailboxes::writer::Queued;
 use crate::node::shared::context::Context;
@@ -17,6 +16,9 @@ use crate::time::Time;
 #[derive(Debug)]
 pub(crate) struct LogWriter {
     pub(crate) log: Log,
+    pub(crate) ballast: Ballast,
+    /// The segment in which the writer last measured the disk's room.
+    pub(crate) measured_in: Option<u64>,
     /// The writer takes no further append once it has so many entries.
     pub(crate) batch: usize,
     pub(crate) queue: mpsc::Receiver<Queued>,
@@ -79,9 +81,9 @@ impl LogWriter {
         if let Some(observer) = &self.context.env.observer {
             observer.writing(&appends);
         }
-        self.context.shared.set_writing_since(Some(started));
+        self.context.shared.health.set_writing_since(Some(started));
         let completion = self.log.append(appends)?;
-        self.context.shared.set_writing_since(None);
+        self.context.shared.health.set_writing_since(None);
         if let Some(observer) = &self.context.env.observer {
             observer.durable(&completion);
         }
@@ -91,8 +93,13 @@ impl LogWriter {
         for at in times {
             metrics.log_write.observe(done.since(at).as_secs_f64());
         }
+        // ⚠ The leader must know the room before the completion lets it take further writes.
+        let segment = self.log.current_segment();
+        if self.measured_in.replace(segment) != Some(segment) {
+            self.context.shared.set_room(self.ballast.measure_room());
+        }
         let full = self.log.out_of_space();
-        let was_full = self.context.shared.disk_full.swap(full, Ordering::Relaxed);
+        let was_full = self.context.shared.health.set_full(full);
         match (was_full, full) {
             (false, true) => {
                 metrics.lasting.disk_fulls.inc();

@@ -42,12 +42,12 @@ fn a_follower_that_comes_back_is_ready_once_it_has_caught_up() {
             } else {
                 cluster.network.cut(leader, away);
                 cluster.network.cut(other, away);
-                sleep(Duration::from_secs(4)).await;
             }
             // It takes two seconds to get these.
             for number in 0..80 {
                 cluster.write(long(number), None).await;
             }
+            sleep(Duration::from_secs(4)).await;
             if was_down {
                 cluster.boot(away, false).await;
             }
@@ -113,5 +113,33 @@ fn a_follower_that_was_paused_notices_at_once_how_far_behind_it_is() {
         sleep(Duration::from_millis(300)).await;
         assert!(cluster.nodes[&paused].0.ready().is_err());
         cluster.reads_once_ready(paused).await;
+    });
+}
+
+#[test]
+fn a_burst_leaves_both_followers_ready() {
+    simulate(async {
+        let (cluster, leader, followers) = Cluster::of_three(node::Limits::default()).await;
+        assert!(cluster.burst(leader, 160).await.iter().all(Result::is_ok));
+        for _ in 0..50 {
+            sleep(Duration::from_millis(100)).await;
+            for id in followers {
+                assert_eq!(cluster.nodes[&id].0.ready(), Ok(()));
+            }
+        }
+    });
+}
+
+#[test]
+fn a_follower_that_comes_back_gets_what_it_lacks_slowly() {
+    simulate(async {
+        let (mut cluster, leader, [away, _]) = Cluster::of_three(node::Limits::default()).await;
+        cluster.crash(away);
+        cluster.burst(leader, 100).await;
+        sleep(Duration::from_secs(4)).await;
+        cluster.boot(away, false).await;
+        let begun = Instant::now();
+        cluster.reads_once_ready(away).await;
+        assert!(begun.elapsed() > Duration::from_secs(2));
     });
 }

@@ -1,5 +1,6 @@
 //! Followers whose disks are slow or full, and what that does to the room on the other disks.
 
+use telegraft_cluster::http::NewSend;
 use tokio::time::sleep;
 
 use super::operation::{long, retaining};
@@ -15,6 +16,18 @@ impl Cluster {
         cluster.settled().await;
         let leader = cluster.leader().await;
         (cluster, leader, [leader % 3 + 1, (leader + 1) % 3 + 1])
+    }
+
+    /// Sends so many messages of 60 kB to a replica in one turn.
+    pub(super) async fn burst(&self, id: NodeId, messages: usize) -> Vec<Result<Outcome, Refusal>> {
+        let send = |_| NewSend {
+            room_id: 1,
+            author: 1,
+            body: vec![b'x'; 60_000].into(),
+            key: None,
+        };
+        let sends: Vec<_> = (0..messages).map(send).collect();
+        self.nodes[&id].0.send_all(&sends, DEADLINE).await
     }
 
     /// Starts each replica again that has received a checkpoint. Returns how many there were.
@@ -195,5 +208,71 @@ fn a_leader_whose_slow_disk_lets_all_disks_fill_hands_over() {
         }
         assert_ne!(cluster.leader().await, slow);
         assert!(written > 150, "{written}");
+    });
+}
+
+/// Starts three replicas whose leader takes 1 MiB of open proposals. Returns that leader too.
+async fn with_few_open_proposals() -> (Cluster, NodeId) {
+    let mut cluster = Cluster::unstarted(1, 3, Mailbox::Lanes, node::Limits::default());
+    for id in 1..=3 {
+        let options = StartOptions::default().open_bytes(1 << 20);
+        cluster.boot_with(id, true, options).await;
+    }
+    cluster.create_lobby().await;
+    let leader = cluster.leader().await;
+    (cluster, leader)
+}
+
+#[test]
+fn a_leader_whose_disk_hangs_gives_way_once_it_refuses_writes() {
+    simulate(async {
+        let (cluster, leader) = with_few_open_proposals().await;
+        let (node, process) = &cluster.nodes[&leader];
+        process.hang_next_write(Duration::from_secs(600));
+        assert!(cluster.burst(leader, 10).await.iter().all(Result::is_ok));
+        sleep(Duration::from_secs(10)).await;
+        assert!(node.leads());
+        assert!(cluster.burst(leader, 10).await.iter().any(Result::is_err));
+        sleep(Duration::from_secs(2)).await;
+        let next = cluster.leader().await;
+        assert_ne!(next, leader);
+        assert!(cluster.burst(next, 10).await.iter().all(Result::is_ok));
+    });
+}
+
+#[test]
+fn equally_slow_disks_do_not_pass_the_lead_around() {
+    for ms in [20, 300, 1_000, 2_000] {
+        simulate(async {
+            let (cluster, leader) = with_few_open_proposals().await;
+            let write = Duration::from_millis(ms);
+            for (_, process) in cluster.nodes.values() {
+                process.set_write_latency((write / 2, write));
+            }
+            for _ in 0..8 {
+                assert!(cluster.burst(leader, 20).await.iter().any(Result::is_err));
+                assert!(cluster.nodes[&leader].0.leads(), "{ms} ms");
+            }
+        });
+    }
+}
+
+#[test]
+fn a_burst_leaves_a_nearly_full_disk_the_room_to_free_itself() {
+    simulate(async {
+        let cluster = Cluster::start_with(1, 1, Mailbox::Lanes, retaining(60)).await;
+        cluster.disks[&1].set_capacity(8 * MIB);
+        cluster.create_lobby().await;
+        for number in 0..80 {
+            cluster.write(long(number), None).await;
+        }
+        // These are more than the disk has left.
+        let results = cluster.burst(1, 100).await;
+        assert!(!results.contains(&Err(Refusal::Unknown)));
+        assert!(results.contains(&Err(Refusal::Overloaded("open proposals"))));
+        for number in 0..20 {
+            sleep(Duration::from_secs(1)).await;
+            cluster.write(long(number), None).await;
+        }
     });
 }

@@ -98,6 +98,34 @@ fn a_timeout_below_the_round_trip_still_elects_a_leader() {
 }
 
 #[test]
+fn one_replica_with_too_short_a_timeout_blocks_no_election() {
+    simulate(async {
+        let mut cluster = Cluster::with_timeout("600ms").await;
+        let faults = LinkFaults {
+            delay: (75 * MS, 75 * MS),
+            ..LinkFaults::default()
+        };
+        for (from, to) in [(1, 2), (1, 3), (2, 3)] {
+            cluster.network.set_faults(from, to, faults);
+            cluster.network.set_faults(to, from, faults);
+        }
+        cluster.create_lobby().await;
+        let leader = cluster.leader().await;
+        let hasty = leader % 3 + 1;
+        cluster.restart_with_timeout(&[hasty], "50ms").await;
+        sleep(2_000 * MS).await;
+        cluster.restart_with_timeout(&[leader], "600ms").await;
+        let (next, took) = cluster.election_among(&[1, 2, 3]).await;
+        assert!(took < 3_000 * MS, "{took:?}");
+        // The winner also waits long enough for the first answers.
+        let term = async || cluster.nodes[&next].0.status().await.unwrap().term;
+        let won = term().await;
+        sleep(3_000 * MS).await;
+        assert!(cluster.nodes[&next].0.leads() && term().await == won);
+    });
+}
+
+#[test]
 fn rare_heartbeats_make_no_follower_look_unwell() {
     simulate(async {
         let cluster = Cluster::with_timeout("10s").await;

@@ -117,7 +117,7 @@ impl World<'_> {
             }
             Input::Peer(from, message) => {
                 self.judge.received(id, from, &message, local);
-                core.try_step(local, from, message)
+                core.dispatch(local, from, message, Duration::ZERO)
                     .expect("correct replicas do not contradict each other");
             }
             Input::Unreachable(peer) => core.peer_unreachable(local, peer),

@@ -1,6 +1,7 @@
 //! The network of the scripts, with late, lost and duplicated messages, and with cut links.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use telegraft_raft::{Message, NodeId};
 
@@ -73,7 +74,7 @@ impl World {
         let Packet { from, to, message } = packet;
         let now = self.now;
         if let Ok(core) = self.core(to) {
-            if let Err(contradiction) = core.try_step(now, from, message) {
+            if let Err(contradiction) = core.dispatch(now, from, message, Duration::ZERO) {
                 self.say(format!("{to} drops the message of {from}: {contradiction}"));
             }
             self.settle(to);

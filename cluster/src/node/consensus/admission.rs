@@ -1,0 +1,110 @@
+//! Which writes a leader takes. If it refuses writes because of its own disk, it gives way to a majority that is better off.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::Consensus;
+use crate::http::Refusal;
+use crate::node::mailboxes::WriteReply;
+use crate::node::mailboxes::consensus::split_commands;
+use crate::node::shared::health::STALLED_AFTER;
+use crate::node::{Bounds, Limits};
+use crate::raft::{Entry, LogIndex, Role};
+use crate::time::Time;
+
+/// The bounds of what a leader holds for its clients and its followers.
+#[derive(Debug)]
+pub(crate) struct Admission {
+    open_bytes: usize,
+    drops_messages: bool,
+    /// See [`Limits::follower_patience`].
+    pub(super) follower_patience: Duration,
+    /// The end of the log when this leader began to refuse writes, until that entry is durable here.
+    refused_at: Option<LogIndex>,
+}
+
+impl Admission {
+    pub(crate) fn new(limits: &Limits, bounds: Bounds) -> Self {
+        Admission {
+            open_bytes: bounds.open_bytes,
+            drops_messages: limits.retention.is_on(),
+            follower_patience: limits.follower_patience,
+            refused_at: None,
+        }
+    }
+}
+
+impl Consensus {
+    /// Proposes the first commands of a client, as far as they fit, and refuses the others.
+    pub(super) fn admit(&mut self, now: Time, mut commands: Vec<Bytes>, mut reply: WriteReply) {
+        if self.context.shared.refuses_writes() {
+            return reply.refuse(Refusal::DiskFull);
+        }
+        let fitting = self.count_fitting(&commands);
+        if fitting == commands.len() {
+            return self.propose(now, commands, reply);
+        }
+        let refusal = self.too_many_open(commands.len() - fitting);
+        if fitting == 0 {
+            reply.refuse(refusal);
+        } else {
+            split_commands(&mut commands, fitting);
+            reply.split_off(fitting).refuse(refusal);
+            self.propose(now, commands, reply);
+        }
+        let last = || self.core.status().last_index;
+        self.admission.refused_at.get_or_insert_with(last);
+    }
+
+    /// How many of the commands fit beside the open proposals. A single one may have any length. ⚠ A drop comes after all open
+    /// entries, so it can free the disk only if these have room.
+    fn count_fitting(&self, commands: &[Bytes]) -> usize {
+        let Some(mut open) = self.core.open_bytes() else {
+            return commands.len();
+        };
+        let mut most = self.admission.open_bytes;
+        if self.admission.drops_messages {
+            let room = self.context.shared.room_for_entries();
+            most = most.min(usize::try_from(room).unwrap_or(most));
+        }
+        let fits = |command: &&Bytes| {
+            let is_first = open == 0;
+            open += Entry::OVERHEAD_BYTES + command.len();
+            is_first || open <= most
+        };
+        commands.iter().take_while(fits).count()
+    }
+
+    /// Counts so many refused writes, and returns their refusal.
+    pub(super) fn too_many_open(&self, writes: usize) -> Refusal {
+        self.context.metrics.overload_many("open-proposals", writes);
+        Refusal::Overloaded("open proposals")
+    }
+
+    /// Lets another replica lead if this one refuses writes, and a majority without it has room or has stored more.
+    ///
+    /// - If disks are full, only the leader's drops can free them. So a leader with a slow disk lets all disks fill.
+    /// - If too many proposals are open, a majority must have had all of them for [`STALLED_AFTER`]. Disks that are equally
+    ///   slow finish at about the same time, so they do not pass the lead around.
+    pub(super) fn give_way_if_refusing(&mut self, now: Time) {
+        let status = self.core.status();
+        let refused_at = &mut self.admission.refused_at;
+        refused_at.take_if(|index| status.role != Role::Leader || *index <= status.durable_index);
+        let long_committed = self.recent_commits.as_of(now - STALLED_AFTER);
+        let is_outrun = refused_at.is_some_and(|index| Some(index) <= long_committed);
+        if !is_outrun && !self.context.shared.refuses_writes() {
+            return;
+        }
+        let followers = self.judge_followers(now);
+        let is_better_off = |id| {
+            followers.get(&id).is_some_and(|follower| {
+                follower.can_lead()
+                    && (follower.can_store() || follower.match_index > status.durable_index)
+            })
+        };
+        if self.core.members().1.agree(is_better_off) {
+            self.hand_over_unless_recent(now);
+        }
+    }
+}

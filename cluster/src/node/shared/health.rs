@@ -1,0 +1,77 @@
+//! How a replica judges itself: can it store, and is it behind? A leader asks the same about its followers, with the same two
+//! thresholds (`consensus/health.rs`). ARCHITECTURE.md has a table of what follows from the answers.
+
+use std::sync::RwLock;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use crate::http::Behind;
+use crate::node::settings::ELECTION_TIMEOUT;
+use crate::raft::LogIndex;
+use crate::time::Time;
+
+/// A replica is stalled if it has not answered for so long, or has stored nothing of what it lacks.
+pub(crate) const STALLED_AFTER: Duration = ELECTION_TIMEOUT.saturating_mul(2);
+/// A replica is behind if it lacks what was committed this long ago. An election takes about a second, and a read may take five.
+pub(crate) const BEHIND_AFTER: Duration = Duration::from_secs(3);
+
+const NO_PANIC: &str = "no holder of this lock panics";
+
+/// Why a replica cannot store entries.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum DiskTrouble {
+    #[error("its disk is full")]
+    Full,
+    #[error("its disk hangs: a write has taken {} s so far", .0.as_secs())]
+    Hangs(Duration),
+}
+
+/// The facts by which a replica judges itself.
+#[derive(Debug, Default)]
+pub(crate) struct OwnHealth {
+    /// The log writer sets this and the next one.
+    is_full: AtomicBool,
+    /// When the current write began; none between writes.
+    writing_since: RwLock<Option<Time>>,
+    /// What the leader had committed [`BEHIND_AFTER`] ago; 0 if that is not known. The consensus actor sets it.
+    fresh_from: AtomicU64,
+}
+
+impl OwnHealth {
+    pub(crate) fn is_full(&self) -> bool {
+        self.is_full.load(Ordering::Relaxed)
+    }
+
+    /// Records whether the log's disk is full, and returns whether it was.
+    pub(crate) fn set_full(&self, is_full: bool) -> bool {
+        self.is_full.swap(is_full, Ordering::Relaxed)
+    }
+
+    /// Records that the log writer begins a write at this time, or that it has ended one.
+    pub(crate) fn set_writing_since(&self, since: Option<Time>) {
+        *self.writing_since.write().expect(NO_PANIC) = since;
+    }
+
+    /// Checks that this replica can store entries.
+    pub(crate) fn check_disk(&self, now: Time) -> Result<(), DiskTrouble> {
+        let since = *self.writing_since.read().expect(NO_PANIC);
+        match since.map(|since| now.since(since)) {
+            Some(taken) if taken >= STALLED_AFTER => Err(DiskTrouble::Hangs(taken)),
+            _ if self.is_full() => Err(DiskTrouble::Full),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn set_fresh_from(&self, index: Option<LogIndex>) {
+        self.fresh_from.store(index.unwrap_or(0), Ordering::Relaxed);
+    }
+
+    /// Checks that this replica is not behind, if it has applied the entries up to `applied`.
+    pub(crate) fn check_fresh(&self, applied: LogIndex) -> Result<(), Behind> {
+        match self.fresh_from.load(Ordering::Relaxed) {
+            0 => Err(Behind::UnknownCommit),
+            committed if applied < committed => Err(Behind::Lacks { applied, committed }),
+            _ => Ok(()),
+        }
+    }
+}
