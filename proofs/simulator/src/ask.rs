@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use telegraft_cluster::chat::{Answer, Page, Query};
 use telegraft_cluster::env::Spawner as _;
-use telegraft_cluster::http::{Backend as _, ReadResult, Refusal};
+use telegraft_cluster::http::{Backend as _, NewSend, ReadResult, Refusal};
 use telegraft_cluster::node::Node;
 use telegraft_cluster::raft::NodeId;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use crate::hop::hop;
-use crate::operation::{Call, MessageId, Operation, Reply};
+use crate::operation::{Call, MessageId, Operation, Reply, Write};
 use crate::sometimes::Situation;
 use crate::world::World;
 
@@ -29,50 +29,100 @@ pub(crate) async fn ask(
     call: Call,
     deadline: Duration,
 ) -> Reply {
+    let mut replies = ask_together(world, client, id, vec![call], deadline).await;
+    replies.pop().expect("each call has a reply")
+}
+
+/// Like [`ask`], for one call or for several sends. The node gets these as one turn of a socket.
+pub(crate) async fn ask_together(
+    world: &World,
+    client: usize,
+    id: NodeId,
+    calls: Vec<Call>,
+    deadline: Duration,
+) -> Vec<Reply> {
     let up = world.serving(id);
     let before = world.disturbances(id);
-    let number = world.judge().invoked(Operation {
-        number: 0,
-        client,
-        node: id,
-        life: up.as_ref().map_or(0, |up| up.life),
-        call: call.clone(),
-        invoked: Duration::ZERO,
-        deadline,
-        floor: 0,
-        completed: None,
-        reply: None,
-        undisturbed: false,
-        powered: false,
-    });
-    let reply = match up {
-        None => Reply::NotThere,
+    let invoke = |call: &Call| {
+        world.judge().invoked(Operation {
+            number: 0,
+            client,
+            node: id,
+            life: up.as_ref().map_or(0, |up| up.life),
+            call: call.clone(),
+            invoked: Duration::ZERO,
+            deadline,
+            floor: 0,
+            completed: None,
+            reply: None,
+            undisturbed: false,
+            powered: false,
+        })
+    };
+    let numbers: Vec<usize> = calls.iter().map(invoke).collect();
+    let for_all = |reply| vec![reply; numbers.len()];
+    let replies = match up {
+        None => for_all(Reply::NotThere),
         Some(up) => {
             let (sender, receiver) = oneshot::channel();
             let (node, sim) = (up.node.clone(), up.sim.clone());
-            let onward = number.is_multiple_of(PASSED_ON).then(|| world.clone());
+            let onward = numbers[0].is_multiple_of(PASSED_ON).then(|| world.clone());
             // The request runs inside the node, like the node's HTTP server. It stops and ends with
             // the node, and it is carried out even if the client no longer waits.
             let serving = async move {
-                let reply = serve(&node, id, call, deadline, onward).await;
+                let replies = match <[Call; 1]>::try_from(calls) {
+                    Ok([call]) => vec![serve(&node, id, call, deadline, onward).await],
+                    Err(sends) => serve_turn(&node, sends, deadline).await,
+                };
                 // The node may have been stopped at this very moment.
                 sim.wait_until_running().await;
-                let _ = sender.send(reply);
+                let _ = sender.send(replies);
             };
             drop(up.sim.spawner().spawn(Box::pin(serving)));
             match timeout(deadline + PATIENCE, receiver).await {
-                Ok(Ok(reply)) => reply,
-                Ok(Err(_)) => Reply::Lost,
-                Err(_) => Reply::GaveUp,
+                Ok(Ok(replies)) => replies,
+                Ok(Err(_)) => for_all(Reply::Lost),
+                Err(_) => for_all(Reply::GaveUp),
             }
         }
     };
     let undisturbed = !before.1 && world.disturbances(id) == before;
     let powered = world.disk(id).has_power();
-    world
-        .judge()
-        .completed(number, reply.clone(), undisturbed, powered);
-    reply
+    let judge = world.judge();
+    assert_eq!(replies.len(), numbers.len(), "each call has a reply");
+    for (number, reply) in numbers.into_iter().zip(&replies) {
+        judge.completed(number, reply.clone(), undisturbed, powered);
+    }
+    if let [Reply::Done(_), .., Reply::Refused(Refusal::Overloaded(_))] = replies[..] {
+        judge.saw(Situation::TurnPartlyRefused);
+    }
+    replies
+}
+
+async fn serve_turn(node: &Node, calls: Vec<Call>, deadline: Duration) -> Vec<Reply> {
+    let sends = calls.into_iter().map(|call| match call {
+        Call::Write {
+            write:
+                Write::Send {
+                    room,
+                    user,
+                    id,
+                    bytes,
+                },
+            key,
+        } => NewSend {
+            room_id: room,
+            author: user,
+            body: id.body(bytes).into(),
+            key,
+        },
+        other => unreachable!("a turn has only sends, and no {other}"),
+    });
+    let results = node.send_all(&sends.collect::<Vec<_>>(), deadline).await;
+    let replies = results.into_iter();
+    replies
+        .map(|result| result.map_or_else(Reply::Refused, Reply::Done))
+        .collect()
 }
 
 async fn serve(

@@ -13,7 +13,7 @@ use telegraft_cluster::http::{Consistency, Refusal};
 use telegraft_cluster::raft::{LogIndex, NodeId};
 use tokio::time::{Instant, sleep};
 
-use crate::ask::ask;
+use crate::ask::{ask, ask_together};
 use crate::operation::{Call, MessageId, Reply, Write};
 use crate::plan::ClientPlan;
 use crate::rule::Rule;
@@ -168,7 +168,8 @@ impl Client {
         }
         match self.rng.random_range(0..100) {
             0..=41 => self.send(user).await,
-            42..=45 => self.send_several(user).await,
+            42 | 43 => self.send_several(user).await,
+            44 | 45 => self.send_turn(user).await,
             46..=51 => self.send_without_key(user).await,
             52..=79 => self.read_page().await,
             80..=88 => self.read_inbox(user).await,
@@ -377,6 +378,30 @@ impl Client {
                 _ => {
                     self.settle(write, key).await;
                 }
+            }
+        }
+    }
+
+    /// Sends several writes of one session in one turn of a socket, and retries each if necessary.
+    async fn send_turn(&mut self, user: u64) {
+        let Some(session) = self.session else {
+            return;
+        };
+        let mut open = Vec::new();
+        for _ in 0..self.rng.random_range(2..=6) {
+            let (write, key) = (self.new_send(user), self.next_key(session));
+            self.remember(&write, key);
+            open.push((write, key));
+        }
+        let calls = open.iter().map(|(write, key)| keyed_call(write, *key));
+        let (to, deadline) = (self.likely_leader(), self.deadline());
+        let replies = ask_together(&self.world, self.number, to, calls.collect(), deadline).await;
+        for ((write, key), reply) in open.into_iter().zip(replies) {
+            self.answered |= is_operation(&reply);
+            if let Reply::Done(outcome) = reply {
+                self.settled(key, outcome);
+            } else {
+                self.settle(write, key).await;
             }
         }
     }

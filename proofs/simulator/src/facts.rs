@@ -74,6 +74,8 @@ pub struct ObservedNode {
     pub met: BTreeSet<NodeId>,
     /// Until when a fault limited the node's disk: zero if none has, and the greatest time while one does.
     pub limited_until: Duration,
+    /// How many bytes of its disk were used at the last wake-up, if all disks are small.
+    pub used_bytes: u64,
     /// Whether the node was given another state, so that its digests are wrong.
     pub diverged: bool,
     /// Whether `recover` has appended its entry to the log since the last start.
@@ -428,8 +430,8 @@ pub struct Facts {
     pub floor: LogIndex,
     /// How long a leader keeps dropped entries for a follower without progress.
     pub follower_patience: Duration,
-    /// Whether all disks have a limited size, also without a fault.
-    pub has_small_disks: bool,
+    /// The size of each disk without a fault, in bytes; none for no limit.
+    pub disk_bytes: Option<u64>,
     /// The election timeouts of the nodes.
     pub timeouts: Timeouts,
     /// The number of faults in force.

@@ -144,7 +144,7 @@ impl Judge {
                 floor: 0,
                 follower_patience: plan.follower_patience,
                 timeouts: plan.timeouts.clone(),
-                has_small_disks: plan.disk_bytes.is_some(),
+                disk_bytes: plan.disk_bytes,
                 faults_in_force: 0,
             },
             invariants: invariants::all(),
@@ -562,6 +562,9 @@ impl Observer for NodeObserver {
         };
         state.wakes += 1;
         assert!(state.wakes < MAX_WAKES, "the run goes in circles");
+        if state.facts.disk_bytes.is_some() {
+            state.observed(self.node).used_bytes = self.disk.used();
+        }
         let observed = state.observed(self.node);
         let changed = observed.role != Some(status.role) || observed.term != status.term;
         let wake = observed.wake(status, effects);

@@ -22,7 +22,7 @@
 //! - The scenarios: `scenario` gives some plans one or two voters, the operator's `mistakes`, small disks,
 //!   a `siege` of all replicas but a majority, or `lost_ends` of logs. A `stranger` is a replica from outside.
 //! - The load: `client` chooses the operations, `ask` calls a node, and `hop` passes a write on to the
-//!   leader. `subscriber` follows a room or an inbox.
+//!   leader. `subscriber` follows a room or an inbox. Some runs end with a `burst`.
 //! - The checks: `judge` observes the run; `facts` and `truth` have what is known from outside; `rule`
 //!   and `invariants` have the rules; `busy` checks the recovery while clients write, and `calm` after
 //!   that; `sometimes` lists situations that must occur in some runs, or the runs prove little.
@@ -30,6 +30,7 @@
 #![cfg(feature = "virtual-time")]
 
 mod ask;
+mod burst;
 mod busy;
 mod calm;
 mod client;

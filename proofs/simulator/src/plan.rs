@@ -5,7 +5,10 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use telegraft_cluster::chat::SessionLimits;
-use telegraft_cluster::node::{Limits, Mailbox, Retention};
+use telegraft_cluster::node::{
+    DEFAULT_MAILBOX_SIZE, Limits, MAX_BATCH, Mailbox, Retention, StartOptions,
+};
+use telegraft_cluster::raft::NodeId;
 use telegraft_cluster::testbed::sim::Cut;
 
 use crate::fault::{Disks, Fault, Shape, Target};
@@ -58,6 +61,12 @@ pub struct Plan {
     pub nodes: u64,
     /// The kind of mailbox that the nodes use.
     pub mailbox: Mailbox,
+    /// The most messages that an actor takes at once.
+    pub batch: usize,
+    /// The most requests in a mailbox.
+    pub mailbox_size: usize,
+    /// The most open proposals of a leader, in bytes; none for the default.
+    pub open_bytes: Option<usize>,
     /// The election timeouts of the nodes.
     pub timeouts: Timeouts,
     /// The size of a log segment, in bytes.
@@ -99,6 +108,8 @@ pub struct Plan {
     pub faults: Vec<Due>,
     /// The faults of the siege, which follows the others and spares a majority. Their times count from its beginning.
     pub siege: Vec<Due>,
+    /// Whether a client sends a burst after all faults have ended.
+    pub has_burst: bool,
     /// Whether a majority loses the ends of its logs at the end of the run.
     pub loses_log_ends: bool,
     /// The seeds of the subscribers.
@@ -113,8 +124,8 @@ impl Plan {
     /// Draws the plan of a seed, for a cluster of at most `nodes` nodes.
     pub fn draw(seed: u64, nodes: u64) -> Plan {
         let mut plan = Plan::draw_without_scenario(seed, nodes);
-        scenario::add(&mut plan);
         plan.timeouts = Timeouts::draw(seed);
+        scenario::add(&mut plan);
         plan
     }
 
@@ -175,6 +186,10 @@ impl Plan {
             retain_bytes: None,
             disk_bytes: None,
             siege: Vec::new(),
+            batch: MAX_BATCH,
+            mailbox_size: DEFAULT_MAILBOX_SIZE,
+            open_bytes: None,
+            has_burst: false,
             loses_log_ends: false,
             subscribers: Vec::new(),
         }
@@ -191,6 +206,15 @@ impl Plan {
     /// Whether the cluster drops old messages, so that a follower may need a checkpoint.
     pub(crate) fn drops_messages(&self) -> bool {
         self.retain_messages.is_some() || self.retain_bytes.is_some()
+    }
+
+    /// Returns the options of a node from its start with the number `life` on.
+    pub(crate) fn start_options(&self, node: NodeId, life: u32) -> StartOptions {
+        StartOptions::default()
+            .timing(self.timeouts.of(node, life).into())
+            .batch(self.batch)
+            .mailbox_size(self.mailbox_size)
+            .open_bytes(self.open_bytes.unwrap_or(usize::MAX))
     }
 
     /// Returns the limits that the nodes run with.

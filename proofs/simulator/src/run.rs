@@ -11,6 +11,7 @@ use telegraft_cluster::http::Backend as _;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::burst;
 use crate::busy::{self, Writer};
 use crate::calm;
 use crate::client::Client;
@@ -205,6 +206,10 @@ async fn heal(world: &World) -> Result<(), Broken> {
         busy::all_serve(world, &writer).await?;
         if received() > before {
             judge.saw(Situation::CaughtUpUnderLoad);
+        }
+        world.set_must_serve(world.members());
+        if world.plan().has_burst {
+            burst::send(world).await;
         }
         Ok(())
     };

@@ -28,7 +28,20 @@ pub(crate) fn add(plan: &mut Plan) {
     }
     plan.subscribers = vec![rng.random(), rng.random()];
     plan.loses_log_ends = rng.random_bool(0.15);
+    draw_bounds(plan, rng);
     plan.faults.sort_by_key(|due| due.at);
+}
+
+/// Draws smaller bounds for the actors, or a burst that needs the usual ones.
+fn draw_bounds(plan: &mut Plan, rng: &mut StdRng) {
+    match rng.random_range(0..10) {
+        0 | 1 => plan.batch = 1 << rng.random_range(0..4),
+        // A siege demands that no write is refused.
+        2 | 3 if plan.siege.is_empty() => plan.mailbox_size = rng.random_range(1..=4),
+        4 if plan.siege.is_empty() => plan.open_bytes = Some(1 << rng.random_range(9..13)),
+        5 => plan.has_burst = plan.disk_bytes.is_none() && plan.open_bytes.is_none(),
+        _ => {}
+    }
 }
 
 /// Draws the number of nodes and of voters. A plan that already has an operator keeps its own.
@@ -139,12 +152,17 @@ fn draw_siege(plan: &mut Plan, rng: &mut StdRng) {
             faults[0] = Fault::Kill(Target::Follower);
         }
         4 => faults.push(Fault::Mistake(Mistake::AddStranger)),
+        // The leader's open proposals reach their bound after about two seconds.
+        5 => {
+            plan.open_bytes = Some(32 << 10);
+            faults[0] = Fault::HangSync(Target::Leader);
+        }
         _ => {}
     }
     for (position, fault) in faults.into_iter().enumerate() {
         let mut due = due(fault, 0..siege::ONSET_MS, rng);
         if position == 0 || rng.random_bool(0.6) {
-            due.length = siege::LENGTH - due.at;
+            due.length = siege::length(plan) - due.at;
         }
         plan.siege.push(due);
     }

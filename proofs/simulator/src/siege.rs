@@ -17,23 +17,34 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::busy::Writer;
+use crate::plan::Plan;
 use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;
 use crate::steer;
 use crate::world::World;
 
-/// How long a siege lasts.
-pub(crate) const LENGTH: Duration = Duration::from_secs(9);
-/// All its faults begin within this time, in milliseconds.
+/// All faults of a siege begin within this time, in milliseconds.
 pub(crate) const ONSET_MS: u64 = 1_000;
 /// Every write must succeed for this long. On small disks, these writes are more than a disk holds.
 const STREAK: Duration = Duration::from_secs(3);
+/// A streak that ends before this time is not enough, because some faults take long to show.
+const SHOWS_WITHIN: Duration = Duration::from_secs(5);
 /// The time for the elections before a streak.
 const ELECTIONS: Duration = Duration::from_secs(4);
 /// The length of a message that fills small disks, in bytes.
 const LONG_MESSAGE_BYTES: usize = 24_000;
 /// The interval between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The longest time from the end of one streak to the end of the next.
+fn patience(plan: &Plan) -> Duration {
+    plan.timeouts.stretch(ELECTIONS) + STREAK
+}
+
+/// How long a siege lasts. It outlasts the patience, also if the writes begin to fail late.
+pub(crate) fn length(plan: &Plan) -> Duration {
+    Duration::from_millis(ONSET_MS) + SHOWS_WITHIN + patience(plan)
+}
 
 /// Carries out the plan's siege on a cluster that serves, and waits until its faults have ended.
 pub(crate) async fn withstand(world: &World, writer: &Writer) -> Result<(), Broken> {
@@ -42,7 +53,13 @@ pub(crate) async fn withstand(world: &World, writer: &Writer) -> Result<(), Brok
         return Ok(());
     };
     world.judge().log(|| format!("SIEGE of nodes {others:?}"));
-    let end = Instant::now() + LENGTH;
+    let end = Instant::now() + length(plan);
+    let spares_leader = world.leader().is_some_and(|(id, _)| !others.contains(&id));
+    if spares_leader && plan.disk_bytes.is_none() {
+        let mut spared = world.members();
+        spared.retain(|id| !others.contains(id));
+        world.set_must_serve(spared);
+    }
     let mut faults = JoinSet::new();
     for (due, number) in plan.siege.iter().zip(plan.faults.len()..) {
         faults.spawn(steer::carry_out(
@@ -57,6 +74,7 @@ pub(crate) async fn withstand(world: &World, writer: &Writer) -> Result<(), Brok
     await_streak(world, writer, &others, end).await?;
     writer.send_bytes(None);
     while faults.join_next().await.is_some() {}
+    world.set_must_serve(Vec::new());
     Ok(())
 }
 
@@ -85,12 +103,14 @@ async fn await_streak(
     end: Instant,
 ) -> Result<(), Broken> {
     let judge = world.judge();
-    let mut unhindered_since = Instant::now();
+    let begun = Instant::now();
+    let mut due = begun + patience(world.plan());
     let mut have_led = BTreeSet::from_iter(judge.leader());
     writer.begin_streak();
     while Instant::now() < end && judge.violation().is_none() {
         sleep(CHECK_INTERVAL).await;
-        if writer.streak() >= STREAK {
+        let has_streak = writer.streak() >= STREAK;
+        if has_streak && begun.elapsed() >= SHOWS_WITHIN {
             judge.saw(Situation::SiegeWithstood);
             if world.plan().disk_bytes.is_some() {
                 judge.saw(Situation::SmallDisksWrittenThrough);
@@ -99,17 +119,17 @@ async fn await_streak(
         }
         // Each of the others may be elected once before its fault shows.
         let leader = judge.leader().filter(|id| others.contains(id));
-        if leader.is_some_and(|id| have_led.insert(id) || is_excepted(world, id)) {
-            unhindered_since = Instant::now();
+        if has_streak || leader.is_some_and(|id| have_led.insert(id) || is_excepted(world, id)) {
+            due = Instant::now() + patience(world.plan());
+        }
+        if Instant::now() >= due {
+            return Err(Rule::MajorityMakesProgress.broken(format!(
+                "only nodes {others:?} have faults, and writes have not succeeded for {STREAK:?} in a row; the last failure: {}",
+                writer.last_failure()
+            )));
         }
     }
-    if unhindered_since.elapsed() < world.plan().timeouts.stretch(ELECTIONS) + STREAK {
-        return Ok(());
-    }
-    Err(Rule::MajorityMakesProgress.broken(format!(
-        "only nodes {others:?} have faults, and writes have not succeeded for {STREAK:?} in a row; the last failure: {}",
-        writer.last_failure()
-    )))
+    Ok(())
 }
 
 /// The exception: a leader with damaged links keeps its office while a majority answers it, and the cluster goes at its pace.

@@ -139,6 +139,10 @@ pub enum Situation {
     SiegeWithstood,
     /// These writes were more than a disk holds.
     SmallDisksWrittenThrough,
+    /// A leader took a burst of long messages.
+    BurstTaken,
+    /// A node took the first sends of a turn, and refused the others.
+    TurnPartlyRefused,
     /// A majority lost the ends of its logs.
     MajorityLostLogEnds,
     /// A subscriber went on after its last message, with a new subscription.

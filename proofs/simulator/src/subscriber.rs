@@ -1,7 +1,7 @@
 //! A client that subscribes to a room or an inbox, and resumes at another replica when its subscription ends.
 //!
 //! It gets each message once, in order and without gaps, or an error that says where to go on. A replica delivers what it has
-//! applied at once, and ends the subscription if it falls behind.
+//! applied at once, and ends the subscription if it falls behind. A sound replica with a sound leader does not fall behind.
 //!
 //! Source: faults.md, row 37.
 
@@ -97,6 +97,10 @@ impl Subscriber {
         while let Some(answer) = self.next_page(id, &up, first, &mut due_since).await? {
             let heard = match answer {
                 Ok(heard) => heard,
+                Err(error @ ListenError::Behind(_)) if self.world.must_serve(id) => {
+                    let text = format!("no fault hinders it, and it says \"{error}\"");
+                    return Err(RULE.broken(text));
+                }
                 Err(error) => return self.skip_dropped(&error),
             };
             let judge = self.world.judge();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use telegraft_cluster::env::{Env, Observer};
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::{self, Advertise, Node, Settings, StartOptions};
+use telegraft_cluster::node::{self, Advertise, Node, Settings};
 use telegraft_cluster::raft::{Configuration, Members, NodeId};
 use telegraft_cluster::testbed::sim::{Cut, LinkFaults, SimDisk, SimNetwork, SimNode};
 use telegraft_cluster::time::Time;
@@ -62,6 +62,8 @@ struct Inner {
     mistakes: Arc<()>,
     /// The node from which the cluster was recovered.
     survivor: OnceLock<NodeId>,
+    /// The nodes that have caught up, and that no fault can hinder now.
+    must_serve: Mutex<Vec<NodeId>>,
 }
 
 /// The faults of each link, with the number of the plan's fault that caused them. A link is whole
@@ -165,6 +167,7 @@ impl World {
             removals: Arc::default(),
             mistakes: Arc::default(),
             survivor: OnceLock::new(),
+            must_serve: Mutex::default(),
             plan: plan.clone(),
         }))
     }
@@ -305,6 +308,17 @@ impl World {
         members
     }
 
+    /// Says which nodes have caught up, and are safe from all faults from now on.
+    pub(crate) fn set_must_serve(&self, nodes: Vec<NodeId>) {
+        *self.0.must_serve.lock().expect("no holder panics") = nodes;
+    }
+
+    /// Whether a node has no reason to fall behind.
+    pub(crate) fn must_serve(&self, id: NodeId) -> bool {
+        let nodes = self.0.must_serve.lock().expect("no holder panics");
+        nodes.contains(&id)
+    }
+
     /// Returns how many events may have kept the node from answering, and whether it may be stopped
     /// now.
     pub(crate) fn disturbances(&self, id: NodeId) -> (u64, bool) {
@@ -382,7 +396,7 @@ impl World {
         self.0
             .judge
             .log(|| format!("node {id} starts, life {life}, election timeout {timeout}"));
-        let options = StartOptions::default().timing(timeout.into());
+        let options = plan.start_options(id, life);
         let started = node::start_with(env, settings, Box::new(listener), options).await;
         let up = Up {
             node: match started {
@@ -784,7 +798,7 @@ impl World {
             let limits = machine.full.iter().map(|(_, bytes)| *bytes);
             let least = limits.chain(self.0.plan.disk_bytes).min();
             machine.disk.set_capacity(least);
-            least.is_some()
+            !machine.full.is_empty()
         });
         self.0.judge.limited(id, is_limited);
     }

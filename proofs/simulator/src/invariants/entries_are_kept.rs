@@ -45,6 +45,32 @@ pub(super) struct EntriesAreKept {
     leaderships: HashMap<NodeId, Leadership>,
     /// The first entry of each node's log.
     first: HashMap<NodeId, LogIndex>,
+    crowded: CrowdedDisks,
+}
+
+/// When each small disk was last so full that it may excuse a drop.
+#[derive(Debug, Default)]
+struct CrowdedDisks {
+    /// The entries for followers may take more room than is left. That needs 3/8 of the disk: the ballast takes at most a
+    /// quarter, and the next segment less than the kept messages.
+    cannot_hold_at: HashMap<NodeId, Duration>,
+    /// The ballast and the next segment may not fit. That needs 5/8 of the disk.
+    full_at: HashMap<NodeId, Duration>,
+}
+
+impl CrowdedDisks {
+    fn note(&mut self, facts: &Facts, node: NodeId) {
+        let Some(size) = facts.disk_bytes else {
+            return;
+        };
+        let eighths = 8 * facts.nodes[&node].used_bytes / size;
+        if eighths >= 3 {
+            self.cannot_hold_at.insert(node, facts.now);
+        }
+        if eighths >= 5 {
+            self.full_at.insert(node, facts.now);
+        }
+    }
 }
 
 impl Invariant for EntriesAreKept {
@@ -78,6 +104,7 @@ impl Invariant for EntriesAreKept {
                 }
             }
             Event::Woke { now, status, .. } => {
+                self.crowded.note(facts, node);
                 let before = self.first.insert(node, status.first_index);
                 if status.role != Role::Leader {
                     return Ok(());
@@ -85,7 +112,8 @@ impl Invariant for EntriesAreKept {
                 let leadership = self.leaderships.entry(node).or_default();
                 leadership.follow(status);
                 if let Some(before) = before.filter(|before| *before < status.first_index) {
-                    leadership.judge_drop(facts, node, *now, before..status.first_index)?;
+                    let dropped = before..status.first_index;
+                    leadership.judge_drop(facts, &self.crowded, node, *now, dropped)?;
                 }
                 // The drop may have come before the answers of the same wake-up, so they count only from the next one on.
                 leadership.count_answers(status.last_index);
@@ -127,14 +155,18 @@ impl Leadership {
     fn judge_drop(
         &self,
         facts: &Facts,
+        crowded: &CrowdedDisks,
         node: NodeId,
         now: Time,
         dropped: Range<LogIndex>,
     ) -> Result<(), Broken> {
         let first = dropped.end;
-        let lacks_room =
-            |id| facts.now.saturating_sub(facts.nodes[&id].limited_until) < ROOM_NOTICED_WITHIN;
-        if facts.has_small_disks || lacks_room(node) {
+        let is_lately = |at: &Duration| facts.now.saturating_sub(*at) < ROOM_NOTICED_WITHIN;
+        let lacks_room = |id| {
+            is_lately(&facts.nodes[&id].limited_until)
+                || crowded.full_at.get(&id).is_some_and(is_lately)
+        };
+        if lacks_room(node) || crowded.cannot_hold_at.get(&node).is_some_and(is_lately) {
             return Ok(());
         }
         let is_recent = |at| now.since(at) < facts.follower_patience.saturating_sub(SLACK);
