@@ -142,6 +142,8 @@ impl Schedule {
             replicas: request.replicas,
             end: request.duration.saturating_sub(delay + TAIL),
             faults: Vec::new(),
+            unended: Vec::new(),
+            next_full_disk: Duration::ZERO,
             bags: Vec::new(),
             left_of_storm: 0,
         };
@@ -215,6 +217,10 @@ struct Maker {
     /// The time by which all faults have ended.
     end: Duration,
     faults: Vec<ScheduledFault>,
+    /// The faults that go on when the last one begins, and that one. No later fault can overlap the others.
+    unended: Vec<ScheduledFault>,
+    /// The earliest time for another full disk.
+    next_full_disk: Duration,
     /// For each kind, the variants that have not been drawn in the current round. Each variant comes once
     /// in a round.
     bags: Vec<(FaultKind, Vec<Variant>)>,
@@ -237,15 +243,7 @@ impl Maker {
 
     /// Draws the kind of the next fault by weight; none if no kind is allowed now.
     fn next_kind(&mut self, kinds: &[FaultKind]) -> Option<FaultKind> {
-        let disk_may = |maker: &Self| {
-            let fulls = maker.faults.iter();
-            let mut fulls = fulls.filter(|fault| fault.action.kind() == FaultKind::DiskFull);
-            let after = fulls
-                .next_back()
-                .map_or(Duration::ZERO, |full| full.ends() + BETWEEN_FULL_DISKS);
-            maker.busy_until() >= after
-        };
-        let disk_may = disk_may(self);
+        let disk_may = self.busy_until() >= self.next_full_disk;
         let kinds: Vec<FaultKind> = kinds
             .iter()
             .copied()
@@ -266,7 +264,7 @@ impl Maker {
 
     /// Returns when all faults so far have ended.
     fn busy_until(&self) -> Duration {
-        let ends = self.faults.iter().map(ScheduledFault::ends);
+        let ends = self.unended.iter().map(ScheduledFault::ends);
         ends.max().unwrap_or(Duration::ZERO)
     }
 
@@ -295,12 +293,18 @@ impl Maker {
         self.left_of_storm -= 1;
         let lasts = self.between((shortest, longest.min(shortest + slack)));
         let draw = self.draws.u64();
-        self.faults.push(ScheduledFault {
+        let fault = ScheduledFault {
             at: start,
             lasts,
             action,
             draw,
-        });
+        };
+        if kind == FaultKind::DiskFull {
+            self.next_full_disk = fault.ends() + BETWEEN_FULL_DISKS;
+        }
+        self.unended.retain(|before| before.ends() > start);
+        self.unended.push(fault);
+        self.faults.push(fault);
         true
     }
 
@@ -309,7 +313,7 @@ impl Maker {
     fn first_fit(&self, action: &Action, mut start: Duration) -> Duration {
         loop {
             let current: Vec<&ScheduledFault> =
-                self.faults.iter().filter(|f| f.ends() > start).collect();
+                self.unended.iter().filter(|f| f.ends() > start).collect();
             let actions = current.iter().map(|fault| &fault.action);
             if fits(actions, action, self.replicas) {
                 return start;
