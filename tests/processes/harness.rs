@@ -17,8 +17,9 @@ use tokio::net::TcpSocket;
 pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_telegraft");
 
 /// The number of clusters that run at the same time on this machine, also over several test
-/// processes. With more, elections would fail for lack of processor time.
-const SLOTS: usize = 2;
+/// processes. With more, elections would fail for lack of processor time. `.cargo/config.toml` starts as
+/// many test threads.
+const SLOTS: usize = 6;
 /// The time limit for a free slot.
 const SLOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The time limit for conditions that take a second on an idle machine.
@@ -50,24 +51,26 @@ pub(crate) async fn wait_at_most<T>(
 
 /// Waits for one of the [`SLOTS`].
 pub(crate) async fn slot() -> MachineLock {
-    wait_at_most(SLOT_TIMEOUT, "a turn to run a cluster", async || {
-        (0..SLOTS).find_map(|slot| try_lock(&format!("slot-{slot}")))
-    })
-    .await
+    slots(1).await.pop().expect("there is one")
 }
 
-/// Waits for all [`SLOTS`], so that no other cluster runs. Two tests that each held a part of them would wait forever, so
-/// one test at a time collects them.
+/// Waits for all [`SLOTS`], so that no other cluster runs.
 pub(crate) async fn all_slots() -> Vec<MachineLock> {
-    let mut held = vec![
-        wait_at_most(SLOT_TIMEOUT, "a turn to run alone", async || {
-            try_lock("all-slots")
-        })
-        .await,
-    ];
-    while held.len() <= SLOTS {
-        held.push(slot().await);
-    }
+    slots(SLOTS).await
+}
+
+/// Waits for several [`SLOTS`]. One test at a time collects its slots, because two that each held a part would wait forever.
+/// For the same reason, a test must not ask for more while it holds some.
+pub(crate) async fn slots(count: usize) -> Vec<MachineLock> {
+    let what = "a turn to run a cluster";
+    let _turn = wait_at_most(SLOT_TIMEOUT, what, async || try_lock("turn")).await;
+    let mut held = Vec::new();
+    wait_at_most(SLOT_TIMEOUT, what, async || {
+        let free = (0..SLOTS).filter_map(|slot| try_lock(&format!("slot-{slot}")));
+        held.extend(free.take(count - held.len()));
+        (held.len() == count).then_some(())
+    })
+    .await;
     held
 }
 

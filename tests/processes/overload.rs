@@ -3,7 +3,7 @@
 //! Requests are large, so that a few hundred clients exceed the 16 MiB of open proposals that a
 //! leader accepts.
 //!
-//! The cluster and its load share the machine, perhaps with other tests. Without any overload,
+//! The cluster and its load share the machine, perhaps with other programs. Without any overload,
 //! rates were seen to vary by a factor of 2.8 from one window to the next, as much as an overload
 //! could cost. So a single round fails only if the rate collapses. Several rounds on an otherwise
 //! idle machine are stricter: each overload is compared with the windows directly before and after
@@ -17,9 +17,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::local::anonymous_memory_bytes;
+use tempfile::TempDir;
 
 use crate::chat::{Chat, get, metric};
-use crate::harness::{Cluster, until};
+use crate::harness::{Cluster, all_slots, until};
 
 /// The size of a message in bytes, close to the limit of 64 KiB.
 const TEXT_BYTES: usize = 60_000;
@@ -170,7 +171,10 @@ fn median(mut values: Vec<f64>) -> f64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overload_is_refused_quickly_and_does_not_lower_the_rate() {
-    let cluster = Cluster::start(3).await;
+    // Clients that lack processor time cannot overload anything.
+    let mut slots = all_slots().await;
+    let dir = TempDir::new().expect("a directory for the cluster");
+    let cluster = Cluster::start_in(dir, 3, slots.pop().expect("there are several")).await;
     let chat = Chat::new(cluster.urls()).await;
     let leader = cluster.replica(cluster.leader().await);
     let term = async || metric(&chat.http, &leader.url, "telegraft_term").await;
