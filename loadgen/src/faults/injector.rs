@@ -125,6 +125,14 @@ impl<'a> Injector<'a> {
         Ok(())
     }
 
+    /// Kills replicas in the same moment, so that none of them goes on serving. An error names the first.
+    pub(crate) async fn kill_together(&mut self, ids: &[NodeId]) -> Result<(), FaultError> {
+        let killed = self.cluster.kill_together(ids).await;
+        killed.map_err(cannot("kill", ids.first().copied().unwrap_or_default()))?;
+        self.down.extend(ids);
+        Ok(())
+    }
+
     /// Ends a replica with SIGTERM. It is down afterwards, also if it did not end cleanly.
     pub(crate) async fn terminate(&mut self, id: NodeId) -> Result<(), FaultError> {
         self.down.insert(id);

@@ -260,6 +260,11 @@ impl Launcher for OnHosts {
         self.steer(id, Step::Kill)
     }
 
+    fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
+        let kills: Vec<_> = ids.iter().map(|id| self.steer(*id, Step::Kill)).collect();
+        Box::pin(async { join_all(kills).await.into_iter().collect() })
+    }
+
     fn terminate(&mut self, id: NodeId) -> Launching<'_> {
         self.steer(id, Step::Terminate)
     }

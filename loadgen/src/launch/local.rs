@@ -61,6 +61,11 @@ impl Launcher for Local {
         Box::pin(self.cluster.kill(id))
     }
 
+    fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
+        self.cpu_s();
+        Box::pin(self.cluster.kill_together(ids))
+    }
+
     fn terminate(&mut self, id: NodeId) -> Launching<'_> {
         self.cpu_s();
         Box::pin(self.cluster.terminate(id))

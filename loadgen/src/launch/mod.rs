@@ -56,6 +56,9 @@ pub(crate) trait Launcher: Send + Sync {
     /// Sends SIGKILL, and waits until the process is gone.
     fn kill(&mut self, id: NodeId) -> Launching<'_>;
 
+    /// Like [`kill`](Self::kill), for several replicas in the same moment.
+    fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a>;
+
     /// Sends SIGTERM, and waits until the process is gone. It fails if the process does not end cleanly.
     fn terminate(&mut self, id: NodeId) -> Launching<'_>;
 

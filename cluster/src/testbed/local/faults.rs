@@ -1,6 +1,8 @@
 //! Faults of links and disks, for clusters that were started with such links and disks.
 
-use super::links::{FaultLinks, LinkCounts, LinkFault};
+use tokio::sync::watch;
+
+use super::links::{FaultLinks, Hold, LinkCounts, LinkFault};
 use super::namespaces::Network;
 use super::{LocalCluster, LocalError};
 use crate::raft::NodeId;
@@ -39,6 +41,12 @@ impl LocalCluster {
                 "direct links have no faults: start the cluster with fault links",
             )),
         }
+    }
+
+    /// Returns the handle that holds back one connection of a link. Only proxies that pass bytes have one.
+    #[doc(hidden)]
+    pub fn hold(&self, from: NodeId, to: NodeId) -> Option<watch::Sender<Hold>> {
+        self.fault_links.as_ref()?.hold(from, to)
     }
 
     /// Mends all links.

@@ -32,6 +32,8 @@ pub use disks::{DiskLimit, can_mount};
 pub use error::LocalError;
 pub use grow::Followed;
 pub use lifeline::end_with_launcher;
+#[doc(hidden)]
+pub use links::Hold;
 pub use links::{LinkCounts, LinkCut, LinkFault, Links};
 pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};

@@ -25,8 +25,24 @@ impl LocalCluster {
     /// # Errors
     /// If there is no such replica, or if it does not end.
     pub async fn kill(&mut self, id: NodeId) -> Result<(), LocalError> {
-        let index = self.index(id)?;
-        if let Some(process) = self.members[index].process.take() {
+        self.kill_together(&[id]).await
+    }
+
+    /// Like [`kill`](Self::kill), for several replicas. All get the signal before it waits for the first.
+    ///
+    /// # Errors
+    /// Those of [`kill`](Self::kill).
+    #[doc(hidden)]
+    pub async fn kill_together(&mut self, ids: &[NodeId]) -> Result<(), LocalError> {
+        let mut dying = Vec::new();
+        for &id in ids {
+            let index = self.index(id)?;
+            if let Some(process) = self.members[index].process.take() {
+                signal(id, &process, Signal::KILL)?;
+                dying.push((id, process));
+            }
+        }
+        for (id, process) in dying {
             kill(id, &process).await?;
         }
         Ok(())

@@ -16,9 +16,10 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::WriteHalf;
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::dialers::Dialers;
+use super::hold::{self, Hold};
 use super::link::{Link, LinkMap, count};
 use super::{LinkFault, Route};
 use crate::testbed::timer::Timer;
@@ -36,6 +37,25 @@ const MIN_READ_BYTES: usize = 1500;
 const THROTTLED_PIECES_PER_S: u64 = 1000;
 /// The time limit for connecting to the replica, which is on this machine.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a connection that is to be held collects more bytes. A program may write a message in several parts.
+const REST_OF_MESSAGE: Duration = Duration::from_millis(10);
+
+/// Bounds the threads of this process that search for dialers. Without it, a program that dials often would overload the machine.
+static SEARCHES: Semaphore = Semaphore::const_new(4);
+
+/// Why a connection is no longer carried.
+enum Halt {
+    /// Both sides need a reset.
+    Broken,
+    /// These bytes are to be held. They were on their way to the dialer, or from it.
+    Held { bytes: Vec<u8>, is_back: bool },
+}
+
+impl From<io::Error> for Halt {
+    fn from(_: io::Error) -> Self {
+        Halt::Broken
+    }
+}
 
 /// Handles one connection from its beginning to its end. ⚠ It resets a connection whose dialer it cannot find, because that one
 /// could get around a cut.
@@ -47,8 +67,11 @@ pub(super) async fn connect(
 ) -> io::Result<()> {
     dialer.set_nodelay(true)?;
     let (source, proxy) = (dialer.peer_addr()?, dialer.local_addr()?);
-    // The search takes milliseconds, which must not delay other connections.
-    let Some(from) = spawn_blocking(move || dialers.find(source, proxy)).await? else {
+    // The search may take milliseconds, which must not delay other connections.
+    let turn = SEARCHES.acquire().await.map_err(io::Error::other)?;
+    let found = spawn_blocking(move || dialers.find(source, proxy)).await?;
+    drop(turn);
+    let Some(from) = found else {
         return dialer.set_zero_linger();
     };
     // Some programs dial their own address too. That is no link between replicas: it has no faults, and is not counted.
@@ -58,36 +81,51 @@ pub(super) async fn connect(
 
     let mut replica = None;
     let passing = pass(there, back, &mut dialer, route.replica, &mut replica);
-    tokio::select! {
+    let broken_by = |link: &Link| {
+        count(&link.counters.broken, 1);
+        Err(Halt::Broken)
+    };
+    let passed = tokio::select! {
         biased;
-        () = there.until_reset() => count(&there.counters.broken, 1),
-        () = back.until_reset() => count(&back.counters.broken, 1),
-        passed = passing => if passed.is_ok() {
-            return Ok(());
-        },
+        () = there.until_reset() => broken_by(there),
+        () = back.until_reset() => broken_by(back),
+        passed = passing => passed,
+    };
+    match (passed, replica) {
+        (Ok(()), _) => Ok(()),
+        (Err(Halt::Held { bytes, is_back }), Some(replica)) => {
+            if is_back {
+                hold::keep(&back.hold, &bytes, replica, dialer).await
+            } else {
+                hold::keep(&there.hold, &bytes, dialer, replica).await
+            }
+        }
+        (Err(_), replica) => {
+            // Without a linger time, closing sends a reset.
+            dialer.set_zero_linger()?;
+            replica.map_or(Ok(()), |replica| replica.set_zero_linger())
+        }
     }
-    // Without a linger time, closing sends a reset.
-    dialer.set_zero_linger()?;
-    replica.map_or(Ok(()), |replica| replica.set_zero_linger())
 }
 
-/// Connects to the replica at `address`, and carries both directions to their ends. After an error, both sides need a reset.
+/// Connects to the replica at `address`, and carries both directions to their ends.
 async fn pass(
     there: &Link,
     back: &Link,
     dialer: &mut TcpStream,
     address: SocketAddr,
     replica: &mut Option<TcpStream>,
-) -> io::Result<()> {
+) -> Result<(), Halt> {
     let early = wait_for_links(there, back, dialer).await?;
-    let replica = replica.insert(timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??);
+    let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
+    let replica = replica.insert(connected.map_err(io::Error::from)??);
     replica.set_nodelay(true)?;
     let (from_dialer, to_dialer) = dialer.split();
     let (from_replica, to_replica) = replica.split();
     let from_dialer = AsyncReadExt::chain(early.as_slice(), from_dialer);
     tokio::try_join!(
-        carry(there, from_dialer, to_replica),
-        carry(back, from_replica, to_dialer)
+        carry(there, from_dialer, to_replica, false),
+        carry(back, from_replica, to_dialer, true)
     )?;
     Ok(())
 }
@@ -124,12 +162,17 @@ struct Piece<'a> {
 
 /// Carries one direction of a connection until its close has arrived, or its receiver is gone. Fails when the news arrives that
 /// the sender's connection is broken.
-async fn carry(link: &Link, from: impl AsyncRead + Unpin, to: WriteHalf<'_>) -> io::Result<()> {
+async fn carry(
+    link: &Link,
+    from: impl AsyncRead + Unpin,
+    to: WriteHalf<'_>,
+    is_back: bool,
+) -> Result<(), Halt> {
     let room = Semaphore::new(MAX_QUEUED_BYTES);
     let (queue, queued) = mpsc::channel(MAX_QUEUED_PIECES);
     tokio::select! {
         biased;
-        delivered = deliver(link, queued, to) => delivered,
+        delivered = deliver(link, queued, to, is_back) => delivered,
         () = take(link, from, &room, queue) => Ok(()),
     }
 }
@@ -177,7 +220,8 @@ async fn deliver(
     link: &Link,
     mut queued: mpsc::Receiver<Piece<'_>>,
     mut to: WriteHalf<'_>,
-) -> io::Result<()> {
+    is_back: bool,
+) -> Result<(), Halt> {
     let mut schedule = Schedule {
         link,
         faults: link.watch(),
@@ -191,6 +235,16 @@ async fn deliver(
         if bytes.is_empty() {
             let _ = to.shutdown().await;
             break;
+        }
+        if hold::advance(&link.hold, Hold::Wanted, Hold::Collecting) {
+            let (mut bytes, until) = (bytes.to_vec(), Instant::now() + REST_OF_MESSAGE);
+            while bytes.len() < MAX_QUEUED_BYTES
+                && let Ok(Some(Piece { read: Ok(more), .. })) =
+                    timeout_at(until, queued.recv()).await
+            {
+                bytes.extend(more);
+            }
+            return Err(Halt::Held { bytes, is_back });
         }
         if to.write_all(&bytes).await.is_err() {
             break;

@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::peers::{Pair, SHORT_WAIT, within_limit};
-use super::{LinkCounts, LinkCut, LinkFault, Proxy};
+use super::{Hold, LinkCounts, LinkCut, LinkFault, Proxy};
 use crate::raft::NodeId;
 
 const MIB: usize = 1 << 20;
@@ -305,4 +305,48 @@ async fn faults_that_need_frames_are_refused_by_name() {
         let error = pair.links.set(1, 2, fault).expect_err("it needs frames");
         assert!(error.to_string().contains(name), "{error}");
     }
+}
+
+#[tokio::test]
+async fn a_held_connection_is_overtaken_and_outlasts_its_sender_and_a_cut() {
+    for (from, to) in [(1, 2), (2, 1)] {
+        let pair = proxies_for(1).await;
+        let ends = async || match connected(&pair).await {
+            (dialer, replica) if from == 1 => (dialer, replica),
+            (dialer, replica) => (replica, dialer),
+        };
+        let (mut sender, mut receiver) = ends().await;
+        let hold = pair.links.hold(from, to).expect("the proxies pass bytes");
+        hold.send_replace(Hold::Wanted);
+        sender.write_all(b"early").await.expect("it is open");
+        let mut steps = hold.subscribe();
+        let holding = within_limit("the hold", steps.wait_for(|step| *step == Hold::Holding));
+        drop(holding.await.expect("the link exists"));
+
+        let (mut other_sender, mut other_receiver) = ends().await;
+        passes(&mut other_sender, &mut other_receiver, b"later").await;
+        hold.send_replace(Hold::Detached);
+        is_reset(&mut sender).await;
+        pair.set(from, to, LinkFault::cut(LinkCut::Reset));
+        is_reset(&mut other_receiver).await;
+        receives_nothing(&mut receiver).await;
+
+        hold.send_replace(Hold::Released);
+        assert_eq!(rest(&mut receiver).await.expect("it is closed"), b"early");
+    }
+}
+
+#[tokio::test]
+async fn a_throttle_counts_for_a_single_piece_that_it_holds_up() {
+    let pair = proxies_for(1).await;
+    let (mut dialer, mut replica) = connected(&pair).await;
+    let fault = LinkFault {
+        bytes_per_s: Some(1000),
+        ..LinkFault::default()
+    };
+    pair.set(1, 2, fault);
+    passes(&mut dialer, &mut replica, b"x").await;
+    assert_eq!(pair.links.counts().throttled, 0);
+    passes(&mut dialer, &mut replica, &pattern(50)).await;
+    assert_eq!(pair.links.counts().throttled, 1);
 }

@@ -2,25 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader};
-use std::net::{IpAddr, SocketAddr};
+use std::fs;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use super::sockets;
 use crate::raft::NodeId;
 use crate::testbed::local::FindDialer;
 use crate::usage;
-
-/// The kernel's tables of sockets, in the order in which they are searched. A socket of IPv6 can dial an address of IPv4. A
-/// table may skip a line if it changes while it is read, so the search is repeated.
-const TABLES: [&str; 4] = [
-    "/proc/net/tcp",
-    "/proc/net/tcp6",
-    "/proc/net/tcp",
-    "/proc/net/tcp6",
-];
 
 /// The processes that may dial the proxies.
 #[derive(Default)]
@@ -77,9 +68,7 @@ impl Dialers {
         source: SocketAddr,
         proxy: SocketAddr,
     ) -> Option<NodeId> {
-        let mut tables = TABLES.into_iter();
-        let inode = tables.find_map(|table| inode(table, source, proxy).ok().flatten());
-        inode.and_then(|inode| {
+        sockets::inode(source, proxy).and_then(|inode| {
             let socket = PathBuf::from(format!("socket:[{inode}]"));
             let holds = |pid: u32| {
                 let files = fs::read_dir(format!("/proc/{pid}/fd"));
@@ -93,32 +82,6 @@ impl Dialers {
             any.map(|(id, _)| *id)
         })
     }
-}
-
-/// Returns the inode of the socket that connects `local` with `remote`. It is 0 if no process holds the socket any more.
-fn inode(table: &str, local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u64>> {
-    // An address of IPv4 is at the end of its form in IPv6.
-    let [local, remote] = [local, remote].map(|address| {
-        let octets = match address.ip() {
-            IpAddr::V4(ip) => ip.octets().to_vec(),
-            IpAddr::V6(ip) => ip.octets().to_vec(),
-        };
-        let words = octets.as_chunks().0.iter();
-        let host: String = words
-            .map(|word| format!("{:08X}", u32::from_ne_bytes(*word)))
-            .collect();
-        format!("{host}:{:04X}", address.port())
-    });
-    for line in BufReader::new(File::open(table)?).lines() {
-        let line = line?;
-        // The fields are the line's number, the two addresses, six others, and the inode: see proc_net(5).
-        let mut fields = line.split_ascii_whitespace().skip(1);
-        let mut next_is = |address| fields.next().is_some_and(|it| it.ends_with(address));
-        if next_is(&local) && next_is(&remote) {
-            return Ok(fields.nth(6).and_then(|inode| inode.parse().ok()));
-        }
-    }
-    Ok(None)
 }
 
 #[cfg(test)]

@@ -10,11 +10,14 @@ use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::{LinkCounts, LinkCut, LinkFault};
+use super::{Hold, LinkCounts, LinkCut, LinkFault};
 use crate::raft::NodeId;
 
 /// How much time a throttled link makes up for if the proxy has come late.
 const CATCH_UP: Duration = Duration::from_millis(20);
+
+/// A piece whose own turn takes so long counts as throttled. A program that waits for each answer has no other waiting pieces.
+const LONG_TURN: Duration = Duration::from_millis(10);
 
 /// The links by sender and receiver.
 pub(super) type LinkMap = BTreeMap<(NodeId, NodeId), Arc<Link>>;
@@ -77,6 +80,7 @@ pub(super) struct Way {
 #[derive(Debug)]
 pub(super) struct Link {
     fault: watch::Sender<LinkFault>,
+    pub(super) hold: watch::Sender<Hold>,
     rng: Mutex<StdRng>,
     /// When the last [turn](Self::take_turn) ends.
     busy_until: Mutex<Option<Instant>>,
@@ -92,6 +96,7 @@ impl Link {
             ^ to.wrapping_mul(0xc2b2_ae3d_27d4_eb4f);
         Link {
             fault: watch::Sender::new(LinkFault::default()),
+            hold: watch::Sender::default(),
             rng: Mutex::new(StdRng::seed_from_u64(mixed)),
             busy_until: Mutex::default(),
             counters,
@@ -123,7 +128,8 @@ impl Link {
             .lock()
             .expect("no holder of this lock panics");
         let free = busy_until.unwrap_or(ready);
-        count(&self.counters.throttled, usize::from(free > ready));
+        let is_held_up = free > ready || length >= LONG_TURN;
+        count(&self.counters.throttled, usize::from(is_held_up));
         let earliest = Instant::now().checked_sub(CATCH_UP).unwrap_or(ready);
         *busy_until.insert(free.max(ready).max(earliest) + length)
     }

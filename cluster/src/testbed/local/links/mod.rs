@@ -11,15 +11,17 @@
 //! welcome is only cut or delayed.
 //!
 //! That is the proxy for frames (`frame_proxy`, `forward`, `queue`). Another one passes the bytes of any
-//! protocol (`byte_proxy`), and asks the kernel who has dialed (`dialers`).
+//! protocol (`byte_proxy`), and asks the kernel who has dialed (`dialers`, `sockets`). It can also hold one connection back (`hold`).
 
 mod byte_proxy;
 mod dialers;
 mod forward;
 mod frame_proxy;
+mod hold;
 mod link;
 mod proxy;
 mod queue;
+mod sockets;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -30,12 +32,13 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use tokio::task::AbortHandle;
 
 use super::LocalError;
 use crate::raft::NodeId;
 pub(super) use dialers::Dialers;
+pub use hold::Hold;
 use link::{Counters, Link, LinkMap};
 pub(super) use proxy::Proxy;
 
@@ -105,7 +108,7 @@ pub struct LinkCounts {
     /// Frames that a delay or its jitter held back.
     pub delayed: u64,
     /// Frames that waited until a throttled link had carried earlier ones. Some of them are also
-    /// counted as delayed.
+    /// counted as delayed. With proxies that pass bytes: also pieces whose own bytes took 10 ms.
     pub throttled: u64,
     /// Frames that vanished in a cut link, including those on their way when the cut began. In
     /// namespaces: packets. With proxies that pass bytes: pieces that a cut has held back.
@@ -259,8 +262,7 @@ impl FaultLinks {
 
     fn accept(&mut self, listener: TcpListener, route: Route) -> io::Result<()> {
         let _inside = self.runtime.enter();
-        listener.set_nonblocking(true)?;
-        let listener = tokio::net::TcpListener::from_std(listener)?;
+        let listener = crate::env::with_long_queue(listener)?;
         let proxy = self
             .proxy
             .clone()
@@ -306,6 +308,12 @@ impl FaultLinks {
         }
         link.set(fault);
         Ok(())
+    }
+
+    /// Returns the hold of a link, if the proxies pass bytes.
+    pub(super) fn hold(&self, from: NodeId, to: NodeId) -> Option<watch::Sender<Hold>> {
+        let link = self.dialers().and(self.links.get(&(from, to)))?;
+        Some(link.hold.clone())
     }
 
     pub(super) fn clear(&self) {

@@ -20,6 +20,8 @@ use crate::results::EventKind;
 
 /// The metric that counts how often a replica has found its disk full.
 const DISK_FULLS: &str = "telegraft_disk_fulls_total";
+/// The lowest limit of a throttle, in bytes per second.
+const LOWEST_THROTTLE: u64 = 1 << 10;
 
 impl Nemesis<'_> {
     /// Begins a random fault while all clients write. A fault can only harm operations that are open when it
@@ -30,7 +32,7 @@ impl Nemesis<'_> {
         fault: &ScheduledFault,
         is_required: bool,
     ) -> Result<(), RunFailure> {
-        let ScheduledFault { action, at, .. } = *fault;
+        let (action, at) = (self.fitted(fault.action), fault.at);
         let leader = self.leader_for(action).await;
         let aim = self.choice(leader, action.kind(), fault.draw).aim(action);
         if let Some(why) = self.obstacle(&aim, is_required) {
@@ -41,6 +43,24 @@ impl Nemesis<'_> {
         let begun = self.strike(FaultId::Random(nth), aim, fault.lasts).await;
         self.rush(false).await;
         begun
+    }
+
+    /// Lowers a throttle to half of what the leader's links have carried on average, so that a slow program feels it too.
+    /// Only the proxies that pass bytes count them.
+    fn fitted(&self, action: Action) -> Action {
+        let Action::Throttle { on, bytes_per_s } = action else {
+            return action;
+        };
+        let cluster = &self.injector.cluster;
+        let carried @ 1.. = cluster.carried_bytes() else {
+            return action;
+        };
+        let links = 2 * (cluster.replicas().len() as u64 - 1);
+        let seen = carried / links / self.from.elapsed().as_secs().max(1);
+        Action::Throttle {
+            on,
+            bytes_per_s: bytes_per_s.min((seen / 2).max(LOWEST_THROTTLE)),
+        }
     }
 
     /// Says why a random fault cannot begin.
@@ -109,9 +129,7 @@ impl Nemesis<'_> {
         }
         match action {
             Action::Kill(_) => {
-                for id in &current.hit {
-                    self.injector.kill(*id).await?;
-                }
+                self.injector.kill_together(&current.hit).await?;
                 current.had_effect = true;
             }
             Action::Pause(_) => {
