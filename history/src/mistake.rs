@@ -54,10 +54,10 @@ impl Mistake {
                 "A replica answered from an old state. A leader must hear from a majority first (Raft paper, §8)."
             }
             Mistake::EarlyAcknowledgement => {
-                "A leader acknowledged a send before a majority had it. It must wait for the commit (Raft paper, §5.3)."
+                "A leader acknowledged a send before a majority had it: it did not wait for the commit, or its matchIndex was wrong. Or a later leader or an old message removed the entry (Raft paper, §5.3 and §5.4)."
             }
             Mistake::OutdatedLeader => {
-                "A replica that lacked committed entries was elected. Voters must compare the logs (Raft paper, §5.4.1)."
+                "A replica that lacked committed entries led. Voters did not compare the logs by their last terms, a term or vote was not stored, too few votes counted, or a follower accepted an old term (Raft paper, §5.1, §5.2 and §5.4.1)."
             }
             Mistake::NotStored => {
                 "Replicas forgot entries in a restart. They must store term, vote and log before they answer (Raft paper, Figure 2)."
@@ -69,7 +69,7 @@ impl Mistake {
                 "One send was applied twice. A replica may repeat a write only with a key that it remembers (Raft paper, §8)."
             }
             Mistake::Diverged => {
-                "A replica skipped an entry, applied an uncommitted one, or applied one differently. All must apply the same entries in order (Raft paper, §5.4.3)."
+                "Replicas applied different entries. One skipped an entry, applied it differently, or applied an uncommitted one. Or committed entries were overwritten, after a wrong vote or a wrong check of prevLogTerm (Raft paper, §5.3 and §5.4)."
             }
             Mistake::WrongRefusal => {
                 "A leader refused a send whose entry was in its log. The next leader may commit it, so the outcome is unknown: answer 500 (Raft paper, §5.4.2)."

@@ -230,6 +230,11 @@ impl<W: Write> Writer<W> {
         self.end(time_ns)
     }
 
+    /// Flushes the lines so far.
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+
     /// Flushes the output and returns it.
     pub fn finish(mut self) -> io::Result<W> {
         self.out.flush()?;
