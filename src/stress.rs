@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::node::{ElectionTimeout, Mailbox};
 use telegraft_cluster::say;
+use telegraft_loadgen::jobs::stress::situations::{self, Standing};
 use telegraft_loadgen::jobs::stress::{
     self, FaultKind, Job, Judgement, MoreOptions, Outcome, StressError, UsageError,
 };
@@ -39,6 +40,9 @@ Examples:
   Test your own program, first as a single replica:
     telegraft stress --system-file my-raft.toml --replicas 1
 
+  Look for the mistakes inside Raft, in one situation after the other:
+    telegraft stress --system-file my-raft.toml --situations all
+
   See when which fault will happen:
     telegraft stress --seed 7 --explain
 
@@ -52,7 +56,8 @@ ends everything at once, and the history is kept.
 Exit codes:
   0    the cluster kept every promise
   1    failed or inconclusive: for example, the cluster did not recover, no
-       send succeeded after the first fault, or a fault had no effect
+       send succeeded after the first fault, a fault had no effect, or one of
+       --situations was not reached
   2    wrong arguments
   3    the cluster broke a promise
   105  interrupted";
@@ -83,6 +88,15 @@ pub(crate) struct Args {
     #[arg(long, value_name = "KIND,…", help_heading = heading::RUNS)]
     #[arg(value_delimiter = ',', value_parser = fault_kind())]
     faults: Option<Vec<FaultKind>>,
+    /// Run these situations instead of load and random faults, or all.
+    ///
+    /// Each is a short script that exposes certain mistakes inside Raft. It runs alone, on a fresh cluster of three or five
+    /// replicas, and is skipped if it needs more than --replicas. With --explain, telegraft lists them with their mistakes.
+    #[arg(long, value_name = "NAME,…", help_heading = heading::RUNS, hide_possible_values = true)]
+    #[arg(value_delimiter = ',', value_parser = PossibleValuesParser::new(situations::names()))]
+    #[arg(conflicts_with_all = ["duration", "seed", "faults", "clients", "rooms"])]
+    #[arg(conflicts_with_all = ["retain_messages", "netns", "hosts"])]
+    situations: Option<Vec<String>>,
     /// Print the schedule of the faults, without running it.
     #[arg(long, help_heading = heading::RUNS)]
     explain: bool,
@@ -170,14 +184,23 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     })
 }
 
-fn run_with(args: Args, added: Added) -> Result<Exit, Failure> {
+fn run_with(mut args: Args, added: Added) -> Result<Exit, Failure> {
     let (format, explain) = (args.format, args.explain);
     let mut more = MoreOptions::default();
     more.retain_messages = args.retain_messages;
     if let Some(path) = &args.system_file {
         more.system = args::system_file(path)?;
     }
+    let names = args.situations.take();
     let job = args.job()?;
+    if let Some(names) = names {
+        let request = situations::Request::new(&names, job, more.system, added);
+        if explain {
+            output::print(&request.explain())?;
+            return Ok(Exit::Done);
+        }
+        return run_situations(&request, format);
+    }
     if explain {
         output::print(&stress::explain_tuned(job, more, added)?)?;
         return Ok(Exit::Done);
@@ -203,6 +226,32 @@ fn run_with(args: Args, added: Added) -> Result<Exit, Failure> {
     // Only the verdict is printed. The full report goes into the result directory.
     let reported = publish::write_only(&outcome.directory);
     exit(&outcome).with_output(printed.and(reported))
+}
+
+/// Prints a line for each situation as soon as it has ended, and then the violations.
+fn run_situations(request: &situations::Request, format: Format) -> Result<Exit, Failure> {
+    let mut printed = Ok(());
+    let mut show = |line: &str| {
+        if matches!(format, Format::Text) && printed.is_ok() {
+            printed = output::print(line);
+        }
+    };
+    let report = runtime::stress()?.block_on(async {
+        let mut interrupts = Interrupts::new()?;
+        let running = situations::run(request, Box::pin(interrupts.next()), &mut show);
+        running.await.map_err(Failure::from)
+    })?;
+    let text = match format {
+        Format::Text => report.text(),
+        Format::Json => serde_json::to_string(&report).map_err(Failure::failed)?,
+    };
+    let exit = match report.standing() {
+        Standing::Violated => Exit::Inconsistent,
+        Standing::Interrupted => Exit::Interrupted,
+        Standing::Failed | Standing::NotReached | Standing::Skipped => Exit::Failed,
+        Standing::Passed => Exit::Done,
+    };
+    exit.with_output(printed.and(output::print(&format!("{text}\n"))))
 }
 
 fn exit(outcome: &Outcome) -> Exit {

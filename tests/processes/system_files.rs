@@ -74,7 +74,7 @@ impl Project {
         Running::start(&mut command)
     }
 
-    async fn run(&self, arguments: &str) -> Ended {
+    pub(crate) async fn run(&self, arguments: &str) -> Ended {
         let ended = self.start(arguments).ended().await;
         assert_eq!(processes_in(self.path()), Vec::<String>::new());
         ended

@@ -1,5 +1,7 @@
 //! The course of `stress` finds each kind of classic mistake in a small Raft, and names its cause.
 
+mod situations;
+
 use std::fs;
 use std::process::Command;
 use std::time::Duration;
@@ -35,8 +37,8 @@ fn python() -> String {
     String::from_utf8(output.expect("there is Python").stdout).expect("a path")
 }
 
-/// Stresses `raft.py`.
-async fn stress(mistake: &str, faults: &str, end: End) -> Ended {
+/// Returns a directory with `raft.py` and its system file.
+fn project(mistake: &str) -> Project {
     let command = json!([
         python(),
         "raft.py",
@@ -49,6 +51,12 @@ async fn stress(mistake: &str, faults: &str, end: End) -> Ended {
     ]);
     let project = Project::with(&format!("name = 'mine'\ncommand = {command}\n"));
     file(project.path(), "raft.py", RAFT);
+    project
+}
+
+/// Stresses `raft.py`.
+async fn stress(mistake: &str, faults: &str, end: End) -> Ended {
+    let project = project(mistake);
     let (duration, end) = match end {
         End::At(text) => ("5m", Some(text)),
         End::After(duration) => (duration, None),
@@ -127,7 +135,12 @@ async fn new_leaders_and_restarts_show_wrong_states() {
     }
     let _slots = all_slots().await;
     tokio::join!(
-        finds("followers-skip", ISOLATION, "", "A replica skipped"),
+        finds(
+            "followers-skip",
+            ISOLATION,
+            "",
+            "Replicas applied different"
+        ),
         finds(
             "reads-the-clock",
             ISOLATION,
@@ -153,5 +166,22 @@ async fn a_correct_program_goes_through_the_course_and_is_not_accused() {
         "  reached      the leader is killed",
         "  reached      all replicas are killed",
         "refused with 503 (allowed)",
+        " of the 19 situations that --situations tests\n",
+        "telegraft stress --system-file mine.toml --situations all",
     ]);
+}
+
+#[tokio::test]
+async fn the_elections_of_a_program_are_timed() {
+    if !has_python() {
+        return;
+    }
+    let _slot = slot().await;
+    let project = project("none");
+    let bench = "bench send-only --system-file mine.toml --replicas 3 --clients 1 --warmup 0s --duration 1s \
+                 --elections 2 --out results --details";
+    let ended = project.run(bench).await.exits_with(0);
+    ended.says(&["Time to replace a killed leader"]);
+    let rows = fs::read_to_string(project.path().join("results/elections.csv"));
+    assert_eq!(rows.expect("it is written").lines().count(), 1 + 2);
 }

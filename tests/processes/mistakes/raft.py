@@ -44,6 +44,8 @@ class Replica:
         for line in [] if MISTAKE == "stores-nothing" else self.file:
             self.term, self.vote, first, entries = json.loads(line)
             self.log[first:] = entries
+        if MISTAKE == "forgets-its-vote":
+            self.vote = ""
         if MISTAKE == "replays":
             for entry in self.log:
                 self.add(entry)
@@ -98,7 +100,9 @@ class Replica:
             if kind == "append":
                 self.tell(peer, "newer-term")
         elif kind == "request-vote":
-            if self.vote in ("", peer) and message["last"] >= [self.log[-1]["term"], len(self.log)]:
+            compared = slice(1 if MISTAKE == "votes-by-length" else 0, None)
+            own = [self.log[-1]["term"], len(self.log)]
+            if self.vote in ("", peer) and message["last"][compared] >= own[compared]:
                 self.vote = peer
                 self.store(len(self.log), [])
                 self.reset_timer()
@@ -113,7 +117,7 @@ class Replica:
             self.heard[peer] = time.monotonic()
             (self.matched if kind == "appended" else self.sent)[peer] = message["index"]
             commit = sorted(self.matched.values())[1 - MAJORITY]
-            if self.log[commit]["term"] == self.term:
+            if self.log[commit]["term"] == self.term or MISTAKE == "commits-old-terms":
                 self.apply(commit)
 
     def lead(self) -> None:
@@ -127,10 +131,10 @@ class Replica:
         self.follow()
         self.reset_timer()
         (before, term), entries = message["before"], message["entries"]
-        if before >= len(self.log) or self.log[before]["term"] != term:
+        if before >= len(self.log) or (self.log[before]["term"] != term and MISTAKE != "skips-the-log-check"):
             return self.tell(leader, "lacking", index=self.applied)
         last = before + len(entries)
-        if self.log[before + 1 : last + 1] != entries:
+        if self.log[before + 1 : last + 1] != entries or MISTAKE == "always-truncates":
             self.store(before + 1, entries)
         self.apply(min(message["commit"], last))
         self.tell(leader, "appended", index=last)

@@ -138,6 +138,15 @@ impl Journal {
         self.write(|writer, now| writer.digest(now, replica, index, digest));
     }
 
+    /// Writes the buffered lines into the file.
+    ///
+    /// # Errors
+    /// The first error of any write.
+    pub(super) fn flush(&self) -> io::Result<()> {
+        self.write(|writer, _| writer.flush());
+        self.lines().failed.take().map_or(Ok(()), Err)
+    }
+
     /// Syncs the file to disk and closes it.
     ///
     /// # Errors

@@ -7,11 +7,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use telegraft_cluster::http::api::Message;
 use telegraft_history::Kind;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
+use super::leaders::Leaders;
 use super::nemesis::FaultId;
 use super::stamps::Stamps;
 use super::successes::Successes;
 use crate::driver::Trouble;
+use crate::driver::telegraft::inspector::Statuses;
 use crate::engine::findings::Findings;
 
 /// Counters and signals for all parts of a run.
@@ -44,6 +47,7 @@ pub(super) struct LiveState {
     refused: Mutex<BTreeMap<Kind, u64>>,
     successes: Mutex<Successes>,
     stamps: Mutex<Stamps>,
+    leaders: Mutex<Leaders>,
     /// Answers that no replica may give, whatever happens.
     wrong: Mutex<Findings>,
     lives: Mutex<Lives>,
@@ -113,6 +117,13 @@ impl LiveState {
     pub(super) fn compare_stamps(&self, room: u64, replica: u64, page: &[Message<'_>]) {
         if let Some(difference) = lock(&self.stamps).compare(room, replica, page) {
             self.add_wrong(|| difference);
+        }
+    }
+
+    /// Notes a poll of the replicas. Two leaders in one term count as a wrong answer.
+    pub(super) fn compare_leaders(&self, statuses: &Statuses) {
+        if let Some(rivals) = lock(&self.leaders).compare(statuses, Instant::now()) {
+            self.add_wrong(|| rivals);
         }
     }
 

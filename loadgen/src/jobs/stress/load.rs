@@ -127,7 +127,13 @@ impl Running<'_> {
         let promises = plan.system.promises();
         let urls = cluster.urls();
         progress.stage("setting up users, rooms and sessions");
-        let setting_up = set_up(&urls, &files.nonce, plan, journal);
+        let setting_up = set_up(
+            &urls,
+            &files.nonce,
+            promises,
+            (job.rooms, job.clients),
+            journal,
+        );
         let Some(people) = stop.unless_stopped(setting_up).await else {
             return Ok(None);
         };
@@ -309,7 +315,9 @@ impl Running<'_> {
         )
         .await?;
         self.progress.stage("reading all messages");
-        readers.read_all(inspector, index).await
+        readers
+            .read_all(inspector, index, self.plan.added.slowness())
+            .await
     }
 }
 

@@ -45,6 +45,7 @@ pub(super) async fn watch(
             () = stop.stopped() => break,
         }
         let view = inspector.statuses().await;
+        live.compare_leaders(&view);
         // A row has the state at the end of its second.
         let ended = u32::try_from(from.elapsed().as_secs())
             .ok()

@@ -97,13 +97,14 @@ pub(super) struct Readers {
 
 /// Retries the final reads while `may_pass` accepts their error. A busy machine can cause an election after the last fault.
 async fn despite_elections<F>(
+    slowness: u32,
     may_pass: fn(Trouble) -> bool,
     read: impl Fn() -> F,
 ) -> Result<(), RunFailure>
 where
     F: Future<Output = Result<(), RunFailure>>,
 {
-    let deadline = Instant::now() + LEADER_CHANGES;
+    let deadline = Instant::now() + LEADER_CHANGES * slowness;
     loop {
         match read().await {
             Err(RunFailure::Read {
@@ -125,6 +126,7 @@ impl Readers {
         &self,
         inspector: &Inspector,
         index: u64,
+        slowness: u32,
     ) -> Result<(), RunFailure> {
         let mut tasks = JoinSet::new();
         for (consistency, promise) in [
@@ -135,8 +137,10 @@ impl Readers {
                 let readers = self.clone();
                 tasks.spawn(async move {
                     let has_no_leader = |trouble| matches!(trouble, Trouble::Status(503 | 504));
-                    despite_elections(has_no_leader, || readers.one(place, consistency, index))
-                        .await
+                    despite_elections(slowness, has_no_leader, || {
+                        readers.one(place, consistency, index)
+                    })
+                    .await
                 });
             }
         }
@@ -144,6 +148,7 @@ impl Readers {
             let (readers, inspector) = (self.clone(), inspector.clone());
             tasks.spawn(async move {
                 despite_elections(
+                    slowness,
                     |trouble| trouble.is_transient(),
                     || readers.leader(&inspector),
                 )

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use telegraft_history::{Kind, Rule, USUAL_CAUSE};
 
-use super::course::Situation;
 use super::plan::Plan;
+use super::situations;
 use super::verdict::{Judgement, MAX_DRAWN, StressVerdict};
 use crate::driver::Promise;
 use crate::workload::counted;
@@ -135,6 +135,13 @@ pub(super) fn text(
             lines.push(field(name, &path.display().to_string()));
         }
     }
+    if let Some(file) = plan.system.file() {
+        let text = format!(
+            "Random faults miss most mistakes inside Raft. Run: telegraft stress {} --situations all",
+            file.option()
+        );
+        lines.push(field("Next", &text));
+    }
     lines.push(field("Again", &verdict.command));
     lines.push(field("Results", &directory.display().to_string()));
     lines.join("\n")
@@ -244,14 +251,18 @@ fn history(
     }
 }
 
-fn field(name: &str, text: &str) -> String {
+pub(super) fn field(name: &str, text: &str) -> String {
     format!("{name:<12}{text}")
 }
 
 fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
     let name = plan.system.file().map(|_| format!("{}, ", plan.system));
-    let is_missed = |of: &&Situation| verdict.course.get(*of) != Some(&true);
-    let missed = match plan.course.situations.iter().filter(is_missed).count() {
+    let reached = verdict.course.values().filter(|is| **is).count();
+    let missed = match plan.course.situations.len().saturating_sub(reached) {
+        _ if name.is_some() => format!(
+            "; reached {reached} of the {} situations that --situations tests",
+            situations::ALL.len()
+        ),
         0 => String::new(),
         missed => format!("; {} not reached", counted(missed, "situation")),
     };

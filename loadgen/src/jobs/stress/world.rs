@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use super::journal::Journal;
 use super::live::LiveState;
-use super::plan::Plan;
 use crate::driver::telegraft::builder::Builder;
 use crate::driver::telegraft::call::{Caller, Keys};
 use crate::driver::telegraft::connections::Connections;
@@ -113,10 +112,10 @@ impl Room {
 pub(super) async fn set_up(
     urls: &[String],
     nonce: &str,
-    plan: &Plan,
+    promises: Promises,
+    (rooms, clients): (usize, usize),
     journal: &Journal,
 ) -> Result<StressPeople, SetUpError> {
-    let (rooms, promises) = (plan.job.rooms, plan.system.promises());
     let routes = Arc::new(Routes::new(urls, Targets::Leader)?);
     let mut caller = Caller::new(Connections::default(), routes, 0);
     caller.limits = Limits {
@@ -125,7 +124,7 @@ pub(super) async fn set_up(
     };
     let mut builder = Builder::open(caller.clone(), promises).await?;
     let mut sessions = Vec::new();
-    for _ in 0..plan.job.clients {
+    for _ in 0..clients {
         sessions.push(Builder::open(caller.clone(), promises).await?.keys);
     }
     if !promises.has(Promise::Accounts) {

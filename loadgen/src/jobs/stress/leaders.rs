@@ -1,0 +1,128 @@
+//! Finds two leaders in one term, from the replicas' status. The history has only what clients see.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use telegraft_cluster::raft::NodeId;
+use telegraft_history::USUAL_CAUSE;
+use tokio::time::Instant;
+
+use crate::driver::telegraft::inspector::Statuses;
+
+/// ⚠ A replica counts as the leader of a term only after it has said so for this long, in each of at least [`FEWEST_POLLS`]
+/// polls. A correct program may show its old role with its new term, for example while it stores that term.
+pub(super) const CONFIRMATION: Duration = Duration::from_secs(1);
+const FEWEST_POLLS: u32 = 4;
+/// The number of terms whose leader is remembered: the highest.
+const REMEMBERED: usize = 1 << 10;
+
+/// The leaders that polls have shown.
+#[derive(Debug, Default)]
+pub(super) struct Leaders {
+    claims: BTreeMap<NodeId, Claim>,
+    /// By term.
+    confirmed: BTreeMap<u64, NodeId>,
+    first_term: Option<u64>,
+    /// A program without terms shows the same number for ever.
+    has_terms: bool,
+    has_reported: bool,
+}
+
+/// An unbroken series of polls in which a replica has led one term.
+#[derive(Clone, Copy, Debug)]
+struct Claim {
+    term: u64,
+    since: Instant,
+    polls: u32,
+}
+
+impl Leaders {
+    /// Notes a poll. Describes the run's first two leaders of one term.
+    pub(super) fn compare(&mut self, statuses: &Statuses, now: Instant) -> Option<String> {
+        self.claims.retain(|id, claim| {
+            let status = statuses.get(id);
+            status.is_some_and(|status| status.leads() && status.term == claim.term)
+        });
+        for (&id, status) in statuses.iter().filter(|(_, status)| status.leads()) {
+            let term = status.term;
+            self.has_terms |= *self.first_term.get_or_insert(term) != term;
+            let claim = self.claims.entry(id).or_insert(Claim {
+                term,
+                since: now,
+                polls: 0,
+            });
+            claim.polls += 1;
+            if claim.polls < FEWEST_POLLS || now - claim.since < CONFIRMATION {
+                continue;
+            }
+            let first = *self.confirmed.entry(term).or_insert(id);
+            if self.confirmed.len() > REMEMBERED {
+                self.confirmed.pop_first();
+            }
+            if first != id && self.has_terms && !self.has_reported {
+                self.has_reported = true;
+                return Some(rivals(first, id, term));
+            }
+        }
+        None
+    }
+}
+
+fn rivals(first: NodeId, second: NodeId, term: u64) -> String {
+    format!(
+        "two-leaders: Replicas {first} and {second} both led term {term}. Each said so in its status for at least {} s.\n  \
+         The rule: At most one leader is elected in a term.\n  \
+         {USUAL_CAUSE} A term or vote was not stored, too few votes or old ones counted, or a leader took a higher term \
+         and did not step down (Raft paper, Figure 2).",
+        CONFIRMATION.as_secs()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::driver::telegraft::inspector::Status;
+
+    /// Polls every 100 ms. Each phase has its number of polls, and the replicas that lead with their terms.
+    fn is_accused(phases: &[(u32, &[(NodeId, u64)])]) -> bool {
+        let (mut leaders, mut now) = (Leaders::default(), Instant::now());
+        let status = |term| Status {
+            role: "leader".to_owned(),
+            term,
+            applied_index: 0,
+            last_index: 0,
+        };
+        phases.iter().any(|(polls, leading)| {
+            let statuses = leading.iter().map(|(id, term)| (*id, status(*term)));
+            let statuses = statuses.collect();
+            (0..*polls).any(|_| {
+                now += Duration::from_millis(100);
+                leaders.compare(&statuses, now).is_some()
+            })
+        })
+    }
+
+    #[test]
+    fn two_lasting_leaders_of_a_term_are_found_also_one_after_the_other() {
+        assert!(is_accused(&[(1, &[(1, 1)]), (11, &[(1, 2), (2, 2)])]));
+        assert!(is_accused(&[
+            (1, &[(1, 1)]),
+            (11, &[(2, 2)]),
+            (11, &[(3, 2)])
+        ]));
+    }
+
+    #[test]
+    fn a_short_claim_an_old_leader_and_a_program_without_terms_are_not_accused() {
+        let (old, new, both): (&[_], &[_], &[_]) =
+            (&[(1, 1), (2, 2)], &[(2, 2)], &[(1, 2), (2, 2)]);
+        assert!(!is_accused(&[
+            (30, old),
+            (9, both),
+            (1, new),
+            (9, both),
+            (30, new)
+        ]));
+        assert!(!is_accused(&[(30, &[(1, 1)]), (30, &[(2, 1)])]));
+    }
+}

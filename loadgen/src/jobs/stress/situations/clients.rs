@@ -1,0 +1,120 @@
+//! The sends and reads of a script. They use one room, and enter the history as those of an ordinary run do.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::Method;
+use telegraft_cluster::http::api::{MessageSent, NewMessage};
+use telegraft_cluster::raft::NodeId;
+use telegraft_history::{Completion, Op};
+
+use crate::driver::telegraft::call::{Caller, Request};
+use crate::driver::telegraft::connections::Connections;
+use crate::driver::telegraft::routes::Routes;
+use crate::driver::{Limits, Promises, Tries};
+use crate::jobs::stress::journal::Journal;
+use crate::jobs::stress::settle::Readers;
+use crate::jobs::stress::world::set_up;
+use crate::jobs::stress::{RunFailure, pages};
+use crate::suite::Targets;
+use crate::workload::body::{self, MIN_BYTES, MessageId};
+
+pub(super) struct Clients {
+    pub(super) readers: Readers,
+    author: u64,
+    messages: u32,
+}
+
+fn limits(limit: Duration) -> Limits {
+    Limits {
+        operation: limit,
+        attempt: limit,
+    }
+}
+
+impl Clients {
+    /// Creates the room and its users, if the system needs that.
+    pub(super) async fn set_up(
+        urls: &[String],
+        promises: Promises,
+        nonce: &str,
+        journal: Arc<Journal>,
+    ) -> Result<Self, RunFailure> {
+        let people = set_up(urls, nonce, promises, (1, 0), &journal).await?;
+        Ok(Clients {
+            author: people.users[0].id,
+            messages: 0,
+            readers: Readers {
+                promises,
+                connections: Connections::default(),
+                routes: Arc::new(Routes::new(urls, Targets::Any)?),
+                journal,
+                live: Arc::default(),
+                nonce: nonce.to_owned(),
+                rooms: people.rooms,
+                ballast: people.ballast.0,
+                users: people.users.iter().map(|user| user.id).collect(),
+            },
+        })
+    }
+
+    /// Reads the whole room. The future returns whether the replica has answered.
+    pub(super) fn read(&self, id: NodeId, limit: Duration) -> impl Future<Output = bool> + use<> {
+        let readers = self.readers.clone();
+        async move { (readers.room_after(id, readers.rooms[0], 0, limits(limit))).await }
+    }
+
+    /// Sends a new message once. The future returns whether it was acknowledged.
+    pub(super) fn send(
+        &mut self,
+        id: NodeId,
+        limit: Duration,
+    ) -> impl Future<Output = bool> + use<> {
+        self.messages += 1;
+        let message = MessageId {
+            client: 0,
+            number: self.messages,
+        };
+        let (readers, author) = (self.readers.clone(), self.author);
+        async move {
+            let (room, journal) = (readers.rooms[0], &readers.journal);
+            let mut text = Vec::new();
+            body::write(&mut text, &readers.nonce, message, MIN_BYTES);
+            let body = String::from_utf8(text).expect("ASCII").into();
+            let body = serde_json::to_vec(&NewMessage { author, body });
+            let request = Request {
+                method: Method::POST,
+                path: &format!("/v1/rooms/{room}/messages"),
+                body: Some(body.expect("numbers and text have a JSON form").into()),
+                key: None,
+            };
+            let place = usize::try_from(id - 1).expect("replicas are few");
+            let mut caller = Caller::new(readers.connections, readers.routes, place);
+            caller.limits = limits(limit);
+            let op = Op::Send {
+                room,
+                id: pages::id(&readers.nonce, message),
+            };
+            let process = journal.process();
+            journal.invoke(process, &op);
+            let answer = caller.once(&request, place, &mut Tries::default()).await;
+            let completion = match answer.as_deref().map(serde_json::from_slice::<MessageSent>) {
+                Ok(Ok(sent)) => Completion::Sent {
+                    seq: sent.seq,
+                    log_index: sent.index,
+                    term: sent.term,
+                },
+                Ok(Err(error)) => {
+                    let text = || format!("a message was sent and the answer is {error}");
+                    readers.live.add_wrong(text);
+                    Completion::Unknown
+                }
+                Err(failed) if failed.maybe => Completion::Unknown,
+                Err(_) => Completion::Fail,
+            };
+            let trouble = answer.err().map(|failed| failed.trouble);
+            journal.complete_send(process, &op, &completion, id, trouble);
+            matches!(completion, Completion::Sent { .. })
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! The mistakes that the situations expose, each with the rule that it breaks. Figures and sections are those of the extended
+//! Raft paper.
+
+use serde::Serialize;
+
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Mistake {
+    pub(super) what: &'static str,
+    pub(super) rule: &'static str,
+}
+
+pub(super) const READS_ALONE: Mistake = Mistake {
+    what: "A leader answers a read without asking a majority.",
+    rule: "§8: before it answers a read, a leader exchanges heartbeats with a majority.",
+};
+pub(super) const READS_EARLY: Mistake = Mistake {
+    what: "A new leader reads before it has committed an entry of its own term.",
+    rule: "§8: a new leader learns what is committed by committing a no-op.",
+};
+pub(super) const FEW_COPIES: Mistake = Mistake {
+    what: "A leader answers before a majority has the entry.",
+    rule: "Figure 2, Leaders: commit an index only if a majority of matchIndex reaches it, and answer after applying it.",
+};
+pub(super) const REFUSES_OPEN_WRITES: Mistake = Mistake {
+    what: "A leader that steps down answers its open sends with 503.",
+    rule: "§5.4.2: the next leader may commit these entries. Their outcome is unknown, so answer 500.",
+};
+pub(super) const ANSWERS_BY_INDEX: Mistake = Mistake {
+    what: "A client is answered when its index is applied, although another entry is there now.",
+    rule: "Figure 2, Leaders: answer after the client's own entry is applied. Compare its term.",
+};
+pub(super) const WRONG_CATCH_UP: Mistake = Mistake {
+    what: "A follower that catches up skips or repeats entries.",
+    rule: "Figure 2, All Servers: apply each entry once, in order, up to commitIndex.",
+};
+pub(super) const LOG_NOT_STORED: Mistake = Mistake {
+    what: "Entries are not stored, or are stored only after the answer.",
+    rule: "Figure 2, State: the log is on stable storage before a replica answers.",
+};
+pub(super) const REPLAYS: Mistake = Mistake {
+    what: "A restarted replica applies its log on top of a saved state.",
+    rule: "Figure 2, State: lastApplied starts at 0, unless it was saved together with the state (§7).",
+};
+pub(super) const TERM_NOT_STORED: Mistake = Mistake {
+    what: "currentTerm is not stored.",
+    rule: "Figure 2, State: currentTerm is on stable storage before a replica answers.",
+};
+pub(super) const VOTE_NOT_STORED: Mistake = Mistake {
+    what: "votedFor is not stored.",
+    rule: "Figure 2, State: votedFor is on stable storage before a replica answers.",
+};
+pub(super) const VOTES_FOR_ANY_LOG: Mistake = Mistake {
+    what: "A voter does not compare the logs.",
+    rule: "Figure 2, RequestVote, 2: vote only for a log that is at least as up-to-date as your own.",
+};
+pub(super) const VOTES_BY_LENGTH: Mistake = Mistake {
+    what: "A voter compares only the lengths of the logs.",
+    rule: "Figure 2, RequestVote, 2: the terms of the last entries decide first, and then the lengths (§5.4.1).",
+};
+pub(super) const FEW_VOTES: Mistake = Mistake {
+    what: "A candidate wins without a majority.",
+    rule: "Figure 2, Candidates: a leader needs the votes of more than half of all replicas.",
+};
+pub(super) const OLD_VOTES: Mistake = Mistake {
+    what: "A candidate counts a vote of an earlier term.",
+    rule: "Figure 2, Candidates: each election has its own term and its own votes. Drop replies to earlier requests.",
+};
+pub(super) const STAYS_LEADER: Mistake = Mistake {
+    what: "A leader sees a higher term in a reply, and does not step down.",
+    rule: "Figure 2, All Servers: a higher term in any request or reply makes a replica a follower.",
+};
+pub(super) const ACCEPTS_OLD_TERM: Mistake = Mistake {
+    what: "A follower accepts AppendEntries of an earlier term.",
+    rule: "Figure 2, AppendEntries, 1: refuse a term below currentTerm.",
+};
+pub(super) const NO_PREV_LOG_TERM: Mistake = Mistake {
+    what: "A follower does not check prevLogTerm.",
+    rule: "Figure 2, AppendEntries, 2: refuse unless the entry at prevLogIndex has prevLogTerm.",
+};
+pub(super) const ALWAYS_TRUNCATES: Mistake = Mistake {
+    what: "A follower cuts its log after prevLogIndex without a conflict, so a late message removes entries.",
+    rule: "Figure 2, AppendEntries, 3: delete entries only from one that conflicts with a new entry.",
+};
+pub(super) const NO_MINIMUM: Mistake = Mistake {
+    what: "A follower takes leaderCommit as it is, and applies old entries of its own.",
+    rule: "Figure 2, AppendEntries, 5: commitIndex is the minimum of leaderCommit and the last new entry's index.",
+};
+pub(super) const COMMITS_OLD_TERMS: Mistake = Mistake {
+    what: "A leader commits an entry of an earlier term by counting its copies.",
+    rule: "Figure 2, Leaders: commit an index only if its entry has currentTerm (Figure 8).",
+};
+pub(super) const WRONG_MATCH_INDEX: Mistake = Mistake {
+    what: "A reply sets matchIndex to the present end of the leader's log.",
+    rule: "Figure 2, State: matchIndex is known to be replicated. Take prevLogIndex plus the entries of that request.",
+};
+pub(super) const KEEPS_MATCH_INDEX: Mistake = Mistake {
+    what: "A new leader keeps the matchIndex of its earlier term.",
+    rule: "Figure 2, State: matchIndex starts at 0 after each election.",
+};
+pub(super) const OLD_REPLIES: Mistake = Mistake {
+    what: "A leader counts a reply to AppendEntries of its earlier term.",
+    rule: "Figure 2, State: matchIndex belongs to one term. Drop replies to requests of earlier terms.",
+};

@@ -1,0 +1,144 @@
+//! `stress --situations`: brings about the situations in which the mistakes inside Raft show. Each runs alone on a fresh
+//! cluster, with only proxies, signals and HTTP, so it works for any program.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `scripts.rs`, `mistakes.rs` | the situations, and the mistakes that they expose |
+//! | `stage.rs`, `seen.rs`, `clients.rs` | the verbs of the scripts |
+//! | `tries.rs` | trying a script until it is reached, and checking each history |
+//! | `report.rs` | the printed lines, and `situations.json` |
+
+mod clients;
+mod mistakes;
+mod report;
+mod scripts;
+mod seen;
+mod stage;
+mod tries;
+
+use std::fs;
+
+use futures_util::future::LocalBoxFuture;
+pub use report::{Report, Standing};
+pub(super) use scripts::ALL;
+use scripts::Script;
+use telegraft_cluster::local::Links;
+use telegraft_cluster::node::Mailbox;
+use telegraft_cluster::say;
+use tries::Runner;
+
+use super::{Job, StressError};
+use crate::driver::System;
+use crate::engine::Stop;
+use crate::jobs::{create_data_dir, new_nonce, result_dir, system_files};
+use crate::results::ResultsError;
+use crate::settings::Added;
+
+/// The name that stands for all situations.
+const EVERY: &str = "all";
+/// The size of the cluster for most situations.
+const USUAL_REPLICAS: usize = 3;
+/// The scripts draw no random faults, so the seed has no effect.
+const LINKS: Links = Links::Faulty { seed: 0 };
+
+/// Returns the values of `--situations`.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    [EVERY].into_iter().chain(ALL.iter().map(|it| it.name))
+}
+
+/// The situations that the user wants, and the system to test.
+#[derive(Debug)]
+pub struct Request {
+    scripts: Vec<&'static Script>,
+    job: Job,
+    system: System,
+    added: Added,
+}
+
+impl Request {
+    /// Takes the situations with these [`names`]. The job's replicas are the most that a situation may have.
+    pub fn new(names: &[String], job: Job, system: System, added: Added) -> Request {
+        let is_named = |it: &&Script| names.iter().any(|name| name == EVERY || name == it.name);
+        Request {
+            scripts: ALL.iter().filter(is_named).collect(),
+            job,
+            system,
+            added,
+        }
+    }
+
+    /// Lists the situations with their mistakes.
+    pub fn explain(&self) -> String {
+        report::explain(&self.scripts)
+    }
+
+    fn usual_replicas(&self) -> usize {
+        self.job.replicas.min(USUAL_REPLICAS)
+    }
+
+    /// Returns the command that runs some situations again.
+    fn command(&self, names: &[&str]) -> String {
+        let mut words = vec!["telegraft stress".to_owned()];
+        words.extend(self.system.file().map(|file| file.option()));
+        if self.job.mailbox != Mailbox::default() {
+            words.push(format!("--mailbox {}", self.job.mailbox));
+        }
+        words.extend(self.added.node_arguments());
+        let (replicas, names) = (self.job.replicas, names.join(","));
+        format!(
+            "{} --replicas {replicas} --situations {names}",
+            words.join(" ")
+        )
+    }
+}
+
+/// Runs the situations, and passes a line to `show` as each one ends. When `interrupt` completes, the current one is given up.
+///
+/// # Errors
+/// When the program cannot be started, or the results cannot be written. Violations are no errors.
+pub fn run<'a>(
+    request: &'a Request,
+    mut interrupt: LocalBoxFuture<'a, ()>,
+    show: &'a mut dyn FnMut(&str),
+) -> LocalBoxFuture<'a, Result<Report, StressError>> {
+    Box::pin(async move {
+        let (Request { job, system, .. }, stop) = (request, Stop::default());
+        let replicas = request.usual_replicas();
+        let checking = system_files::check(*system, replicas, LINKS, &job.binary, &stop, job.quiet);
+        stop.on(&mut interrupt, checking).await?;
+        if stop.is_stopped() {
+            return Err(StressError::Interrupted);
+        }
+        let results = result_dir(job.out.as_deref(), "situations")?;
+        system_files::copy(&[*system], &results)?;
+        let histories = results.path().join("history");
+        fs::create_dir(&histories).map_err(ResultsError::io("make", &histories))?;
+        let data = create_data_dir(&results)?;
+        let mut runner = Runner::new(request, new_nonce()?, histories, data.clone());
+        let mut report = Report::new(request, results.path());
+        let playing = async {
+            if let Some(election) = runner.measure_pace().await?.filter(|_| !job.quiet) {
+                say!("an election takes about {} ms", election.as_millis());
+            }
+            for script in &request.scripts {
+                let outcome = runner.outcome(script).await?;
+                show(&outcome.line());
+                report.add(request, outcome);
+            }
+            Ok::<(), StressError>(())
+        };
+        // Dropping the future ends the processes that it has started.
+        let played = tokio::select! {
+            played = playing => Some(played),
+            () = interrupt => None,
+        };
+        report.interrupted = played.is_none();
+        // These stay only if they have something.
+        for directory in [data, results.path().join("latency")] {
+            let _ = fs::remove_dir(directory);
+        }
+        let json = serde_json::to_string_pretty(&report).expect("plain data has a JSON form");
+        results.write("situations.json", format!("{json}\n").as_bytes())?;
+        played.transpose().map(|_| report)
+    })
+}

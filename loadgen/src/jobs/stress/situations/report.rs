@@ -1,0 +1,216 @@
+//! The outcome of the situations, as text and as `situations.json`.
+
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use super::Request;
+use super::mistakes::Mistake;
+use super::scripts::Script;
+use super::stage::Step;
+use crate::jobs::stress::summary::field;
+use crate::results::SCHEMA_VERSION;
+use crate::workload::{counted, printable};
+
+/// What no situation can show.
+const NOT_TESTED: &str = "a missing fsync, because the kernel keeps what a killed process wrote (`telegraft bench` shows it); \
+                          snapshots; changes of the members; races that need load (`telegraft stress` without --situations)";
+
+/// How a situation or a whole run has ended, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
+#[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "lowercase")]
+pub enum Standing {
+    /// The cluster broke a promise.
+    Violated,
+    /// A signal ended the run.
+    Interrupted,
+    /// A replica ended by itself, or the cluster did not recover.
+    Failed,
+    /// No try brought the situation about.
+    #[strum(to_string = "not reached")]
+    NotReached,
+    /// The situation was reached, and the history is consistent.
+    Passed,
+    /// It needs more replicas, or the program's design rules it out.
+    Skipped,
+}
+
+/// The outcome of a situation. The steps and the files are those of its last try.
+#[derive(Debug, Serialize)]
+pub(super) struct Outcome {
+    name: &'static str,
+    text: &'static str,
+    pub(super) standing: Standing,
+    /// Why the script did not come to its end.
+    pub(super) reason: Option<String>,
+    pub(super) tries: u32,
+    pub(super) duration_s: f64,
+    pub(super) steps: Vec<Step>,
+    pub(super) violations: Vec<String>,
+    exposes: &'static [Mistake],
+    #[serde(serialize_with = "lossy")]
+    pub(super) history: Option<PathBuf>,
+    /// The replicas' logs and data, if something went wrong.
+    #[serde(serialize_with = "lossy")]
+    pub(super) data: Option<PathBuf>,
+}
+
+/// Writes a path even if it is not UTF-8.
+#[expect(clippy::ref_option, reason = "serde passes the field")]
+fn lossy<S: serde::Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S::Error> {
+    path.as_deref().map(Path::to_string_lossy).serialize(to)
+}
+
+impl Outcome {
+    pub(super) fn skipped(script: &Script) -> Outcome {
+        Outcome {
+            name: script.name,
+            text: script.text,
+            standing: Standing::Skipped,
+            reason: None,
+            tries: 0,
+            duration_s: 0.0,
+            steps: Vec::new(),
+            violations: Vec::new(),
+            exposes: script.exposes,
+            history: None,
+            data: None,
+        }
+    }
+
+    pub(super) fn needs_attention(&self) -> bool {
+        self.standing < Standing::Passed
+    }
+
+    pub(super) fn line(&self) -> String {
+        let Outcome { name, text, .. } = self;
+        let mut standing = self.standing.to_string();
+        if self.needs_attention() {
+            standing.make_ascii_uppercase();
+        }
+        let rest = match (&self.reason, self.tries) {
+            (Some(reason), _) if self.standing == Standing::Skipped => reason.clone(),
+            (_, 1) => format!("{text} ({:.1} s)", self.duration_s),
+            (_, tries) => format!("{text} ({:.1} s, {tries} tries)", self.duration_s),
+        };
+        format!("{standing:<12}{name:<23}{rest}\n")
+    }
+
+    /// Adds the steps, what went wrong, and the mistakes that can cause it.
+    fn details(&self, lines: &mut Vec<String>) {
+        lines.push(format!("{}: {}", self.name, self.text));
+        lines.push("  The steps:".to_owned());
+        let steps = self.steps.iter();
+        lines.extend(steps.map(|step| format!("  {:>7} ms  {}", step.at_ms, step.text)));
+        let (title, text) = match (self.violations.first(), self.standing) {
+            (Some(first), _) => ("The violation", Some(first)),
+            (None, Standing::Failed) => ("The failure", self.reason.as_ref()),
+            (None, _) => ("Why the last try ended", self.reason.as_ref()),
+        };
+        lines.push(format!("  {title}:"));
+        let text = text.into_iter().flat_map(|text| text.lines());
+        lines.extend(text.map(|line| format!("    {}", printable(line))));
+        // A mistake can also stop a program before its answers show it.
+        lines.push("  This situation exposes these mistakes:".to_owned());
+        list(self.exposes, lines);
+        let logs = self.data.as_ref().map(|data| data.join("node-<id>.log"));
+        for (name, path) in [("History", &self.history), ("Logs", &logs)] {
+            lines.extend(path.iter().map(|it| format!("  {name}: {}", it.display())));
+        }
+        lines.push(String::new());
+    }
+}
+
+fn list(mistakes: &[Mistake], lines: &mut Vec<String>) {
+    let items = mistakes.iter();
+    lines.extend(items.map(|it| format!("    - {}\n      {}", it.what, it.rule)));
+}
+
+pub(super) fn explain(scripts: &[&Script]) -> String {
+    let mut lines = Vec::new();
+    for script in scripts {
+        let needs = counted(script.replicas, "replica");
+        lines.push(format!("{}: {} (needs {needs})", script.name, script.text));
+        list(script.exposes, &mut lines);
+    }
+    let paper = "Figures and sections are those of the extended Raft paper.";
+    format!(
+        "{}\n\n{paper}\nNot tested: {NOT_TESTED}\n",
+        lines.join("\n")
+    )
+}
+
+/// The outcome of a run.
+#[derive(Debug, Serialize)]
+pub struct Report {
+    schema_version: u32,
+    system: String,
+    pub(super) interrupted: bool,
+    situations: Vec<Outcome>,
+    /// The command that repeats the situations that went wrong.
+    again: Option<String>,
+    directory: String,
+}
+
+impl Report {
+    pub(super) fn new(request: &Request, directory: &Path) -> Report {
+        Report {
+            schema_version: SCHEMA_VERSION,
+            system: request.system.to_string(),
+            interrupted: false,
+            situations: Vec::new(),
+            again: None,
+            directory: directory.display().to_string(),
+        }
+    }
+
+    pub(super) fn add(&mut self, request: &Request, outcome: Outcome) {
+        self.situations.push(outcome);
+        let names: Vec<&str> = self.wrong().map(|it| it.name).collect();
+        self.again = (!names.is_empty()).then(|| request.command(&names));
+    }
+
+    fn wrong(&self) -> impl Iterator<Item = &Outcome> {
+        self.situations.iter().filter(|it| it.needs_attention())
+    }
+
+    /// Returns the worst standing. It is `Skipped` only if nothing was tested.
+    pub fn standing(&self) -> Standing {
+        let all = self.situations.iter().map(|it| it.standing);
+        let interrupted = self.interrupted.then_some(Standing::Interrupted);
+        all.chain(interrupted).min().unwrap_or(Standing::Skipped)
+    }
+
+    /// Returns what follows the lines of the situations.
+    pub fn text(&self) -> String {
+        use Standing::{Failed, NotReached, Passed, Skipped, Violated};
+        let mut lines = vec![String::new()];
+        self.wrong().for_each(|outcome| outcome.details(&mut lines));
+        let count = |of| {
+            self.situations
+                .iter()
+                .filter(|it| it.standing == of)
+                .count()
+        };
+        let counts = [Passed, Violated, Failed, NotReached, Skipped].map(|of| (count(of), of));
+        let counts = counts
+            .iter()
+            .filter(|(count, of)| *count > 0 || *of == Passed);
+        let counts: Vec<String> = counts.map(|(count, of)| format!("{count} {of}")).collect();
+        let standing = self.standing().to_string().to_uppercase();
+        lines.push(format!(
+            "{standing} ({}): {}",
+            self.system,
+            counts.join(", ")
+        ));
+        if count(Violated) > 1 {
+            let advice = "One mistake can show in several situations. Begin with the first.";
+            lines.push(field("Note", advice));
+        }
+        lines.push(field("Not tested", NOT_TESTED));
+        lines.extend(self.again.iter().map(|again| field("Again", again)));
+        lines.push(field("Results", &self.directory));
+        lines.join("\n")
+    }
+}

@@ -1,0 +1,556 @@
+//! The situations. Each is a script for a fresh cluster, to be read beside the extended Raft paper.
+//!
+//! A script only brings a situation about. It asserts nothing about the program: the check of the history judges the answers.
+//! `stage.rs` has the verbs. After a script, the stage repairs everything and reads all messages.
+
+use futures_util::future::LocalBoxFuture;
+use telegraft_cluster::local::Hold;
+use telegraft_cluster::raft::NodeId;
+
+use super::mistakes::{self as m, Mistake};
+use super::seen::Seen;
+use super::stage::{Miss, Played, Stage, require};
+
+/// More entries than most programs put into one AppendEntries.
+const MANY: usize = 200;
+/// The entries that a cut-off leader cannot commit. They outnumber those that its successors append meanwhile.
+const UNCOMMITTED: usize = 25;
+
+/// A situation, and how to bring it about.
+#[derive(Debug)]
+pub(in crate::jobs::stress) struct Script {
+    pub(super) name: &'static str,
+    pub(super) text: &'static str,
+    /// The fewest replicas that it needs.
+    pub(super) replicas: usize,
+    pub(super) exposes: &'static [Mistake],
+    pub(super) play: fn(&mut Stage) -> LocalBoxFuture<'_, Played>,
+}
+
+/// The simple situations come first, because a basic mistake shows in many later ones too.
+pub(in crate::jobs::stress) static ALL: [Script; 19] = [
+    Script {
+        name: "isolated-leader",
+        text: "the leader is cut off, replaced, and asked to read",
+        replicas: 3,
+        exposes: &[m::READS_ALONE, m::FEW_COPIES, m::REFUSES_OPEN_WRITES],
+        play: |s| Box::pin(isolated_leader(s)),
+    },
+    Script {
+        name: "paused-leader",
+        text: "the leader is paused, replaced, and asked to read",
+        replicas: 3,
+        exposes: &[m::READS_ALONE],
+        play: |s| Box::pin(paused_leader(s)),
+    },
+    Script {
+        name: "killed-leader",
+        text: "the leader is killed and replaced",
+        replicas: 3,
+        exposes: &[m::FEW_COPIES, m::READS_EARLY],
+        play: |s| Box::pin(killed_leader(s)),
+    },
+    Script {
+        name: "killed-cluster",
+        text: "all replicas die in the same moment",
+        replicas: 1,
+        exposes: &[m::LOG_NOT_STORED, m::REPLAYS],
+        play: |s| Box::pin(killed_cluster(s)),
+    },
+    Script {
+        name: "outdated-candidate",
+        text: "a follower misses entries, and then asks for votes",
+        replicas: 3,
+        exposes: &[m::VOTES_FOR_ANY_LOG, m::FEW_VOTES],
+        play: |s| Box::pin(outdated_candidate(s)),
+    },
+    Script {
+        name: "lagging-follower",
+        text: "a follower falls far behind, and then leads",
+        replicas: 3,
+        exposes: &[m::WRONG_CATCH_UP, m::VOTES_FOR_ANY_LOG],
+        play: |s| Box::pin(lagging_follower(s)),
+    },
+    Script {
+        name: "old-leader",
+        text: "the old leader returns to one follower only",
+        replicas: 3,
+        exposes: &[m::VOTES_BY_LENGTH, m::STAYS_LEADER, m::ACCEPTS_OLD_TERM],
+        play: |s| Box::pin(old_leader(s, Restart::No)),
+    },
+    Script {
+        name: "old-leader-restart",
+        text: "the old leader returns to a restarted follower",
+        replicas: 3,
+        exposes: &[
+            m::TERM_NOT_STORED,
+            m::VOTES_BY_LENGTH,
+            m::STAYS_LEADER,
+            m::ACCEPTS_OLD_TERM,
+        ],
+        play: |s| Box::pin(old_leader(s, Restart::Yes)),
+    },
+    Script {
+        name: "open-writes",
+        text: "a cut-off leader with open writes is healed",
+        replicas: 3,
+        exposes: &[m::ANSWERS_BY_INDEX],
+        play: |s| Box::pin(open_writes(s)),
+    },
+    Script {
+        name: "two-elections",
+        text: "the old leader misses two elections, and leads again",
+        replicas: 3,
+        exposes: &[m::NO_PREV_LOG_TERM, m::NO_MINIMUM],
+        play: |s| Box::pin(two_elections(s, Restart::No)),
+    },
+    Script {
+        name: "two-elections-restart",
+        text: "it misses two elections, restarts, and leads again",
+        replicas: 3,
+        exposes: &[m::NO_MINIMUM, m::NO_PREV_LOG_TERM],
+        play: |s| Box::pin(two_elections(s, Restart::Yes)),
+    },
+    Script {
+        name: "read-at-election",
+        text: "a leader is read at the moment of its election",
+        replicas: 3,
+        exposes: &[m::READS_EARLY],
+        play: |s| Box::pin(read_at_election(s)),
+    },
+    Script {
+        name: "first-ack",
+        text: "the leader dies at its first acknowledgement",
+        replicas: 3,
+        exposes: &[m::WRONG_MATCH_INDEX, m::FEW_COPIES],
+        play: |s| Box::pin(first_ack(s)),
+    },
+    Script {
+        name: "voter-restarts",
+        text: "a voter restarts between two candidates of a term",
+        replicas: 3,
+        exposes: &[m::VOTE_NOT_STORED, m::TERM_NOT_STORED],
+        play: |s| Box::pin(voter_restarts(s)),
+    },
+    Script {
+        name: "figure-8",
+        text: "old entries reach a majority, and are overwritten",
+        replicas: 3,
+        exposes: &[m::COMMITS_OLD_TERMS],
+        play: |s| Box::pin(figure_8(s)),
+    },
+    Script {
+        name: "late-entries",
+        text: "an AppendEntries arrives after later ones",
+        replicas: 3,
+        exposes: &[m::ALWAYS_TRUNCATES],
+        play: |s| Box::pin(late_entries(s)),
+    },
+    Script {
+        name: "late-vote",
+        text: "a vote arrives in a later term",
+        replicas: 3,
+        exposes: &[m::OLD_VOTES],
+        play: |s| Box::pin(late_vote(s)),
+    },
+    Script {
+        name: "leads-twice",
+        text: "one replica leads twice, with another log",
+        replicas: 5,
+        exposes: &[m::KEEPS_MATCH_INDEX, m::FEW_COPIES],
+        play: |s| Box::pin(leads_twice(s, Reply::InTime)),
+    },
+    Script {
+        name: "late-reply",
+        text: "it leads twice, and gets a reply of its first term",
+        replicas: 5,
+        exposes: &[m::OLD_REPLIES, m::KEEPS_MATCH_INDEX],
+        play: |s| Box::pin(leads_twice(s, Reply::Late)),
+    },
+];
+
+#[derive(PartialEq)]
+enum Restart {
+    No,
+    Yes,
+}
+
+#[derive(PartialEq)]
+enum Reply {
+    InTime,
+    Late,
+}
+
+/// The first writes reach the followers, but their answers are lost. The next writes reach nobody.
+async fn isolated_leader(s: &mut Stage) -> Played {
+    let [old, a, b] = s.begin().await?;
+    let start = s.seen.last(old);
+    s.slow(old, a)?;
+    s.slow(old, b)?;
+    s.open_writes(old, 3).await?;
+    s.until("a follower has an open write", |now| {
+        now.last(a).max(now.last(b)) > start
+    })
+    .await?;
+    s.link_only(&[a, b])?;
+    s.open_writes(old, 3).await?;
+    s.serve(&[a, b]).await?;
+    s.ask_old_leader(old).await
+}
+
+async fn paused_leader(s: &mut Stage) -> Played {
+    let [old, a, b] = s.begin().await?;
+    s.pause(old).await?;
+    s.link_only(&[a, b])?;
+    s.serve(&[a, b]).await?;
+    s.ask_old_leader(old).await
+}
+
+async fn killed_leader(s: &mut Stage) -> Played {
+    let [old, a, b] = s.begin().await?;
+    s.send(old, UNCOMMITTED).await?;
+    s.kill(&[old]).await?;
+    s.serve(&[a, b]).await.map(drop)
+}
+
+/// A program that writes in the background may be lucky once, so all replicas die three times.
+async fn killed_cluster(s: &mut Stage) -> Played {
+    let all = s.all();
+    for _ in 0..3 {
+        let leader = s.serve(&all).await?;
+        s.send(leader, 1).await?;
+        s.kill(&all).await?;
+        s.start(&all).await?;
+    }
+    s.serve(&all).await.map(drop)
+}
+
+/// §5.4.1. The voter keeps hearing from the leader, so the outdated replica is the only candidate.
+async fn outdated_candidate(s: &mut Stage) -> Played {
+    let [leader, voter, outdated] = s.begin().await?;
+    let term = s.seen.term(leader);
+    s.link_only(&[leader, voter])?;
+    s.send(leader, 3).await?;
+    s.link_star(voter, &[leader, outdated])?;
+    // With pre-vote, the voter's term stays.
+    s.within(s.pace.elections(3), |now| now.term(voter) > term)
+        .await?;
+    s.link_only(&[voter, outdated])?;
+    s.serve(&[voter, outdated]).await.map(drop)
+}
+
+async fn lagging_follower(s: &mut Stage) -> Played {
+    let [leader, other, laggard] = s.begin().await?;
+    s.link_only(&[leader, other])?;
+    s.send(leader, MANY).await?;
+    promote(s, laggard, leader, other).await
+}
+
+/// Makes `heir` the leader, because only a leader shows its state. It gets an entry that `other` lacks, so only it may win.
+async fn promote(s: &mut Stage, heir: NodeId, leader: NodeId, other: NodeId) -> Played {
+    s.link_only(&[heir, leader])?;
+    s.serve(&[heir, leader]).await?;
+    s.link_only(&[heir, other])?;
+    let elected = s.serve(&[heir, other]).await?;
+    require(elected == heir, "the replica with the shorter log won")
+}
+
+/// §5.1 and §5.4.1. The old leader has the longer log, but the follower has a committed entry of a later term.
+async fn old_leader(s: &mut Stage, restart: Restart) -> Played {
+    let [old, a, b] = s.begin().await?;
+    s.link_only(&[a, b])?;
+    s.open_writes(old, UNCOMMITTED).await?;
+    // The follower must not hear of the commit, because some programs stop rather than overwrite an applied entry.
+    s.slow(a, b)?;
+    let new = s.elect(&[a, b]).await?;
+    s.send(new, 1).await?;
+    s.link_only(&[])?;
+    let follower = if new == a { b } else { a };
+    if restart == Restart::Yes {
+        s.kill(&[follower]).await?;
+    }
+    s.link_only(&[old, follower])?;
+    if restart == Restart::Yes {
+        s.start(&[follower]).await?;
+    }
+    s.serve(&[old, follower]).await.map(drop)
+}
+
+/// Other messages are committed at the indexes for which the old leader's clients wait.
+async fn open_writes(s: &mut Stage) -> Played {
+    let [old, a, b] = s.begin().await?;
+    s.link_only(&[a, b])?;
+    s.open_writes(old, 10).await?;
+    let new = s.serve(&[a, b]).await?;
+    s.send(new, 10).await?;
+    s.link_only(&[old, a, b])?;
+    let end = s.seen.last(old);
+    s.until("the old leader catches up", |now| now.applied(old) >= end)
+        .await
+}
+
+/// §5.3. After the second election, nextIndex points into the old leader's uncommitted entries. After a restart, it may be
+/// repaired from the start of the log, while leaderCommit is far ahead.
+async fn two_elections(s: &mut Stage, restart: Restart) -> Played {
+    let [old, a, b] = s.begin().await?;
+    s.send(old, MANY).await?;
+    s.link_only(&[a, b])?;
+    s.open_writes(old, UNCOMMITTED).await?;
+    let second = s.serve(&[a, b]).await?;
+    s.send(second, 5).await?;
+    s.kill(&[second]).await?;
+    s.start(&[second]).await?;
+    let (third, follower) = s.serve_pair(a, b).await?;
+    if restart == Restart::Yes {
+        s.kill(&[old]).await?;
+        s.start(&[old]).await?;
+    }
+    promote(s, old, third, follower).await
+}
+
+/// §8. The next leader has an acknowledged entry, and does not know that it is committed.
+async fn read_at_election(s: &mut Stage) -> Played {
+    let [old, next, outdated] = s.begin().await?;
+    s.link_only(&[old, next])?;
+    s.slow(old, next)?;
+    s.send(old, 1).await?;
+    s.link_only(&[next, outdated])?;
+    s.slow(next, outdated)?;
+    s.kill(&[old]).await?;
+    s.look().await?;
+    let is_unaware = s.seen.applied(next) < s.seen.last(next);
+    require(is_unaware, "the follower learned of the commit")?;
+    s.serve(&[next, outdated]).await.map(drop)
+}
+
+/// Replies to earlier requests arrive while the newest entries are still on their way.
+async fn first_ack(s: &mut Stage) -> Played {
+    let [old, a, b] = s.begin().await?;
+    s.slow(old, a)?;
+    s.slow(old, b)?;
+    s.linger(s.pace.round_trips(1)).await?;
+    s.send_until_acknowledged(old).await?;
+    s.link_only(&[a, b])?;
+    s.kill(&[old]).await?;
+    s.serve(&[a, b]).await.map(drop)
+}
+
+/// Elects `a` or `b`, and cuts all links before the voter gets an entry. Returns the leader and the voter.
+async fn elect_in_vain(s: &mut Stage, a: NodeId, b: NodeId) -> Played<(NodeId, NodeId)> {
+    let end = s.seen.last(a);
+    s.link_only(&[a, b])?;
+    s.slow(a, b)?;
+    let leader = s.elect(&[a, b]).await?;
+    s.link_only(&[])?;
+    s.look().await?;
+    let voter = if leader == a { b } else { a };
+    require(
+        s.seen.last(voter) == end,
+        "the voter got the new leader's entry",
+    )?;
+    Ok((leader, voter))
+}
+
+/// §5.2. The rival has slept through an election, and asks the same voter in the same term.
+async fn voter_restarts(s: &mut Stage) -> Played {
+    let [rival, a, b] = s.begin().await?;
+    s.kill(&[rival]).await?;
+    let (first, voter) = elect_in_vain(s, a, b).await?;
+    let term = s.seen.term(first);
+    // If both win, their logs then have different entries of one term.
+    s.offer_writes(first, UNCOMMITTED).await?;
+    s.kill(&[voter]).await?;
+    // The rival waits just before that term until its timer has run out. So it stands before the restarted voter does.
+    s.stall(rival, voter)?;
+    s.start(&[rival]).await?;
+    s.within(s.pace.elections(10), |now| now.term(rival) + 1 >= term)
+        .await?;
+    require(s.seen.term(rival) < term, "the rival stood too soon")?;
+    s.pause(rival).await?;
+    s.linger(s.pace.elections(3) / 2).await?;
+    s.start(&[voter]).await?;
+    s.link_only(&[rival, voter])?;
+    s.resume(rival).await?;
+    s.until("the rival stands", |now| now.term(rival) >= term)
+        .await?;
+    let is_same_term = s.seen.term(rival) == term && s.seen.term(voter) <= term;
+    require(is_same_term, "the second election had a later term")?;
+    s.serve(&[rival, voter]).await?;
+    s.link_only(&[first, voter])?;
+    s.serve(&[first, voter]).await.map(drop)
+}
+
+/// Figure 8, with three replicas. `s1` and `s5` have the roles that they have there.
+async fn figure_8(s: &mut Stage) -> Played {
+    let [s1, a, b] = s.begin().await?;
+    let start = s.seen.last(s1);
+    // (a) S1 has entries that nobody else has. The others wait, so that they elect nobody meanwhile.
+    s.link_only(&[])?;
+    s.open_writes(s1, MANY).await?;
+    // (b) S5 is elected, and has another entry at the first of these indexes.
+    let (s5, voter) = elect_in_vain(s, a, b).await?;
+    // (c) S1 is elected again. Its first old entries reach a majority, but the entry of its new term does not.
+    s.link_only(&[s1, voter])?;
+    s.slow(s1, voter)?;
+    s.until("old entries reach the voter", |now| now.last(voter) > start)
+        .await?;
+    s.mute(s1, voter)?;
+    let has_committed = s
+        .within(s.pace.round_trips(2), |now| now.applied(s1) > start)
+        .await?;
+    if s.seen.last(voter) >= s.seen.last(s1) {
+        let old = s.seen.last(s1).saturating_sub(start + 1);
+        return Err(Miss::Design(format!(
+            "the leader sent all {old} old entries together with one of its own term"
+        )));
+    }
+    // (d) S5 is elected again, and overwrites them.
+    s.link_only(&[s5, voter])?;
+    let (leader, follower) = s.serve_pair(s5, voter).await?;
+    if has_committed {
+        promote(s, s1, leader, follower).await?;
+    }
+    Ok(())
+}
+
+/// §5.3. Only the follower has the last acknowledged entries when an old AppendEntries reaches it.
+async fn late_entries(s: &mut Stage) -> Played {
+    let [old, follower, outdated] = s.begin().await?;
+    let (term, start) = (s.seen.term(old), s.seen.last(old));
+    s.hold(old, follower, Hold::Wanted);
+    s.open_writes(old, 1).await?;
+    s.held(old, follower).await?;
+    // A program with one connection must dial again before the follower times out. So every second try waits for no other one.
+    let is_overtaken = s.within(s.pace.round_trips(s.nth_try % 2), |now| {
+        now.last(follower) > start
+    });
+    if !is_overtaken.await? {
+        s.hold(old, follower, Hold::Detached);
+    }
+    s.until("later entries overtake the held message", |now| {
+        now.last(follower) > start || now.term(follower) > term
+    })
+    .await?;
+    s.link_only(&[old, follower])?;
+    s.send(old, 3).await?;
+    s.slow(old, follower)?;
+    s.send(old, 1).await?;
+    s.link_only(&[])?;
+    s.look().await?;
+    require(s.seen.term(follower) == term, "the follower timed out")?;
+    s.hold(old, follower, Hold::Released);
+    s.linger(s.pace.round_trips(1)).await?;
+    s.link_only(&[follower, outdated])?;
+    s.serve(&[follower, outdated]).await.map(drop)
+}
+
+/// Waits until `a` or `b` stands for election, and holds the other's vote back. Returns the candidate and the voter.
+async fn hold_a_vote(s: &mut Stage, a: NodeId, b: NodeId) -> Played<(NodeId, NodeId)> {
+    s.link_only(&[a, b])?;
+    s.slow(a, b)?;
+    let mut term = s.seen.term(a);
+    // Both may stand at once, and a voter may refuse as long as it trusts its leader.
+    for _ in 0..5 {
+        let newest = |now: &Seen| now.term(a).max(now.term(b));
+        let has_leader = |now: &Seen| now.leads(a) || now.leads(b);
+        s.until("a follower stands", |now| {
+            newest(now) > term || has_leader(now)
+        })
+        .await?;
+        require(!has_leader(&s.seen), "the vote arrived before it was held")?;
+        term = newest(&s.seen);
+        let (candidate, voter) = if s.seen.term(a) == term {
+            (a, b)
+        } else {
+            (b, a)
+        };
+        if s.seen.term(voter) < term {
+            s.hold(voter, candidate, Hold::Wanted);
+            s.held(voter, candidate).await?;
+            if s.seen.has_voted(voter, term) {
+                return Ok((candidate, voter));
+            }
+            s.hold(voter, candidate, Hold::Released);
+        }
+    }
+    Err(Miss::Chance("both followers kept standing at once"))
+}
+
+/// §5.2. A vote is held back. The others commit entries, and the candidate gets the vote in a later election.
+async fn late_vote(s: &mut Stage) -> Played {
+    let [old, a, b] = s.begin().await?;
+    let (candidate, voter) = hold_a_vote(s, a, b).await?;
+    let term = s.seen.term(voter);
+    s.link_only(&[old, voter])?;
+    let leader = s.serve(&[old, voter]).await?;
+    let stands_again = s.within(s.pace.elections(3), |now| now.term(candidate) > term);
+    if !stands_again.await? {
+        return Err(Miss::Design(
+            "a candidate that is cut off begins no new term, as with pre-vote".to_owned(),
+        ));
+    }
+    s.until("the candidate passes the leader's term", |now| {
+        now.term(candidate) > now.term(leader)
+    })
+    .await?;
+    s.hold(voter, candidate, Hold::Released);
+    s.within(s.pace.round_trips(1), |now| now.leads(candidate))
+        .await?;
+    s.link_only(&[candidate, voter])?;
+    s.serve(&[candidate, voter]).await.map(drop)
+}
+
+/// §5.3. The witness had entries of the first term at indexes that the leader uses again. If it still counts, two of five
+/// replicas commit an entry.
+async fn leads_twice(s: &mut Stage, reply: Reply) -> Played {
+    let [twice, witness, c, d, e] = s.begin().await?;
+    s.link_only(&[twice, witness])?;
+    s.open_writes(twice, UNCOMMITTED).await?;
+    let end = s.seen.last(twice);
+    s.until("the witness has the entries", |now| {
+        now.last(witness) >= end
+    })
+    .await?;
+    if reply == Reply::Late {
+        s.hold(witness, twice, Hold::Wanted);
+        s.held(witness, twice).await?;
+    } else {
+        s.linger(s.pace.round_trips(1)).await?;
+    }
+    // The other three elect a leader, which replaces these entries.
+    s.link_only(&[c, d, e])?;
+    s.serve(&[c, d, e]).await?;
+    s.link_only(&[twice, c, d, e])?;
+    let between = s.steady(&[twice, c, d, e]).await?;
+    let (near, far) = match between {
+        _ if between == c => (d, e),
+        _ if between == d => (c, e),
+        _ => (c, d),
+    };
+    if between != twice {
+        // One more entry makes sure that the first leader wins.
+        let start = s.seen.last(twice);
+        s.link_only(&[between, twice])?;
+        s.open_writes(between, 1).await?;
+        s.until("the first leader has one more entry", |now| {
+            now.last(twice) > start
+        })
+        .await?;
+    }
+    s.link_star(twice, &[near, far])?;
+    s.serve(&[twice]).await?;
+    require(s.seen.last(twice) < end, "the new log grew too long")?;
+    s.link_only(&[twice, near])?;
+    if reply == Reply::Late {
+        s.hold(witness, twice, Hold::Released);
+    }
+    s.open_writes(twice, 1).await?;
+    let written = s.seen.last(twice);
+    s.within(s.pace.elections(1), |now| now.applied(twice) >= written)
+        .await?;
+    // The other three lack that entry, and elect a leader.
+    let mut rest = s.all();
+    rest.retain(|id| ![twice, near].contains(id));
+    s.link_only(&rest)?;
+    s.serve(&rest).await.map(drop)
+}

@@ -1,0 +1,500 @@
+//! The verbs of the scripts. Each acts on the cluster or waits for an effect, and notes a step for the user.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde::Serialize;
+use telegraft_cluster::local::{Hold, LinkCut, LinkFault, LocalCluster, LocalError};
+use telegraft_cluster::raft::NodeId;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::clients::Clients;
+use super::seen::{Pace, Seen};
+use crate::driver::START_LIMIT;
+use crate::driver::telegraft::inspector::{Inspector, Statuses};
+use crate::jobs::stress::leaders::CONFIRMATION;
+use crate::jobs::stress::settle::settled;
+use crate::results::{EventKind, Word as _};
+use crate::workload::counted;
+
+/// The pause between two polls of the replicas.
+const POLL: Duration = Duration::from_millis(8);
+/// The most sends that begin together. A small server may have a short queue of connections.
+const BURST: usize = 40;
+/// A delay that no message outlasts.
+const FOR_EVER: Duration = Duration::from_secs(3600);
+
+/// Why a script has not reached its situation.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Miss {
+    /// An election or a race went another way.
+    #[error("{0}")]
+    Chance(&'static str),
+    #[error("waited in vain until {0}")]
+    Timeout(String),
+    /// The program works in a way that rules the situation out.
+    #[error("{0}")]
+    Design(String),
+    /// A replica has ended by itself, or the cluster has not recovered.
+    #[error("{0}")]
+    Failure(String),
+    #[error(transparent)]
+    Cluster(#[from] LocalError),
+}
+
+pub(super) type Played<T = ()> = Result<T, Miss>;
+
+/// Gives this try up unless the situation is as planned. `otherwise` says what has happened instead.
+pub(super) fn require(is_planned: bool, otherwise: &'static str) -> Played {
+    is_planned.then_some(()).ok_or(Miss::Chance(otherwise))
+}
+
+/// Something that a script has done or seen.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Step {
+    /// The time since the first line of the history.
+    pub(super) at_ms: u128,
+    pub(super) text: String,
+}
+
+/// A cluster for one try of a script. Dropping it kills the replicas.
+pub(super) struct Stage {
+    pub(super) seen: Seen,
+    pub(super) pace: Pace,
+    /// From 1.
+    pub(super) nth_try: u32,
+    pub(super) steps: Vec<Step>,
+    pub(super) clients: Clients,
+    /// The sends that nobody waits for.
+    open: JoinSet<bool>,
+    cluster: LocalCluster,
+    /// One for each replica, so that a paused one delays no poll.
+    inspectors: BTreeMap<NodeId, Inspector>,
+    down: BTreeSet<NodeId>,
+    paused: BTreeSet<NodeId>,
+    began: Instant,
+}
+
+/// Formats replicas: `1, 2 and 3`.
+fn list(ids: &[NodeId]) -> String {
+    let mut ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
+    ids.sort();
+    match ids.pop() {
+        Some(last) if !ids.is_empty() => format!("{} and {last}", ids.join(", ")),
+        last => last.unwrap_or_default(),
+    }
+}
+
+// Watching
+impl Stage {
+    pub(super) fn new(cluster: LocalCluster, clients: Clients, pace: Pace) -> Stage {
+        let replicas = cluster.replicas().into_iter();
+        let inspectors = replicas.map(|it| (it.id, Inspector::new(slice::from_ref(&it.url))));
+        let mut stage = Stage {
+            seen: Seen::default(),
+            pace,
+            nth_try: 1,
+            steps: Vec::new(),
+            clients,
+            open: JoinSet::new(),
+            inspectors: inspectors.collect(),
+            cluster,
+            down: BTreeSet::new(),
+            paused: BTreeSet::new(),
+            began: Instant::now(),
+        };
+        stage.fault(EventKind::Start, &stage.all(), "start");
+        stage
+    }
+
+    pub(super) fn all(&self) -> Vec<NodeId> {
+        self.inspectors.keys().copied().collect()
+    }
+
+    fn note(&mut self, text: String) {
+        let at_ms = self.began.elapsed().as_millis();
+        self.steps.push(Step { at_ms, text });
+    }
+
+    /// Notes a fault of replicas, in the history too.
+    fn fault(&mut self, kind: EventKind, ids: &[NodeId], verb: &str) {
+        for id in ids {
+            (self.clients.readers.journal).nemesis(kind.name(), Some(*id), "");
+            self.seen.0.remove(id);
+        }
+        self.note(format!("{verb} {}", list(ids)));
+    }
+
+    /// Polls the replicas that run.
+    pub(super) async fn look(&mut self) -> Played {
+        if let Some((_, last_words)) = self.cluster.ended().into_iter().next() {
+            return Err(Miss::Failure(last_words));
+        }
+        let is_awake = |id| !self.down.contains(id) && !self.paused.contains(id);
+        let awake = self.inspectors.iter().filter(|(id, _)| is_awake(*id));
+        let asked = awake.map(|(id, one)| async { Some((*id, one.statuses().await.remove(&1)?)) });
+        let statuses: Statuses = join_all(asked).await.into_iter().flatten().collect();
+        self.clients.readers.live.compare_leaders(&statuses);
+        for (id, status) in statuses {
+            if status.leads() && !(self.seen.leads(id) && self.seen.term(id) == status.term) {
+                let (term, last) = (status.term, status.last_index);
+                self.note(format!(
+                    "{id} leads term {term}, and its log ends at {last}"
+                ));
+            }
+            self.seen.0.insert(id, status);
+        }
+        Ok(())
+    }
+
+    /// Waits for something that need not happen. Returns whether it has.
+    pub(super) async fn within(
+        &mut self,
+        limit: Duration,
+        has_happened: impl Fn(&Seen) -> bool,
+    ) -> Played<bool> {
+        let deadline = Instant::now() + limit;
+        loop {
+            // On a busy machine the poll itself may outlast the limit, so the last one begins after it.
+            let is_last = Instant::now() >= deadline;
+            self.look().await?;
+            if has_happened(&self.seen) || is_last {
+                return Ok(has_happened(&self.seen));
+            }
+            sleep(POLL).await;
+        }
+    }
+
+    /// Waits for something that must happen.
+    pub(super) async fn until(
+        &mut self,
+        what: &str,
+        has_happened: impl Fn(&Seen) -> bool,
+    ) -> Played {
+        let happened = self.within(self.pace.patience(), has_happened).await?;
+        happened.then_some(()).ok_or(Miss::Timeout(what.to_owned()))
+    }
+
+    /// Gives messages time to travel, where no status shows that they have arrived.
+    pub(super) async fn linger(&mut self, time: Duration) -> Played {
+        self.within(time, |_| false).await.map(drop)
+    }
+
+    /// Waits until one of these replicas leads, and returns it.
+    pub(super) async fn elect(&mut self, among: &[NodeId]) -> Played<NodeId> {
+        let what = format!("a leader is elected among {}", list(among));
+        self.until(&what, |now| now.leader(among).is_some()).await?;
+        Ok(self.seen.leader(among).expect("it was just seen"))
+    }
+
+    /// Waits until these replicas have applied the whole log of their leader, and returns it.
+    pub(super) async fn steady(&mut self, among: &[NodeId]) -> Played<NodeId> {
+        let what = format!("{} have applied their leader's log", list(among));
+        self.until(&what, |now| now.is_steady(among)).await?;
+        Ok(self.seen.leader(among).expect("it was just seen"))
+    }
+
+    /// Commits a first message everywhere. Returns all replicas, the leader first.
+    pub(super) async fn begin<const N: usize>(&mut self) -> Played<[NodeId; N]> {
+        let mut all = self.all();
+        self.serve(&all).await?;
+        let leader = self.steady(&all).await?;
+        all.sort_by_key(|id| *id != leader);
+        Ok(all.try_into().expect("the script names each replica"))
+    }
+}
+
+// Links
+impl Stage {
+    fn note_links(&mut self, text: String) {
+        (self.clients.readers.journal).nemesis(EventKind::Partition.name(), None, &text);
+        self.note(text);
+    }
+
+    /// Cuts all other links first. A cut breaks the connections, and drops what is on its way.
+    fn relink(&mut self, is_linked: impl Fn(NodeId, NodeId) -> bool) -> Played {
+        let all = self.all();
+        let pairs = all
+            .iter()
+            .flat_map(|from| all.iter().map(|to| (*from, *to)));
+        let pairs = pairs.filter(|(from, to)| from != to);
+        let (linked, cut): (Vec<_>, Vec<_>) = pairs.partition(|(from, to)| is_linked(*from, *to));
+        let reset = LinkFault::cut(LinkCut::Reset);
+        for (pairs, fault) in [(cut, reset), (linked, LinkFault::default())] {
+            for (from, to) in pairs {
+                self.cluster.set_link(from, to, fault)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Links these replicas with each other at full speed, and cuts all other links.
+    pub(super) fn link_only(&mut self, ids: &[NodeId]) -> Played {
+        self.relink(|from, to| ids.contains(&from) && ids.contains(&to))?;
+        self.note_links(match ids.len() {
+            0 => "cut all links".to_owned(),
+            all if all == self.inspectors.len() => "mend all links".to_owned(),
+            _ => format!("link only {}", list(ids)),
+        });
+        Ok(())
+    }
+
+    /// Links `center` with each of the others, and cuts all other links.
+    pub(super) fn link_star(&mut self, center: NodeId, others: &[NodeId]) -> Played {
+        let is_ray = |from, to| from == center && others.contains(&to);
+        self.relink(|from, to| is_ray(from, to) || is_ray(to, from))?;
+        self.note_links(format!("link only {center} with each of {}", list(others)));
+        Ok(())
+    }
+
+    fn delay(&mut self, from: NodeId, to: NodeId, delay: Duration) -> Played {
+        let fault = LinkFault {
+            delay,
+            ..LinkFault::default()
+        };
+        Ok(self.cluster.set_link(from, to, fault)?)
+    }
+
+    pub(super) fn slow(&mut self, a: NodeId, b: NodeId) -> Played {
+        let delay = self.pace.delay();
+        self.delay(a, b, delay)?;
+        self.delay(b, a, delay)?;
+        let ms = delay.as_millis();
+        self.note_links(format!("delay messages between {a} and {b} by {ms} ms"));
+        Ok(())
+    }
+
+    /// Stops the messages of one direction, also those on their way.
+    pub(super) fn mute(&mut self, from: NodeId, to: NodeId) -> Played {
+        self.delay(from, to, FOR_EVER)?;
+        self.note_links(format!("stop all messages from {from} to {to}"));
+        Ok(())
+    }
+
+    /// Lets new connections wait in the proxy, with their first bytes, until the replicas are linked.
+    pub(super) fn stall(&mut self, a: NodeId, b: NodeId) -> Played {
+        for (from, to) in [(a, b), (b, a)] {
+            (self.cluster).set_link(from, to, LinkFault::cut(LinkCut::Silent))?;
+        }
+        self.note_links(format!("let messages between {a} and {b} wait"));
+        Ok(())
+    }
+
+    fn hold_of(&self, from: NodeId, to: NodeId) -> watch::Sender<Hold> {
+        self.cluster.hold(from, to).expect("the proxies pass bytes")
+    }
+
+    /// Takes a step in holding back the next message from one replica to another, with its connection.
+    pub(super) fn hold(&mut self, from: NodeId, to: NodeId, step: Hold) {
+        self.hold_of(from, to).send_replace(step);
+        self.note_links(match step {
+            Hold::Released => format!("deliver the held message from {from} to {to}"),
+            Hold::Detached => {
+                format!("break the held connection at {from}, so that it dials again")
+            }
+            _ => format!("hold back the next message from {from} to {to}"),
+        });
+    }
+
+    /// Waits until that message is in the proxy.
+    pub(super) async fn held(&mut self, from: NodeId, to: NodeId) -> Played {
+        let hold = self.hold_of(from, to);
+        let is_held = self.within(self.pace.elections(2), |_| *hold.borrow() == Hold::Holding);
+        require(is_held.await?, "no message came that could be held")?;
+        self.look().await
+    }
+}
+
+// Processes
+impl Stage {
+    pub(super) async fn kill(&mut self, ids: &[NodeId]) -> Played {
+        self.fault(EventKind::Kill, ids, "kill");
+        self.down.extend(ids);
+        Ok(self.cluster.kill_together(ids).await?)
+    }
+
+    /// Starts replicas, and waits until they answer.
+    pub(super) async fn start(&mut self, ids: &[NodeId]) -> Played {
+        for id in ids {
+            self.fault(EventKind::Start, &[*id], "start");
+            self.down.remove(id);
+            self.cluster.restart(*id).await?;
+        }
+        let answer = |now: &Seen| ids.iter().all(|id| now.0.contains_key(id));
+        let has_started = self.within(START_LIMIT, answer).await?;
+        let late = || Miss::Timeout(format!("the status of {} answers", list(ids)));
+        has_started.then_some(()).ok_or_else(late)
+    }
+
+    pub(super) async fn pause(&mut self, id: NodeId) -> Played {
+        self.fault(EventKind::Pause, &[id], "pause");
+        self.paused.insert(id);
+        Ok(self.cluster.pause(id).await?)
+    }
+
+    pub(super) async fn resume(&mut self, id: NodeId) -> Played {
+        if self.paused.remove(&id) {
+            self.fault(EventKind::Resume, &[id], "resume");
+            self.cluster.resume(id).await?;
+        }
+        Ok(())
+    }
+}
+
+// Clients
+impl Stage {
+    /// Sends messages, and waits until all are acknowledged.
+    pub(super) async fn send(&mut self, leader: NodeId, count: usize) -> Played {
+        let (mut left, limit) = (count, self.pace.patience());
+        let mut progressed = Instant::now();
+        while left > 0 {
+            let sends = (0..left.min(BURST)).map(|_| self.clients.send(leader, limit));
+            let answers = join_all(sends).await;
+            let acknowledged = answers.into_iter().filter(|is| *is).count();
+            left -= acknowledged;
+            if acknowledged > 0 {
+                progressed = Instant::now();
+            } else if progressed.elapsed() >= limit {
+                return Err(Miss::Timeout(format!("{leader} acknowledges a send")));
+            } else {
+                // A new leader may refuse sends for a moment.
+                self.linger(POLL).await?;
+                require(self.seen.leads(leader), "the leader stepped down")?;
+            }
+        }
+        self.note(format!("{leader} acknowledges {}", counted(count, "send")));
+        Ok(())
+    }
+
+    /// Opens one send after the other, without waiting, until the first is acknowledged.
+    pub(super) async fn send_until_acknowledged(&mut self, leader: NodeId) -> Played {
+        for _ in 0..2 * BURST {
+            self.open
+                .spawn(self.clients.send(leader, self.pace.patience()));
+            if let Ok(answer) = timeout(self.pace.delay() / 2, self.open.join_next()).await {
+                let is_acknowledged = matches!(answer, Some(Ok(true)));
+                require(is_acknowledged, "the leader stopped acknowledging sends")?;
+                self.note(format!("{leader} acknowledges the first of several sends"));
+                return Ok(());
+            }
+        }
+        Err(Miss::Timeout("a send is acknowledged".to_owned()))
+    }
+
+    /// Begins sends, and waits only until they are in the leader's log. A program may take fewer at a time, or join them.
+    pub(super) async fn open_writes(&mut self, leader: NodeId, count: usize) -> Played {
+        let has_taken = self.offer_writes(leader, count).await?;
+        require(has_taken, "the leader took no more sends")
+    }
+
+    /// Like [`open_writes`](Self::open_writes), for a leader that may refuse them. Returns whether its log has grown.
+    pub(super) async fn offer_writes(&mut self, leader: NodeId, count: usize) -> Played<bool> {
+        self.look().await?;
+        let (start, mut opened) = (self.seen.last(leader), 0);
+        while opened < count {
+            for _ in 0..BURST.min(count - opened) {
+                self.open
+                    .spawn(self.clients.send(leader, 2 * self.pace.patience()));
+                opened += 1;
+            }
+            let is_done =
+                |now: &Seen| now.last(leader) >= start + opened as u64 || !now.leads(leader);
+            if !self.within(self.pace.elections(1), is_done).await? || !self.seen.leads(leader) {
+                break;
+            }
+        }
+        let last = self.seen.last(leader);
+        let sends = counted(opened, "send");
+        self.note(format!(
+            "open {sends} at {leader}, whose log then ends at {last}"
+        ));
+        Ok(last > start)
+    }
+
+    /// Waits for a leader among these replicas that answers a read and acknowledges a send, and returns it.
+    pub(super) async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
+        let deadline = Instant::now() + self.pace.patience();
+        // A leader that was deposed meanwhile may never answer.
+        let limit = self.pace.elections(2) + Duration::from_secs(1);
+        while Instant::now() < deadline {
+            let leader = self.elect(among).await?;
+            if self.clients.read(leader, limit).await && self.clients.send(leader, limit).await {
+                self.note(format!("{leader} answers a read, and acknowledges a send"));
+                return Ok(leader);
+            }
+            sleep(POLL).await;
+        }
+        let what = format!("a leader among {} answers a read and a send", list(among));
+        Err(Miss::Timeout(what))
+    }
+
+    /// Like [`serve`](Self::serve). Returns the leader and the follower.
+    pub(super) async fn serve_pair(&mut self, a: NodeId, b: NodeId) -> Played<(NodeId, NodeId)> {
+        let leader = self.serve(&[a, b]).await?;
+        Ok((leader, if leader == a { b } else { a }))
+    }
+
+    /// Reads from a replaced leader, which need not answer. If it is paused, it wakes up to the read.
+    pub(super) async fn ask_old_leader(&mut self, old: NodeId) -> Played {
+        self.note(format!("ask {old} to read"));
+        let read = self
+            .clients
+            .read(old, self.pace.elections(1) + self.pace.delay());
+        let waking = async {
+            sleep(self.pace.delay()).await;
+            self.resume(old).await
+        };
+        tokio::join!(read, waking).1
+    }
+}
+
+// The end
+impl Stage {
+    /// Watches two leaders of one term until that is confirmed or over.
+    pub(super) async fn confirm_rivals(&mut self) -> Played {
+        let live = Arc::clone(&self.clients.readers.live);
+        let is_clear = |now: &Seen| !now.has_rivals() || !live.wrong().is_empty();
+        self.within(3 * CONFIRMATION, is_clear).await.map(drop)
+    }
+
+    /// Ends all faults, waits until the replicas have caught up, and reads everything.
+    pub(super) async fn repair_and_read(&mut self) -> Played {
+        self.link_only(&self.all())?;
+        for id in self.all() {
+            self.resume(id).await?;
+            for hold in self
+                .all()
+                .into_iter()
+                .filter_map(|to| self.cluster.hold(id, to))
+            {
+                hold.send_replace(Hold::Released);
+            }
+        }
+        self.start(&Vec::from_iter(self.down.clone())).await?;
+        let urls: Vec<String> = (self.cluster.replicas().into_iter().map(|it| it.url)).collect();
+        let (inspector, readers) = (Inspector::new(&urls), self.clients.readers.clone());
+        let slowness = self.pace.slowness();
+        let reading = async {
+            let index = settled(&inspector, urls.len(), slowness).await?;
+            readers.read_all(&inspector, index, slowness).await
+        };
+        let read = tokio::select! {
+            read = reading => read,
+            // This notices a replica that dies, and a second leader.
+            Err(miss) = self.linger(FOR_EVER) => return Err(miss),
+        };
+        read.map_err(|failure| Miss::Failure(failure.to_string()))?;
+        self.note("read all messages".to_owned());
+        Ok(())
+    }
+
+    /// Gives up the open sends, so that nothing writes to the history any more.
+    pub(super) async fn give_up(&mut self) {
+        self.open.shutdown().await;
+    }
+}
