@@ -46,7 +46,10 @@ async fn bench(dir: &Path, suite: &str) -> (Ended, Results) {
     let suite = file(dir, "failover.toml", suite);
     let out = path_in(dir, "results");
     let mut command = telegraft(&["bench", &suite, "--out", &out]);
-    let ended = Running::start(&mut command).ended().await.exits_with(0);
+    let ended = Running::start(&mut command)
+        .ended()
+        .await
+        .exits_by_schedule();
     let results = Results::open(dir.join("results"));
     assert_eq!(results.runs(), [ID]);
     results.check_sums(ID);

@@ -36,7 +36,10 @@ async fn limit(options: &[&str]) -> String {
     let mut command = telegraft(&["bench", &sends, "--out", &out, "--quiet"]);
     command.args(["--warmup", "300ms", "--duration", "2s"]);
     command.args(options);
-    Running::start(&mut command).ended().await.exits_with(0);
+    Running::start(&mut command)
+        .ended()
+        .await
+        .exits_by_schedule();
     limit_in(dir.path())
 }
 

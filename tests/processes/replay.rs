@@ -43,7 +43,7 @@ async fn a_recording_is_replayed_operation_by_operation() {
     let (first, again) = (path_in(dir.path(), "first"), path_in(dir.path(), "again"));
     let output = run(&["bench", &suite, "--record", &recording, "--out", &first])
         .await
-        .exits_with(0);
+        .exits_by_schedule();
     let text = fs::read_to_string(&recording).expect("a recording");
     let lines: Vec<&str> = text.lines().skip(1).collect();
     let noted = format!("recorded {} operations in {recording}", lines.len());
@@ -54,7 +54,7 @@ async fn a_recording_is_replayed_operation_by_operation() {
 
     let mut arguments = vec!["bench", "--replay", &recording, "--systems", "telegraft"];
     arguments.extend(["--replicas", "1,3", "--trials", "1", "--out", &again]);
-    run(&arguments).await.exits_with(0);
+    run(&arguments).await.exits_by_schedule();
     let replayed = Results::open(&again);
     assert_eq!(
         replayed.runs(),
@@ -271,7 +271,7 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
         "--out",
         &out,
     ];
-    let output = run(&[&bench[..], &more].concat()).await.exits_with(0);
+    let output = run(&[&bench[..], &more].concat()).await.exits_by_schedule();
     assert!(output.stdout.contains("699-byte"), "{}", output.stdout);
     assert!(!output.stderr.contains("warning: "), "{}", output.stderr);
 
@@ -283,7 +283,7 @@ async fn the_busiest_stretch_of_an_export_is_replayed_and_resumed() {
     let refused = run(&["bench", "--resume", &out]).await;
     refused.exits_with(1).says(&["export.csv has changed"]);
     fs::write(&export, original).expect("it is written");
-    run(&["bench", "--resume", &out]).await.exits_with(0);
+    run(&["bench", "--resume", &out]).await.exits_by_schedule();
     let results = Results::open(&out);
     let [first, second] =
         [1, 2].map(|trial| results.row(&format!("telegraft-1-export-t{trial}"), "all"));

@@ -29,6 +29,15 @@ impl Ended {
         self
     }
 
+    /// Checks the end of an open loop. On a busy machine, all its runs may miss their schedule.
+    ///
+    /// # Panics
+    /// If the exit code is not 1 in that case, and 0 otherwise.
+    pub(crate) fn exits_by_schedule(self) -> Ended {
+        let is_late = self.stderr.contains("counts: invalid:schedule-missed.");
+        self.exits_with(is_late.into())
+    }
+
     /// # Panics
     /// If the command's output lacks one of `words`.
     #[track_caller]

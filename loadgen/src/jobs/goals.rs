@@ -3,7 +3,7 @@
 //! The trials of a configuration that count are judged together. A trial that does not count never misses a goal, but a check
 //! must not pass because such a trial was left out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use super::run::{all, misses, too_many_errors};
 use crate::check::slo::Miss;
 use crate::engine::recorder::{self, ByKind, Counts};
 use crate::results::{Operation, ResultDir, ResultsError, RunRow, RunVerdict, SEEN};
-use crate::suite::{Slo, Workload};
+use crate::suite::{Slo, System, Workload};
 
 /// How runs stand with their goals. The worst comes last.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub enum Standing {
     Unjudged,
     /// The runs that count miss a goal.
     Missed,
-    /// No run of a system counts, and its operations failed.
+    /// No run of a system counts.
     NothingCounts,
 }
 
@@ -40,9 +40,13 @@ pub(crate) struct Configuration<'a> {
 }
 
 /// Judges the configurations, and adds the reasons to `notes`. Interrupted runs are ignored.
+///
+/// A system without a run that counts fails if its operations failed. In a suite it fails for any reason, because the report
+/// then has no result for it. `null` beside other systems is only their ceiling, and may well saturate the generator.
 pub(crate) fn judge(
     results: &ResultDir,
     configurations: &[Configuration<'_>],
+    is_suite: bool,
     notes: &mut Vec<String>,
 ) -> Result<Standing, ResultsError> {
     let mut rows: BTreeMap<String, Vec<RunRow>> = BTreeMap::new();
@@ -52,7 +56,7 @@ pub(crate) fn judge(
         }
     })?;
     let mut standing = Standing::Passed;
-    let mut systems: BTreeMap<&str, SystemRuns> = BTreeMap::new();
+    let mut systems: BTreeMap<&str, SystemRuns<'_>> = BTreeMap::new();
     for configuration in configurations {
         let workload = configuration.workload;
         let (mut counted, mut left_out) = (Pool::default(), Pool::default());
@@ -74,27 +78,34 @@ pub(crate) fn judge(
                 let all = all(&trial.total);
                 system.failed +=
                     usize::from(all.due() > 0 && too_many_errors(workload, &all).is_some());
+                system.verdicts.insert(rows[0].verdict.as_str());
                 left_out.add(&trial);
             }
         }
         standing = standing.max(configuration.judge(&counted, &left_out, notes));
     }
-    for (system, runs) in systems {
-        if runs.counted == 0 && runs.failed > 0 {
-            notes.push(format!(
-                "No run of {system} counts: too many operations failed."
-            ));
-            standing = Standing::NothingCounts;
-        }
+    for (system, runs) in systems.iter().filter(|(_, runs)| runs.counted == 0) {
+        let is_measured = *system != System::Null.name() || systems.len() == 1;
+        let why = match runs.failed {
+            0 if is_suite && is_measured => {
+                Vec::from_iter(runs.verdicts.iter().copied()).join(", ")
+            }
+            0 => continue,
+            _ => "too many operations failed".to_owned(),
+        };
+        notes.push(format!("No run of {system} counts: {why}."));
+        standing = Standing::NothingCounts;
     }
     Ok(standing)
 }
 
 /// The number of a system's runs that count, and of the others in which too many operations failed.
 #[derive(Default)]
-struct SystemRuns {
+struct SystemRuns<'a> {
     counted: usize,
     failed: usize,
+    /// The verdicts of the runs that do not count.
+    verdicts: BTreeSet<&'a str>,
 }
 
 /// The operations of some trials together.
@@ -270,7 +281,7 @@ mod tests {
             tolerates_stalls,
         };
         let mut notes = Vec::new();
-        let standing = judge(&results, &[configuration], &mut notes).unwrap();
+        let standing = judge(&results, &[configuration], true, &mut notes).unwrap();
         (standing, notes.join("\n"))
     }
 
@@ -305,13 +316,8 @@ mod tests {
             standing(&[(Errors, 0, 500), (Valid, 0, 0)]),
             Standing::Unjudged
         );
-        assert_eq!(
-            standing(&[(GeneratorSaturated, 500, 0)]),
-            Standing::Unjudged
-        );
         let slow = (GeneratorSaturated, 500, 0);
         assert_eq!(standing(&[slow, slow, (Valid, 0, 0)]), Standing::Unjudged);
-        assert_eq!(standing(&[(GeneratorSaturated, 0, 0)]), Standing::Passed);
         assert_eq!(
             standing(&[(Errors, 0, 500), (Valid, 50, 0)]),
             Standing::Missed
@@ -319,14 +325,19 @@ mod tests {
     }
 
     #[test]
-    fn a_system_fails_if_no_run_counts_because_operations_failed() {
+    fn a_system_fails_if_no_run_counts() {
         let standing = |trials: &[Trial]| judged("send-only", false, trials).0;
         assert_eq!(standing(&[(Errors, 0, 500)]), Standing::NothingCounts);
         assert_eq!(
             standing(&[(GeneratorSaturated, 0, 500)]),
             Standing::NothingCounts
         );
-        assert_eq!(standing(&[(GeneratorSaturated, 0, 0)]), Standing::Passed);
+        let (found, notes) = judged("chat", false, &[(GeneratorSaturated, 0, 0)]);
+        assert_eq!(found, Standing::NothingCounts);
+        assert_eq!(
+            notes,
+            "No run of telegraft counts: invalid:generator-saturated."
+        );
         assert_eq!(
             standing(&[(Errors, 0, 500), (Valid, 0, 0)]),
             Standing::Passed

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use telegraft_loadgen::check::audit::{Expected, Verdict, audit};
+use telegraft_loadgen::check::audit::{CATCH_UP, Expected, Verdict, audit};
 use telegraft_loadgen::driver::System;
 use telegraft_loadgen::engine::ledger::{Ledger, Receipt};
 use telegraft_loadgen::workload::body::{self, MessageId};
@@ -152,6 +152,7 @@ async fn audit_of(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
         expected(),
         &urls,
         u64::from(MESSAGES) + 5,
+        CATCH_UP,
     )
     .await;
     (verdict, servers[1].seen().len())

@@ -10,7 +10,7 @@ use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{self, Message};
 use telegraft_cluster::local::LocalOptions;
-use telegraft_loadgen::check::audit::{Expected, Verdict, audit};
+use telegraft_loadgen::check::audit::{CATCH_UP, Expected, Verdict, audit};
 use telegraft_loadgen::driver::{
     Applied, Driver, Endpoint, Failed, MessageSink, NewMessage, Page, Pool, Populated, Promise,
     Promises, ReadBackError, Scene, Sent, Session, SetUpError, Tries,
@@ -202,7 +202,7 @@ async fn audit_of(bug: Bug) -> Verdict {
         ledgers: vec![client.ledger],
         gapless: driver.promises().has(Promise::Numbers),
     };
-    audit(driver, expected, &["memory".to_owned()], 0).await
+    audit(driver, expected, &["memory".to_owned()], 0, CATCH_UP).await
 }
 
 #[tokio::test]

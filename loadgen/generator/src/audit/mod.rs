@@ -15,9 +15,9 @@ use crate::driver::{Applied, Driver, ReadBackError};
 use crate::engine::findings::Findings;
 use crate::results::{AuditResult, OrOther};
 
-/// How long the replicas may take to apply the whole log. One that was down may have to catch up with a
+/// How long the replicas may take to apply the whole log, with the default election timeout. One that was down may have to catch up with a
 /// whole run.
-const CATCH_UP: Duration = Duration::from_secs(30);
+pub const CATCH_UP: Duration = Duration::from_secs(30);
 /// The time between two status requests.
 const POLL: Duration = Duration::from_millis(10);
 /// How often the replicas are read at most. They are read again if a write with an unknown outcome was
@@ -80,11 +80,13 @@ enum AuditError {
     /// Some replica does not catch up.
     #[error(
         "the replicas have not applied everything up to index {index} within {} s: {replicas}",
-        CATCH_UP.as_secs()
+        limit.as_secs()
     )]
     Behind {
         /// The last index of the log.
         index: u64,
+        /// How long the audit waited.
+        limit: Duration,
         /// What each replica has applied, or why it did not answer.
         replicas: String,
     },
@@ -96,14 +98,16 @@ enum AuditError {
     Panicked(#[from] JoinError),
 }
 
-/// Audits the replicas at `urls`. Every client was answered at the log index `last_index` or before.
+/// Audits the replicas at `urls`. Every client was answered at the log index `last_index` or before. The replicas may
+/// take `limit` to apply the whole log.
 pub async fn audit(
     driver: &'static dyn Driver,
     expected: Expected,
     urls: &[String],
     last_index: u64,
+    limit: Duration,
 ) -> Verdict {
-    let audited = try_audit(driver, &Arc::new(expected), urls, last_index).await;
+    let audited = try_audit(driver, &Arc::new(expected), urls, last_index, limit).await;
     audited.unwrap_or_else(|error| Verdict::Impossible(error.to_string()))
 }
 
@@ -112,12 +116,13 @@ async fn try_audit(
     expected: &Arc<Expected>,
     urls: &[String],
     last_index: u64,
+    limit: Duration,
 ) -> Result<Verdict, AuditError> {
-    let mut settled = settle(driver, urls, last_index).await?;
+    let mut settled = settle(driver, urls, last_index, limit).await?;
     for _ in 0..MAX_ROUNDS {
         let (index, replicas) = (settled.index, settled.readable.len());
         let findings = read_and_compare(driver, expected, settled).await?;
-        settled = settle(driver, urls, index).await?;
+        settled = settle(driver, urls, index, limit).await?;
         if findings.is_empty() {
             return Ok(Verdict::Ok { replicas });
         }
@@ -184,8 +189,9 @@ async fn settle(
     driver: &dyn Driver,
     urls: &[String],
     last_index: u64,
+    limit: Duration,
 ) -> Result<Settled, AuditError> {
-    let deadline = Instant::now() + CATCH_UP;
+    let deadline = Instant::now() + limit;
     let mut before = None;
     loop {
         let asked: Vec<_> = urls.iter().map(|url| driver.applied(url)).collect();
@@ -213,6 +219,7 @@ async fn settle(
         if Instant::now() >= deadline {
             return Err(AuditError::Behind {
                 index,
+                limit,
                 replicas: progress(urls, &answers),
             });
         }

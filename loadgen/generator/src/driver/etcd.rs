@@ -50,6 +50,8 @@ const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
 /// etcd wants at least so many heartbeats in an election timeout.
 const FEWEST_HEARTBEATS: u32 = 5;
+/// etcd rounds its election timeout down to whole heartbeats. It may lose one part in so many by that.
+const ROUNDING_PARTS: u32 = 50;
 /// The largest answer, in bytes: a full page of the largest messages fits.
 const MAX_ANSWER_BYTES: usize = 128 << 20;
 /// How long a server may take to answer the audit.
@@ -168,12 +170,19 @@ impl Driver for Etcd {
         Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)
     }
 
+    fn election_timeout_with(&self, added: &Added) -> Option<RangeInclusive<Duration>> {
+        let shortest = timing(added)
+            .ok()?
+            .map_or(ELECTION_TIMEOUT, EtcdTiming::real_timeout);
+        Some(shortest..=shortest * 2)
+    }
+
     fn has_timing(&self) -> bool {
         true
     }
 
     fn timing_refusal(&self, added: &Added) -> Option<String> {
-        let why = timing_flags(added).err()?;
+        let why = timing(added).err()?;
         Some(format!("{why}: choose other values, or leave etcd out"))
     }
 
@@ -185,7 +194,7 @@ impl Driver for Etcd {
         options.program = Some(Arc::new(EtcdProgram {
             binary: program.expect("the job has found it").to_owned(),
             durability: options.durability,
-            timing: timing_flags(added).expect("the suite has checked it"),
+            timing: timing(added).expect("the suite has checked it"),
         }));
     }
 
@@ -264,21 +273,57 @@ enum UnfitTiming {
         "etcd wants {FEWEST_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
     )]
     SlowHeartbeat(Duration, Duration),
+    #[error(
+        "etcd counts its election timeout in whole heartbeats, so with a heartbeat of {:?} it would have {:?} instead of {:?}",
+        .0.heartbeat, .0.real_timeout(), .0.timeout
+    )]
+    Rounded(EtcdTiming),
 }
 
-/// Returns the flags that give etcd the timing of Telegraft's replicas; none if both have their own.
-fn timing_flags(added: &Added) -> Result<Vec<String>, UnfitTiming> {
+/// The shortest election timeout and the heartbeat that etcd is given.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct EtcdTiming {
+    timeout: Duration,
+    heartbeat: Duration,
+}
+
+impl EtcdTiming {
+    /// Returns the timeout in whole heartbeats.
+    fn real_timeout(self) -> Duration {
+        self.timeout.saturating_sub(Duration::from_nanos_u128(
+            self.timeout.as_nanos() % self.heartbeat.as_nanos(),
+        ))
+    }
+
+    /// Whether the real timeout is close to the given one.
+    fn is_close(self) -> bool {
+        self.real_timeout() + self.timeout / ROUNDING_PARTS >= self.timeout
+    }
+
+    fn flags(self) -> [String; 2] {
+        [
+            format!("--election-timeout={}", self.timeout.as_millis()),
+            format!("--heartbeat-interval={}", self.heartbeat.as_millis()),
+        ]
+    }
+}
+
+/// Gives etcd the timing of Telegraft's replicas; none if both have their own.
+fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
     let whole = |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
     let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {
-        (None, None) => return Ok(Vec::new()),
+        (None, None) => return Ok(None),
         (None, Some(heartbeat)) => (ELECTION_TIMEOUT, heartbeat),
         (Some(range), _) if range.longest() != range.shortest() * 2 => {
             return Err(UnfitTiming::NotDouble(range));
         }
-        (Some(range), heartbeat) => {
-            // etcd rounds its timeout down to whole heartbeats, so they must divide it.
-            let derived = whole(range.shortest() / (FEWEST_HEARTBEATS + 1));
-            (range.shortest(), heartbeat.unwrap_or(derived))
+        (Some(range), Some(heartbeat)) => (range.shortest(), heartbeat),
+        (Some(range), None) => {
+            let of_telegraft = added
+                .timing()
+                .expect("a derived heartbeat fits")
+                .heartbeat();
+            (range.shortest(), whole(of_telegraft))
         }
     };
     let is_fraction = |time: &Duration| time.is_zero() || whole(*time) != *time;
@@ -291,10 +336,15 @@ fn timing_flags(added: &Added) -> Result<Vec<String>, UnfitTiming> {
     if heartbeat > timeout / FEWEST_HEARTBEATS {
         return Err(UnfitTiming::SlowHeartbeat(timeout, heartbeat));
     }
-    Ok(vec![
-        format!("--election-timeout={}", timeout.as_millis()),
-        format!("--heartbeat-interval={}", heartbeat.as_millis()),
-    ])
+    let mut timing = EtcdTiming { timeout, heartbeat };
+    // A heartbeat that nobody asked for may be shorter. One of a millisecond divides every timeout.
+    while !timing.is_close() {
+        if added.heartbeat().is_some() {
+            return Err(UnfitTiming::Rounded(timing));
+        }
+        timing.heartbeat -= Duration::from_millis(1);
+    }
+    Ok(Some(timing))
 }
 
 async fn knows_leader(url: &str) -> Result<bool, Trouble> {
@@ -308,8 +358,8 @@ async fn knows_leader(url: &str) -> Result<bool, Trouble> {
 struct EtcdProgram {
     binary: PathBuf,
     durability: Durability,
-    /// The flags for the election timeout and the heartbeat.
-    timing: Vec<String>,
+    /// None if etcd has its own.
+    timing: Option<EtcdTiming>,
 }
 
 impl Program for EtcdProgram {
@@ -333,7 +383,7 @@ impl Program for EtcdProgram {
             .args(["--initial-advertise-peer-urls", &dialled])
             .args(["--initial-cluster", &peers.join(",")])
             .args(["--quota-backend-bytes", QUOTA])
-            .args(&self.timing)
+            .args(self.timing.into_iter().flat_map(EtcdTiming::flags))
             .args(["--log-level", "warn"]);
         if self.durability == Durability::None {
             command.arg("--unsafe-no-fsync");
@@ -473,11 +523,25 @@ mod tests {
             let mut added = Added::default();
             added.set(Setting::ElectionTimeout, timeout.to_owned());
             added.set(Setting::Heartbeat, heartbeat.to_owned());
-            timing_flags(&added).map_or_else(|why| why.to_string(), |flags| flags.join(" "))
+            let text = |it: EtcdTiming| {
+                format!(
+                    "{} {:?}",
+                    it.flags().join(" "),
+                    Etcd.election_timeout_with(&added)
+                )
+            };
+            timing(&added).map_or_else(|why| why.to_string(), |it| it.map(text).unwrap_or_default())
         };
         assert_eq!(flags("default", "default"), "");
         for (timeout, heartbeat, expected) in [
-            ("200ms", "default", "timeout=200 --heartbeat-interval=33"),
+            (
+                "200ms",
+                "default",
+                "timeout=200 --heartbeat-interval=33 Some(198ms..=396ms)",
+            ),
+            ("3s", "default", "interval=200 Some(3s..=6s)"),
+            ("20ms", "default", "timeout=20 --heartbeat-interval=2 "),
+            ("3s", "510ms", "would have 2.55s instead of 3s"),
             ("default", "200ms", "timeout=1000 --heartbeat-interval=200"),
             ("150ms-155ms", "default", "twice as much"),
             ("150ms", "75ms", "5 heartbeats"),

@@ -65,6 +65,14 @@ pub trait Driver: Debug + Sync {
     /// How long a replica waits for its leader before it starts an election, by default; none for a system without replicas, or if it is unknown.
     fn election_timeout(&self) -> Option<RangeInclusive<Duration>>;
 
+    /// The election timeout that its replicas really have with these settings.
+    fn election_timeout_with(&self, added: &Added) -> Option<RangeInclusive<Duration>> {
+        let given = added
+            .election_timeout()
+            .map(|it| it.shortest()..=it.longest());
+        given.or_else(|| self.election_timeout())
+    }
+
     /// Whether its election timeout and its heartbeat can be set.
     fn has_timing(&self) -> bool {
         false

@@ -288,6 +288,12 @@ impl Writes {
         }
     }
 
+    /// Returns the last millisecond in which a write succeeded.
+    pub fn last(&self) -> Option<u64> {
+        let word = self.0.iter().rposition(|bits| *bits != 0)?;
+        Some(word as u64 * 64 + u64::from(self.0[word].ilog2()))
+    }
+
     /// Returns the longest time without a successful write that begins between `lost` and `until`. It lasts until the next
     /// write, or until `until` if none follows. All times are in milliseconds.
     pub fn longest_gap(&self, lost: u64, until: u64) -> u64 {
@@ -795,6 +801,7 @@ mod tests {
             other.insert(millis(at + 1));
         }
         one.add(&other);
+        assert_eq!((one.last(), Writes::default().last()), (Some(3_999), None));
         assert_eq!(one.longest_gap(1_000, 4_000), 740);
         assert_eq!(
             one.longest_gap(1_000, 1_100),

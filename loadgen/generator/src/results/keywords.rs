@@ -339,9 +339,11 @@ pub enum EventKind {
 }
 
 impl OrOther<EventKind> {
-    /// Whether the event did something to the cluster. A new leader or a checkpoint is only noticed.
+    /// Whether the event did something to the cluster. A new leader, a checkpoint or a last write is only noticed.
     pub fn is_fault(&self) -> bool {
-        *self != EventKind::Leader && *self != EventKind::Checkpoint
+        *self != EventKind::Leader
+            && *self != EventKind::Checkpoint
+            && self.as_str() != super::LAST_WRITE
     }
 }
 

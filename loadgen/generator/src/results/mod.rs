@@ -59,7 +59,7 @@ pub use rows::{
     Tenths,
 };
 #[doc(hidden)]
-pub use rows::{ELECTION, ElectionRow, FIRST_WRITE, RunLine};
+pub use rows::{ELECTION, ElectionRow, FIRST_WRITE, LAST_WRITE, RunLine, SAME_BUILD};
 pub use table::{BadValue, Row, Rows};
 #[doc(hidden)]
 pub use wording::{NOTHING, SettingValue};

@@ -1,6 +1,5 @@
 //! What the election timeout, the heartbeat and the number of elections mean for a run.
 
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use telegraft_cluster::node::{ElectionTimeout, Timing, TimingError};
@@ -103,13 +102,6 @@ impl Added {
             self.election_timeout().unwrap_or_default(),
             self.heartbeat(),
         )
-    }
-
-    /// Returns the range from which a system's replicas draw their timeouts, if it is known.
-    pub fn election_timeout_of(&self, system: System) -> Option<RangeInclusive<Duration>> {
-        let given = self.election_timeout();
-        let given = given.map(|range| range.shortest()..=range.longest());
-        given.or_else(|| system.driver().election_timeout())
     }
 
     /// Returns how many default elections fit into one with this timeout, rounded up. Waits that must outlast an election

@@ -17,7 +17,7 @@ use super::Job;
 use super::fresh::Planned;
 use crate::driver::{Installed, NotInstalled, System};
 use crate::jobs::JobError;
-use crate::results::{ResultDir, RunRow};
+use crate::results::{ResultDir, RunRow, SAME_BUILD};
 use crate::settings::{Setting, Value};
 use crate::suite::{Overrides, SuiteError};
 use crate::workload::printable;
@@ -68,12 +68,13 @@ pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed
         }
         (Some(path), true) => path,
     };
-    let installed = identify(path).await.map_err(|why| unusable(path, why))?;
+    let mut installed = identify(path).await.map_err(|why| unusable(path, why))?;
     if content_hash(&job.binary).ok() == content_hash(&installed.binary).ok() {
         say!(
             "warning: the baseline {} is this very program, so the builds cannot differ",
             path.display()
         );
+        installed.version += SAME_BUILD;
     }
     if let Some(earlier) = job
         .resume
@@ -157,5 +158,5 @@ fn other_version(directory: &Path, baseline: &Installed) -> Option<String> {
         |(_, row): (u64, RunRow)| row.system_version.filter(|_| row.system == baseline.system);
     rows.into_iter()
         .filter_map(version)
-        .find(|it| *it != baseline.version)
+        .find(|it| it.trim_end_matches(SAME_BUILD) != baseline.version.trim_end_matches(SAME_BUILD))
 }

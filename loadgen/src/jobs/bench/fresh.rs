@@ -266,7 +266,7 @@ impl Bench {
         let cluster = self.place.machines.start(spec, program, data_dir).await?;
         if let Ok(Some(places)) = Places::of(&planned.added, planned.replicas) {
             let urls = cluster.urls();
-            leader::move_to(places.leader(), &urls).await?;
+            leader::move_to(places.leader(), &urls, &planned.added).await?;
         }
         Ok(cluster)
     }

@@ -9,15 +9,17 @@ use tokio::time::{sleep, timeout};
 
 use crate::driver::telegraft::inspector::{Inspector, leader};
 use crate::results::{ClusterRow, OrOther, ReplicaRole};
+use crate::settings::Added;
 
-/// A transfer takes a few round trips, and fails after an election timeout. This leaves room for many.
+/// A transfer takes a few round trips, and fails after an election timeout. This leaves room for many with the default timeout.
 const LIMIT: Duration = Duration::from_secs(20);
 /// How often to look who leads.
 const POLL: Duration = Duration::from_millis(20);
 
 /// Transfers the leadership until replica `id` leads and the others know it.
-pub(super) async fn move_to(id: NodeId, urls: &[String]) -> Result<(), LocalError> {
-    let (inspector, client) = (Inspector::new(urls), ReplicaClient::new(LIMIT));
+pub(super) async fn move_to(id: NodeId, urls: &[String], added: &Added) -> Result<(), LocalError> {
+    let limit = LIMIT * added.slowness();
+    let (inspector, client) = (Inspector::new(urls), ReplicaClient::new(limit));
     let moving = async {
         loop {
             let statuses = inspector.statuses().await;
@@ -39,8 +41,8 @@ pub(super) async fn move_to(id: NodeId, urls: &[String]) -> Result<(), LocalErro
             sleep(POLL).await;
         }
     };
-    timeout(LIMIT, moving).await.map_err(|_| {
-        let seconds = LIMIT.as_secs();
+    timeout(limit, moving).await.map_err(|_| {
+        let seconds = limit.as_secs();
         LocalError::NotServing(format!(
             "replica {id} should lead, and did not within {seconds} s"
         ))

@@ -235,7 +235,7 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, Standing), JobError> {
             runs: vec![&id],
             tolerates_stalls: false,
         };
-        standing = goals::judge(&results, &[configuration], &mut outcome.notes)?;
+        standing = goals::judge(&results, &[configuration], false, &mut outcome.notes)?;
         outcome.audit = Some(done.facts.audit);
         outcome.judgement = Some(done.judgement);
     }

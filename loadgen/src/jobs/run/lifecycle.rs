@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::summary::{caveat, unsteady_warning};
-use super::verdict::steadiness;
+use super::verdict::{delay_warning, steadiness};
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Scenario, Site};
 use crate::check::{audit, flushes};
 use crate::driver::Endpoint;
@@ -221,7 +221,7 @@ impl Run {
         Ok(self.audit(measured, &site).await)
     }
 
-    /// Judges the run, and writes its results. The notes say if it does not count, or was not steady.
+    /// Judges the run, and writes its results. The notes say if it does not count, was not steady, or had a late generator.
     pub(crate) fn conclude(
         &self,
         scenario: &Scenario,
@@ -232,8 +232,11 @@ impl Run {
         let (_, unsteady) = steadiness(scenario.workload(), &facts, &measured);
         let note = caveat(self, scenario, &measured, &judgement)
             .or_else(|| Some(unsteady_warning(self, scenario, &judgement, unsteady?)));
+        let workload = scenario.workload();
+        let is_news = judgement.flaw.is_none() && workload.is_closed() && !workload.overload;
+        let late = delay_warning(self, &measured).filter(|_| is_news);
         Ok(Done {
-            notes: note.into_iter().collect(),
+            notes: note.into_iter().chain(late).collect(),
             unsteady,
             measured,
             facts,

@@ -7,12 +7,14 @@
 //! | `lifecycle.rs` | the steps in their order |
 //! | `elections.rs` | the elections after the load |
 //! | `verdict.rs` | whether the run counts |
+//! | `outage.rs` | the time without writes after a fault |
 //! | `rows.rs` | the result files |
 //! | `summary.rs` | the summary for the terminal |
 
 mod elections;
 mod error;
 mod lifecycle;
+mod outage;
 mod rows;
 mod summary;
 mod verdict;
@@ -451,7 +453,7 @@ impl Run {
         };
         let (driver, urls) = (self.system.driver(), site.urls());
         let found = tokio::select! {
-            found = audit(driver, expected, &urls, last_index.unwrap_or(0)) => found,
+            found = audit(driver, expected, &urls, last_index.unwrap_or(0), audit::CATCH_UP * self.added.slowness()) => found,
             () = interrupted(site.stop) => audit::Verdict::Skipped,
         };
         match found {

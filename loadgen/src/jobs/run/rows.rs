@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use serde::Serialize;
-use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::outage::Outage;
 use super::verdict::all;
 use super::{ClusterFacts, Judgement, Measured, Run, Scenario, elections};
 use crate::check::audit;
@@ -16,8 +16,8 @@ use crate::driver::ATTEMPT_LIMIT;
 use crate::engine::collect;
 use crate::engine::recorder::Counts;
 use crate::results::{
-    ArrivalModel, DelayBy, Operation, ReadConsistency, ResultDir, ResultsError, RunRow, Word as _,
-    utc,
+    ArrivalModel, DelayBy, EventRow, LAST_WRITE, Operation, ReadConsistency, ResultDir,
+    ResultsError, RunRow, SCHEMA_VERSION, Word as _, utc,
 };
 use crate::settings::Added;
 use crate::workload::{SEEN, Tls, Workload};
@@ -89,6 +89,15 @@ pub(super) fn write(
     results.append_stages(&scraped.stages)?;
     results.append_refusals(&scraped.refusals)?;
     let mut events = [facts.events.as_slice(), &scraped.events].concat();
+    let last_write_ms = Outage::of(measured, facts).and_then(|it| it.unended_from_ms);
+    events.extend(last_write_ms.map(|ms| EventRow {
+        schema_version: SCHEMA_VERSION,
+        run_id: run.id.clone(),
+        at_s: ms as f64 / 1e3,
+        event: LAST_WRITE.into(),
+        replica: 0,
+        detail: String::new(),
+    }));
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     results.append_events(&events)?;
     let rows = RunFacts {
@@ -149,7 +158,10 @@ impl RunFacts<'_> {
             ..
         } = self;
         let workload = self.scenario.workload();
-        let (promises, election) = (run.promises(), run.added.election_timeout_of(run.system));
+        let (promises, election) = (
+            run.promises(),
+            run.system.driver().election_timeout_with(&run.added),
+        );
         let speaks_http = run.system.driver().package().is_none();
         let timing = &measured.timing;
         let cluster = &run.cluster_conditions;
@@ -182,7 +194,7 @@ impl RunFacts<'_> {
             schedule_lag_p99_us: p99(&timing.lag),
             audit: facts.audit.result(),
             verdict: judgement.verdict().into(),
-            failover_ms: failover_ms(measured, facts),
+            failover_ms: Outage::of(measured, facts).map(|it| it.ms as f64),
             shard: run.share.into(),
             queue_p99_us: p99(&timing.queue),
             generator_delay_p99_us: p99(&timing.delay),
@@ -258,18 +270,4 @@ pub(crate) fn config_hash(run: &Run, scenario: &Scenario) -> String {
     };
     let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");
     format!("{:016x}", xxh3_64(&bytes))
-}
-
-/// Returns the longest time without a successful write after a fault, in milliseconds; none without
-/// faults.
-pub(super) fn failover_ms(measured: &Measured, facts: &ClusterFacts) -> Option<f64> {
-    let milli = |moment: Instant| {
-        let since = moment.saturating_duration_since(measured.window.from);
-        u64::try_from(since.as_millis()).expect("runs are bounded")
-    };
-    let gaps = facts.faults.iter().map(|(lost, until)| {
-        let gap = measured.writes.longest_gap(milli(*lost), milli(*until));
-        gap as f64
-    });
-    gaps.max_by(f64::total_cmp)
 }

@@ -1,6 +1,6 @@
 //! The summary of a run for the terminal.
 
-use super::rows::failover_ms;
+use super::outage::Outage;
 use super::verdict::all;
 use super::{ClusterFacts, Flaw, Judgement, Measured, Run, Scenario, elections};
 use crate::check::audit;
@@ -42,10 +42,11 @@ pub(crate) fn summary(
             times.due()
         ));
     }
-    if let Some(ms) = failover_ms(measured, facts) {
+    if let Some(outage) = Outage::of(measured, facts) {
+        let bound = outage.unended_from_ms.map_or("", |_| "more than ");
         let text = format!(
-            "; {:.2} s without a successful write after a fault",
-            ms / 1e3
+            "; {bound}{:.2} s without a successful write after a fault",
+            outage.ms as f64 / 1e3
         );
         line.push_str(&text);
     }

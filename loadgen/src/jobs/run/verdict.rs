@@ -23,7 +23,7 @@ const MAX_LAG_US: u64 = 5_000;
 const LAG_SHARE: f64 = 0.05;
 /// A generator thread that has a processor for a larger share of the time is the bottleneck.
 const MAX_BUSY: f64 = 0.95;
-/// The largest 99th percentile of how late the generator's timers fire, in microseconds. Answers
+/// The largest 99th percentile of how late the generator's timers fire without a warning, in microseconds. Answers
 /// are noticed just as late.
 const MAX_DELAY_US: u64 = 20_000;
 /// From this share of the processors' time on, what the host takes may be why the generator is late.
@@ -161,11 +161,12 @@ pub fn judge(
         Some((Flaw::NothingDue, nothing_due(scenario, run)))
     } else {
         // A saturated generator causes the other flaws too, so it comes first.
-        saturated(&measured.timing, &all, workload.overload)
+        saturated(&measured.timing)
             .map(|reason| (Flaw::GeneratorSaturated, reason + &stolen(measured)))
             .or_else(|| too_many_errors(workload, &all).map(|reason| (Flaw::Errors, reason)))
             .or_else(|| {
-                let reason = late(measured, &all).filter(|_| !workload.overload)?;
+                let has_schedule = !workload.is_closed() && !workload.overload;
+                let reason = late(&measured.timing, &all).filter(|_| has_schedule)?;
                 Some((Flaw::ScheduleMissed, reason + &stolen(measured)))
             })
     };
@@ -352,21 +353,30 @@ pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<Strin
 /// Says why the generator was the bottleneck, if it was. The null system is judged like the others.
 /// Otherwise only the others would lose their slow trials on a busy machine, and would look better
 /// in comparison.
-fn saturated(timing: &Timing, all: &Counts, is_overload: bool) -> Option<String> {
-    if timing.busy > MAX_BUSY {
-        return Some(format!(
+fn saturated(timing: &Timing) -> Option<String> {
+    (timing.busy > MAX_BUSY).then(|| {
+        format!(
             "a thread of the generator was busy for {:.0} % of the time",
             timing.busy * 100.0
-        ));
-    }
-    let delay = timing.delay.value_at_quantile(0.99);
+        )
+    })
+}
+
+/// Warns that the generator of a closed loop was late. Such a run counts: a generator that is not busy is late when the machine stops, and
+/// leaving out these slow trials would raise the results.
+pub(super) fn delay_warning(run: &Run, measured: &Measured) -> Option<String> {
+    let delay = measured.timing.delay.value_at_quantile(0.99);
     // A system may answer hundreds of clients at once. A thread then needs a part of their usual response time for them,
     // although it is idle most of the time.
-    let much = delay > MAX_DELAY_US.max(all.response.value_at_quantile(0.5));
-    (much && !is_overload).then(|| {
+    let usual = all(&measured.collected.total)
+        .response
+        .value_at_quantile(0.5);
+    (delay > MAX_DELAY_US.max(usual)).then(|| {
         format!(
-            "the generator came {:.1} ms late to what it had to do (99th percentile)",
-            delay as f64 / 1e3
+            "warning: {} counts, but the generator was {:.1} ms late (99th percentile){}.",
+            run.id,
+            delay as f64 / 1e3,
+            stolen(measured)
         )
     })
 }
@@ -383,9 +393,13 @@ fn stolen(measured: &Measured) -> String {
     )
 }
 
-fn late(measured: &Measured, all: &Counts) -> Option<String> {
-    let lag = measured.timing.lag.value_at_quantile(0.99);
-    let response = all.response.value_at_quantile(0.99);
+/// Says that an open loop missed its schedule by a noticeable part of its response times. Operations that did not succeed
+/// count as slower than all others.
+fn late(timing: &Timing, all: &Counts) -> Option<String> {
+    let lag = timing.lag.value_at_quantile(0.99);
+    let LatencyUs::Known(response) = LatencyUs::at(&all.response, 990, all.missed()) else {
+        return None;
+    };
     let much = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
     much.then(|| {
         format!(
@@ -400,15 +414,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_late_generator_voids_a_run_unless_answers_usually_take_longer() {
-        let is_saturated = |delay_ms: u64, response_ms: u64| {
-            let (mut timing, mut all) = (Timing::default(), Counts::default());
-            timing.delay.record(delay_ms * 1_000).unwrap();
-            all.response.record(response_ms * 1_000).unwrap();
-            saturated(&timing, &all, false).is_some()
+    fn only_a_busy_generator_is_saturated() {
+        let mut timing = Timing {
+            busy: 0.19,
+            ..Timing::default()
         };
-        assert!(!is_saturated(19, 2));
-        assert!(!is_saturated(25, 32));
-        assert!(is_saturated(25, 20));
+        timing.delay.record(400_000).unwrap();
+        assert_eq!(saturated(&timing), None);
+        timing.busy = 0.96;
+        assert!(saturated(&timing).is_some());
+    }
+
+    #[test]
+    fn lateness_is_compared_with_failed_operations_too() {
+        let (mut timing, mut all) = (
+            Timing::default(),
+            Counts {
+                ok: 20,
+                ..Counts::default()
+            },
+        );
+        timing.lag.record(15_000).unwrap();
+        all.response.record_n(2_000, all.ok).unwrap();
+        assert!(late(&timing, &all).is_some());
+        all.unknown = 40;
+        assert_eq!(late(&timing, &all), None);
     }
 }

@@ -5,6 +5,10 @@ use serde::{Deserialize, Serialize};
 use crate::results::keywords::{EventKind, OrOther};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 
+/// The event after which no write of the run succeeded, although clients tried. `failover_ms` is then a lower bound.
+#[doc(hidden)]
+pub const LAST_WRITE: &str = "last-write";
+
 /// One row of `events.csv`: something that happened to a replica during a run. The rows of a run are in
 /// the order of time.
 ///

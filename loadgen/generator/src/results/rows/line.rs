@@ -13,6 +13,10 @@ use crate::places::Places;
 use crate::results::table::{BadValue, Row, plain_name};
 use crate::settings::{Added, Setting};
 
+/// Ends the `system_version` of a baseline that is the program which measured it.
+#[doc(hidden)]
+pub const SAME_BUILD: &str = ".same";
+
 /// A [`RunRow`] with the columns that it has no fields for.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RunLine {

@@ -15,10 +15,10 @@ mod tenths;
 
 pub use cluster::ClusterRow;
 pub use election::{ELECTION, ElectionRow, FIRST_WRITE};
-pub use event::EventRow;
+pub use event::{EventRow, LAST_WRITE};
 pub use interval::IntervalRow;
 pub use latency::LatencyUs;
-pub use line::RunLine;
+pub use line::{RunLine, SAME_BUILD};
 pub use probe::ProbeRow;
 pub use refusal::RefusalRow;
 pub use run::RunRow;

@@ -1,0 +1,65 @@
+//! The time without successful writes after a fault.
+
+use std::ops::Range;
+
+use tokio::time::Instant;
+
+use super::{ClusterFacts, Measured};
+use crate::workload::plan::Kind;
+
+/// The longest time without a successful write after a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Outage {
+    pub(super) ms: u64,
+    /// When writes stopped for good, in milliseconds of the measured time. The real outage is then longer than `ms`.
+    pub(super) unended_from_ms: Option<u64>,
+}
+
+/// How long after a fault a write that was on its way may still succeed, in milliseconds.
+const IN_FLIGHT_MS: u64 = 100;
+
+impl Outage {
+    /// Returns `None` for a run without faults.
+    pub(super) fn of(measured: &Measured, facts: &ClusterFacts) -> Option<Outage> {
+        let milli = |moment: Instant| {
+            let since = moment.saturating_duration_since(measured.window.from);
+            u64::try_from(since.as_millis()).expect("runs are bounded")
+        };
+        let (first, (last, end)) = (facts.faults.first()?.0, *facts.faults.last()?);
+        let [first, last, end] = [first, last, end].map(milli);
+        let ms = measured.writes.longest_gap(first, end);
+        let since = measured.writes.last().unwrap_or(0).max(first);
+        let has_failed = measured.collected.total[Kind::Send.index()].missed() > 0;
+        Some(Outage {
+            ms,
+            unended_from_ms: (has_failed && is_outage(since..end, ms, last)).then_some(since),
+        })
+    }
+}
+
+/// Whether the pause after the last write is an outage. Every load ends with a short one, so it must be the longest pause, or
+/// begin with the last fault.
+fn is_outage(pause: Range<u64>, longest: u64, last_fault: u64) -> bool {
+    !pause.is_empty()
+        && (pause.end - pause.start >= longest || pause.start <= last_fault + IN_FLIGHT_MS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_pause_that_no_write_ends_is_an_unended_outage() {
+        assert!(is_outage(1_010..3_000, 1_990, 1_000));
+        assert!(is_outage(2_500..3_000, 900, 2_500), "after a second fault");
+        assert!(
+            !is_outage(2_950..3_000, 900, 1_000),
+            "the load has a low rate"
+        );
+        let late_write = Range {
+            start: 4_500,
+            end: 3_000,
+        };
+        assert!(!is_outage(late_write, 3_500, 1_000));
+    }
+}
