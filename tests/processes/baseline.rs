@@ -3,6 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::process::Command;
 
 use tempfile::TempDir;
 
@@ -191,4 +192,30 @@ async fn a_baseline_needs_no_temporary_directory() {
         "{}",
         ended.stderr
     );
+}
+
+/// GitHub's checkout has only the tested commit, and no `origin/main`.
+#[test]
+fn the_recipe_for_ci_finds_main_from_a_shallow_checkout() {
+    let manual = include_str!("../../docs/compare.md");
+    let (_, section) = manual.split_once("## In CI").expect("it has the recipe");
+    let recipe = section.split("```").nth(1).expect("it has a block");
+    let steps: Vec<&str> = recipe.lines().filter(|it| it.starts_with("git ")).collect();
+    let script = format!(
+        "commit() {{ echo $1 > version; git add version; git -c user.name=a -c user.email=a@example.org commit -m $1; }}
+         git init -b main upstream; cd upstream; commit old; git checkout -b change; commit new; cd ..
+         git clone --depth=1 \"file://$PWD/upstream\" checkout; cd checkout
+         {}
+         grep old ../main/version",
+        steps.join("\n")
+    );
+    let dir = TempDir::new().expect("a directory");
+    let mut shell = Command::new("sh");
+    // Neither the user's settings nor the variables of a hook may reach Git.
+    shell
+        .env_clear()
+        .env("PATH", std::env::var_os("PATH").unwrap_or_default());
+    let output = shell.args(["-ec", &script]).current_dir(&dir).output();
+    let output = output.expect("the shell runs");
+    assert!(output.status.success(), "{output:?}");
 }

@@ -9,7 +9,6 @@ use super::pairs::{
     Configuration, Names, Pair, RowWithSettings, Trials, arrow, distinction, system, with_settings,
 };
 use super::trial;
-use crate::groups::pairing::{are_pairs, same_trials};
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::{asked_for_same_reads, is_baseline};
@@ -151,21 +150,22 @@ fn pair(
     };
     let runs = [base, one]
         .map(|side| -> Vec<&Run> { side.runs.iter().map(|at| &data.runs[*at]).collect() });
-    pair.counted = trials(&same_trials(&[&runs[0], &runs[1]]));
-    pair.all = trials(&runs.clone().map(|mut runs| {
-        runs.sort_by_key(|run| run.turn());
-        runs
-    }));
+    pair.counted = trials(&runs, Run::valid);
+    pair.all = trials(&runs, |_| true);
     let [of_base, of_one] =
         runs.map(|runs| -> BTreeSet<usize> { runs.iter().map(|run| run.source).collect() });
     pair.directories_differ = of_base != of_one;
     Some(pair)
 }
 
-/// Takes the runs of both sides in the order of their turns.
-fn trials(sides: &[Vec<&Run>]) -> Trials {
-    let of_side = |side: usize| sides[side].iter().map(|run| trial::of_run(run)).collect();
-    Trials::new([0, 1].map(of_side), are_pairs(&sides[0], &sides[1]))
+/// Takes the runs of both sides that are `wanted`.
+fn trials(sides: &[Vec<&Run>; 2], wanted: fn(&Run) -> bool) -> Trials {
+    let runs = |side: usize| sides[side].iter().copied().filter(|run| wanted(run));
+    let turns = [0, 1].map(|side| runs(side).map(Run::turn).collect());
+    Trials::new(
+        [0, 1].map(|side| runs(side).map(trial::of_run).collect()),
+        Some(turns),
+    )
 }
 
 /// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`, `with

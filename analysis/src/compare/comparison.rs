@@ -11,6 +11,7 @@ use super::side::Side;
 use super::trend_rows::Trend;
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
+use crate::report::lists::distinct;
 
 /// What the two sides of a comparison are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,6 +118,33 @@ impl Comparison {
             trend: None,
             regressions: None,
         }
+    }
+
+    /// Says why a side has no trial that counts, if one has none.
+    pub(super) fn nothing_counts(&self) -> Option<String> {
+        let is_empty = |side: &usize| {
+            self.pairs
+                .iter()
+                .all(|it| it.counted.sides[*side].is_empty())
+        };
+        let empty: Vec<usize> = (0..2).filter(is_empty).collect();
+        let is_theirs = |one: &&Invalid| {
+            self.what.is_inside() || empty.iter().any(|at| self.letters[*at] == one.side)
+        };
+        let reasons = distinct(
+            self.invalid
+                .iter()
+                .filter(is_theirs)
+                .map(|one| one.why.as_str()),
+        );
+        let whose = match (empty.as_slice(), self.what) {
+            ([], _) | (_, Compared::Halves) => return None,
+            ([side], Compared::Setting(_)) => self.letters[*side].to_owned(),
+            ([side], _) => self.short[*side].clone(),
+            _ => "either side".to_owned(),
+        };
+        (!self.pairs.is_empty() && !reasons.is_empty())
+            .then(|| format!("no run of {whose} counts ({})", reasons.join(", ")))
     }
 
     /// Sets the names of both sides in sentences.

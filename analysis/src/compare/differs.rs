@@ -15,6 +15,10 @@ pub(super) const DIRECTORIES: &str = "some values of the setting come from diffe
      which were measured at different times: a change of the machine in between looks like an \
      effect of the setting";
 
+/// The warning if `bench` had itself as its baseline.
+pub(super) const SAME_PROGRAM: &str =
+    "the baseline is the very program that it is compared with, so the builds cannot differ";
+
 /// The warning if the sides come from different tools.
 pub(super) const OTHER_TOOL: &str = "different tools measured the sides, with different loads on \
      different systems: a difference says that the numbers differ, but not why";

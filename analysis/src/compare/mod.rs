@@ -31,12 +31,16 @@ mod pairs;
 mod regressions;
 mod rows;
 mod side;
+#[cfg(test)]
+mod simulation_tests;
 mod trend;
 mod trend_rows;
 mod trial;
 mod write;
 
 use std::path::PathBuf;
+
+use telegraft_loadgen::results::SAME_BUILD;
 
 use crate::AnalysisError;
 use crate::input::data::Data;
@@ -151,6 +155,13 @@ pub fn by(
         comparison.gaps.push(format!(
             "the baseline's runs come from different programs: {first} and {other}"
         ));
+    }
+    let mut versions = data
+        .runs
+        .iter()
+        .filter_map(|run| run.any().system_version.as_ref());
+    if setting == Setting::Build && versions.any(|it| it.ends_with(SAME_BUILD)) {
+        comparison.warnings.push(differs::SAME_PROGRAM.to_owned());
     }
     comparison.take_pairs(pairs);
     comparison.take_unpaired(A_AND_B[0], unpaired);

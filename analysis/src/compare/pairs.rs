@@ -4,7 +4,7 @@ use super::trial::{self, Trial};
 
 use crate::groups::settings::{Aspect, Settings, settings};
 use crate::input::data::Data;
-use crate::input::run::Run;
+use crate::input::run::{Run, Turn};
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
 use crate::number::plain;
 use telegraft_loadgen::results::RunLine;
@@ -65,14 +65,14 @@ pub(super) enum Subject {
 #[derive(Debug)]
 pub(super) struct Trials {
     pub(super) sides: [Vec<Trial>; 2],
-    /// Whether trials with the same index are partners ([`crate::groups::pairing`]).
-    pub(super) is_paired: bool,
+    /// The turn of each trial, if the sides took turns ([`crate::groups::pairing`]).
+    pub(super) turns: Option<[Vec<Turn>; 2]>,
 }
 
 impl Trials {
-    pub(super) fn new(mut sides: [Vec<Trial>; 2], is_paired: bool) -> Self {
+    pub(super) fn new(mut sides: [Vec<Trial>; 2], turns: Option<[Vec<Turn>; 2]>) -> Self {
         trial::make_alike(&mut sides);
-        Trials { sides, is_paired }
+        Trials { sides, turns }
     }
 }
 
@@ -157,10 +157,10 @@ impl Configuration {
                 (true, true) => Subject::Null,
                 _ => Subject::Mixed,
             },
-            counted: Trials::new([self, other].map(Configuration::counted), false),
+            counted: Trials::new([self, other].map(Configuration::counted), None),
             all: Trials::new(
                 [self, other].map(|side| selected(side.all(), |_| true)),
-                false,
+                None,
             ),
             directories_differ: true,
             delay_warning: self.delay_warning(other),
@@ -174,20 +174,34 @@ impl Configuration {
         Some(format!("{duration} s after a warm-up of {warmup} s"))
     }
 
-    /// Whether `runs.csv` shows no difference but the length of the trials or the mechanism of delays.
-    /// The hash includes the length, so it cannot tell whether the workloads' files are equal.
+    /// Whether the tables of round trips differ only in their order, or in sites that the runs do not use.
+    fn has_same_places_from_other_table(&self, other: &Configuration) -> bool {
+        let (Some(a), Some(b)) = (&self.row, &other.row) else {
+            return false;
+        };
+        Setting::RoundTrips.of(a) != Setting::RoundTrips.of(b)
+            && (a.places().zip(b.places())).is_some_and(|(a, b)| a.is_like(&b))
+    }
+
+    /// Whether `runs.csv` shows no difference but the length of the trials, the mechanism of delays, or the table of the same
+    /// places. The hash includes these, so it cannot tell whether the workloads' files are equal.
     fn differs_only_in_method(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
         };
-        let same = |(one, other): (_, (Aspect, String))| one == other || other.0 == Aspect::WarmUp;
+        let other_table = self.has_same_places_from_other_table(other);
+        let same = |(one, other): (_, (Aspect, String))| {
+            one == other
+                || other.0 == Aspect::WarmUp
+                || (other.0 == Aspect::Of(Setting::RoundTrips) && other_table)
+        };
         (&a.workload, system(a)) == (&b.workload, system(b))
-            && (self.length() != other.length() || delays_differ(a, b))
+            && (self.length() != other.length() || delays_differ(a, b) || other_table)
             && settings(a).into_iter().zip(settings(b)).all(same)
     }
 
-    /// Returns the index of the same configuration in `others`. Without one, a configuration with
-    /// trials of another length or delays of another mechanism will do, unless there is a choice among `others` or `own_side`.
+    /// Returns the index of the same configuration in `others`. Without one, a configuration
+    /// that [differs only in its method](Self::differs_only_in_method) will do, unless there is a choice among `others` or `own_side`.
     pub(super) fn twin(
         &self,
         own_side: &[Configuration],
@@ -215,7 +229,7 @@ fn selected<'a>(
     trials.map(|(_, trial)| trial.clone()).collect()
 }
 
-/// Warns about twins whose trials differ in length, or whose delays differ in their mechanism.
+/// Warns about twins whose trials differ in length, whose delays differ in their mechanism, or whose tables of sites differ.
 /// Each configuration comes with its side's letter.
 pub(super) fn twin_warnings<'a>(
     twins: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
@@ -229,7 +243,14 @@ pub(super) fn twin_warnings<'a>(
              ({a}), {of_b} ({b}); a changed file of a workload goes unnoticed then"
             )
         });
-        for warning in lengths.into_iter().chain(one.delay_warning(other)) {
+        let tables = one.has_same_places_from_other_table(other).then(|| {
+            "the tables of round trips differ, but not for the sites in use; a changed file of a workload goes unnoticed then"
+                .to_owned()
+        });
+        for warning in [lengths, one.delay_warning(other), tables]
+            .into_iter()
+            .flatten()
+        {
             if !warnings.contains(&warning) {
                 warnings.push(warning);
             }
@@ -476,8 +497,8 @@ pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String
     let pair = |one: &Configuration| {
         let halves = [1, 0].map(|rest| move |number: u32| number % 2 == rest);
         Pair {
-            counted: Trials::new(halves.map(|half| selected(one.trials.iter(), half)), false),
-            all: Trials::new(halves.map(|half| selected(one.all(), half)), false),
+            counted: Trials::new(halves.map(|half| selected(one.trials.iter(), half)), None),
+            all: Trials::new(halves.map(|half| selected(one.all(), half)), None),
             directories_differ: false,
             ..one.with(one)
         }

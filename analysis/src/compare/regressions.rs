@@ -15,6 +15,7 @@ use super::pairs::{Subject, name};
 use super::rows::{MetricRow, RowResult, Sample, Untestable};
 use super::trial::Measure;
 use super::write::change_and_interval;
+use crate::number::sig3;
 use crate::stats::{ALPHA, Better, Interval, MIN_TRIALS, Verdict};
 
 /// A row does not pass if it may be this many times worse than the limit allows.
@@ -33,6 +34,7 @@ impl Comparison {
             self.rows = self.rows_of(|pair| &pair.counted);
         }
         let mut found = self.check(&self.rows, limit);
+        found.not_judged.splice(..0, self.nothing_counts());
         found.not_judged.extend(self.vanished());
         found.not_judged.extend(self.gaps.iter().cloned());
         found.not_judged.extend(self.failures());
@@ -91,9 +93,8 @@ impl Comparison {
                 found.judged += 1;
                 found.found.push(line);
                 found.rows.push(at);
-            } else if is_too_vague(row, interval, limit) {
-                let line = format!("{line} is too uncertain to pass; measure more trials");
-                found.not_judged.push(line);
+            } else if let Some(why) = doubt(row, interval, limit) {
+                found.not_judged.push(format!("{line}{why}"));
             } else {
                 found.judged += 1;
             }
@@ -146,8 +147,13 @@ impl Comparison {
         match row.outcome {
             RowResult::Judged(_) => {
                 let [of_a, of_b] = row.sides.each_ref().map(Sample::count);
+                let needs = if of_a.min(of_b) < MIN_TRIALS {
+                    "each needs"
+                } else {
+                    "they must share"
+                };
                 format!(
-                    "{place}: {of_a} valid trials in {a} and {of_b} in {b}; each needs {MIN_TRIALS}"
+                    "{place}: {of_a} valid trials in {a} and {of_b} in {b}; {needs} {MIN_TRIALS}"
                 )
             }
             RowResult::Untestable(Untestable::Missing(_)) => {
@@ -212,16 +218,28 @@ fn beyond_limit(rows: &[MetricRow], limit: f64, speed: f64) -> Vec<bool> {
     corrected(rows, p).into_iter().map(is_significant).collect()
 }
 
-/// Whether a row that is not shown to regress may still be far worse than the limit allows. A server
-/// that freezes in some trials looks like this. For a main row, one end of the interval is enough. Other
-/// rows need both, because a single stall makes the interval of a p99 wide.
-fn is_too_vague(row: &MetricRow, interval: Interval, limit: f64) -> bool {
+/// Says why a row does not pass although it is not shown to regress: it is probably far worse than the limit allows.
+///
+/// A server that stalls in a few trials has a good typical trial, and shows in the figures of all trials together. A stall
+/// in one of few trials of the first side hides a loss in both, but not in the medians.
+fn doubt(row: &MetricRow, interval: Interval, limit: f64) -> Option<String> {
     let bound = bound(row.measure, limit, 1.0);
-    let is_far = |end: f64| match row.measure.better() {
-        Better::Higher => end < bound / MOST_DOUBT,
-        Better::Lower => end > bound * MOST_DOUBT,
+    let is_far = |ratio: f64| match row.measure.better() {
+        Better::Higher => ratio < bound / MOST_DOUBT,
+        Better::Lower => ratio > bound * MOST_DOUBT && ratio > 1.0 + row.noise,
     };
-    let [low, high] = [interval.low, interval.high].map(is_far);
-    let is_noise = row.verdict() == Some(Verdict::WithinNoise);
-    !is_noise && (low && high || row.is_main && (low || high))
+    let ends = [interval.low, interval.high]
+        .into_iter()
+        .filter(|_| row.is_main);
+    let mut ratios = ends
+        .chain(row.ratio.map(|it| it.value))
+        .chain(row.ratio_of_medians);
+    if row.verdict() != Some(Verdict::WithinNoise) && ratios.any(is_far) {
+        return Some(" is too uncertain to pass; measure more trials".to_owned());
+    }
+    let (a, b) = (row.sides[0].estimate?.value, row.sides[1].estimate?.value);
+    is_far(b / a).then(|| {
+        let [a, b] = [a, b].map(|it| sig3(row.measure.in_shown_unit(it)));
+        format!(", but all trials together give {a} → {b}; look for stalls")
+    })
 }

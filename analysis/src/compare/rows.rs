@@ -4,9 +4,14 @@ use super::correction::corrected;
 use super::pairs::{self, Names, Pair, Subject, Trials};
 use super::trial::{Measure, Trial, TrialValue};
 use crate::groups::metric::Figure;
-use crate::groups::pairing::{Difference, resolution};
+use crate::groups::pairing::{Difference, Samples, Shared, resolution};
 use crate::input::op::{ALL, is_apart};
+use crate::input::run::Turn;
+use crate::number::{sig3, spread};
 use crate::stats::{Better, Estimate, Verdict, judge};
+
+/// The fraction by which rounding to three digits may change a figure.
+const LAST_DIGIT: f64 = 0.005;
 
 /// One measure of one operation on both sides.
 #[derive(Debug)]
@@ -27,8 +32,12 @@ pub(super) struct MetricRow {
     pub(super) op: String,
     pub(super) measure: Measure,
     pub(super) sides: [Sample; 2],
-    /// [`Trials::is_paired`].
-    pub(super) is_paired: bool,
+    /// The two figures of the ratio, which has the trials that both sides have.
+    samples: Option<Samples>,
+    /// The comparison of the second side with the first, before any correction.
+    pub(super) difference: Option<Difference>,
+    /// The medians of the trials in the ratio: that of the second side divided by that of the first.
+    pub(super) ratio_of_medians: Option<f64>,
     /// The second side divided by the first.
     pub(super) ratio: Option<Estimate>,
     /// The p-value; `None` if the row was not tested.
@@ -47,7 +56,6 @@ pub(super) struct Sample {
     /// The value in each trial; `None` if the trial has no such operation.
     values: Vec<Option<TrialValue>>,
     measure: Measure,
-    figure: Figure,
     /// If the figure is beyond the timeout, the number of trials whose own percentile is, too.
     pub(super) beyond_timeout: usize,
     /// The figure of all trials; `None` if it is 0 or lies beyond the timeout.
@@ -72,6 +80,8 @@ pub(super) enum Untestable {
     Missing(usize),
     /// Too many operations of a trial have no answer, so its percentile is unknown.
     BeyondTimeout,
+    /// The figure of all trials is known, but that of too many single ones is 0 or beyond the timeout.
+    NoTypicalTrial,
     /// The figure is 0, or a percentile without a histogram is 0 in a trial. So there is no ratio.
     Zero(usize),
 }
@@ -122,9 +132,17 @@ fn of_pair(at: usize, pair: &Pair, trials: &Trials, noise: f64) -> Vec<MetricRow
             .sides
             .each_ref()
             .map(|side| Sample::of(side, op, measure));
-        let found = difference(sides.each_ref(), trials.is_paired, measure, noise);
+        let values = with_turns(sides.each_ref(), trials.turns.as_ref());
+        let shared = Shared::of(values.each_ref().map(Vec::as_slice));
+        let samples = shared.samples(measure.metric());
+        let found = samples
+            .as_ref()
+            .and_then(|it| difference(sides.each_ref(), it, noise));
         let outcome = match untestable(&sides) {
             Some(why) => RowResult::Untestable(why),
+            None if found.is_none() && shared.count() > 0 => {
+                RowResult::Untestable(Untestable::NoTypicalTrial)
+            }
             None => RowResult::Judged(found.map_or(Verdict::TooFewTrials, |found| found.verdict())),
         };
         let is_total = is_total(op, &keys);
@@ -143,7 +161,11 @@ fn of_pair(at: usize, pair: &Pair, trials: &Trials, noise: f64) -> Vec<MetricRow
             system: pair.system.clone(),
             op: op.to_owned(),
             measure,
-            is_paired: trials.is_paired,
+            samples,
+            difference: found,
+            ratio_of_medians: median(&shared.sides[0])
+                .zip(median(&shared.sides[1]))
+                .map(|(of, to)| of / to),
             ratio: found.map(|found| found.ratio),
             p: found.and_then(|found| found.p),
             adjusted_p: found.and_then(|found| found.adjusted_p()),
@@ -155,23 +177,33 @@ fn of_pair(at: usize, pair: &Pair, trials: &Trials, noise: f64) -> Vec<MetricRow
     keys.iter().map(row).collect()
 }
 
-/// Compares the second sample with the first. Other tools may record their values in coarser steps.
-fn difference(
-    [a, b]: [&Sample; 2],
-    is_paired: bool,
-    measure: Measure,
-    noise: f64,
-) -> Option<Difference> {
-    let least = a.estimate?.value.min(b.estimate?.value);
-    let noise = noise.max(resolution(a.step.max(b.step), least));
-    let (of, to) = (b.figure.known()?, a.figure.known()?);
-    Some(Difference::between(
-        of,
-        to,
-        is_paired,
-        measure.metric(),
-        noise,
-    ))
+/// Returns the values of the second side and of the first, each with its turn. Sides without turns count as two directories.
+fn with_turns(sides: [&Sample; 2], turns: Option<&[Vec<Turn>; 2]>) -> [Vec<(Turn, TrialValue)>; 2] {
+    [1, 0].map(|side| {
+        let turn = |at: usize| turns.map_or((side, 0), |turns| turns[side][at]);
+        let values = sides[side].values.iter().enumerate();
+        values
+            .filter_map(|(at, value)| Some((turn(at), value.clone()?)))
+            .collect()
+    })
+}
+
+fn median(trials: &[&TrialValue]) -> Option<f64> {
+    Some(spread(trials.iter().filter_map(|it| it.known()))?.median)
+}
+
+/// Compares the second side with the first. Other tools may record their values in coarser steps.
+fn difference([a, b]: [&Sample; 2], samples: &Samples, noise: f64) -> Option<Difference> {
+    let (first, second) = (a.estimate?.value, b.estimate?.value);
+    let noise = noise.max(resolution(a.step.max(b.step), first.min(second)));
+    Some(samples.difference(second / first, a.measure.metric(), noise))
+}
+
+/// Like [`difference`], for sides that did not take turns.
+fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
+    let values = with_turns(sides, None);
+    let shared = Shared::of(values.each_ref().map(Vec::as_slice));
+    difference(sides, &shared.samples(sides[0].measure.metric())?, noise)
 }
 
 /// A change that was tested alone.
@@ -192,7 +224,7 @@ pub(super) fn test(
 ) -> Option<Tested> {
     let Difference {
         ratio, p, noise, ..
-    } = difference([a, b], false, measure, noise)?;
+    } = unpaired([a, b], noise)?;
     let adjusted_p = (p? * tests).min(1.0);
     Some(Tested {
         ratio,
@@ -227,6 +259,21 @@ impl MetricRow {
         pairs::name(&self.workload, &self.system)
     }
 
+    /// Whether the ratio comes from pairs of trials.
+    pub(super) fn is_paired(&self) -> bool {
+        self.samples.as_ref().is_some_and(|it| it.is_paired)
+    }
+
+    /// Names the figures of a ratio that is not the quotient of the sides: `4.82 → 3.88 in 9 shared trials`.
+    pub(super) fn own_figures(&self) -> Option<String> {
+        let quotient = self.sides[1].estimate?.value / self.sides[0].estimate?.value;
+        let found = self
+            .difference
+            .filter(|it| (it.ratio.value / quotient - 1.0).abs() > LAST_DIGIT)?;
+        let [b, a] = found.figures.map(|it| sig3(self.measure.in_shown_unit(it)));
+        Some(format!("{a} → {b} in {}", found.trials()))
+    }
+
     /// Whether a difference is seen.
     pub(super) fn differs(&self) -> bool {
         matches!(self.verdict(), Some(Verdict::Faster | Verdict::Slower))
@@ -236,10 +283,10 @@ impl MetricRow {
     /// was not tested.
     pub(super) fn p_of_worse_than(&self, bound: f64) -> Option<f64> {
         self.p?;
-        let [first, second] = self.sides.each_ref().map(|side| side.figure.known());
-        let (allowed, second) = (first?.times(bound), second?);
-        let is_paired = self.is_paired && allowed.trials() == second.trials();
-        let found = second.divided_by(&allowed, is_paired);
+        let Samples {
+            of, to, is_paired, ..
+        } = self.samples.as_ref()?;
+        let found = of.divided_by(&to.times(bound), *is_paired);
         let is_worse = (found.ratio.value < 1.0) == (self.measure.better() == Better::Higher);
         let tail = found.p? / 2.0;
         Some(if is_worse { tail } else { 1.0 - tail })
@@ -252,6 +299,7 @@ impl MetricRow {
         };
         Some(match why {
             Untestable::Missing(side) => format!("not in {}", letters[side]),
+            Untestable::NoTypicalTrial => "0 or >timeout in single trials".to_owned(),
             Untestable::Zero(side) if self.sides[side].is_mean_of_percentiles() => {
                 format!("0 in a trial of {}", letters[side])
             }
@@ -302,10 +350,9 @@ impl Sample {
         };
         Sample {
             seconds: None,
-            estimate: figure.known().map(crate::stats::Sample::estimate),
+            estimate: figure.known(),
             values,
             measure,
-            figure,
             beyond_timeout,
             step,
         }
@@ -338,12 +385,7 @@ impl Sample {
 
     /// Returns the ratio to another sample; `None` if one of them has no figure.
     pub(super) fn divided_by(&self, other: &Sample) -> Option<Estimate> {
-        Some(
-            self.figure
-                .known()?
-                .divided_by(other.figure.known()?, false)
-                .ratio,
-        )
+        Some(unpaired([other, self], 0.0)?.ratio)
     }
 }
 
@@ -373,8 +415,8 @@ mod tests {
             system: "telegraft ×3".to_owned(),
             names: None,
             subject: Subject::Product,
-            counted: Trials::new([side(a_us), side(b_us)], false),
-            all: Trials::new([side(a_us), side(b_us)], false),
+            counted: Trials::new([side(a_us), side(b_us)], None),
+            all: Trials::new([side(a_us), side(b_us)], None),
             directories_differ: true,
         };
         rows(&[pair], |pair| &pair.counted, 0.0).remove(0).outcome

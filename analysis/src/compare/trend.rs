@@ -159,7 +159,7 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
         pairs.extend(ends.map(|(first, latest)| {
             let trials = one.trials();
             Pair {
-                counted: Trials::new([0, last].map(|at| trials[at].clone()), false),
+                counted: Trials::new([0, last].map(|at| trials[at].clone()), None),
                 ..first.with(latest)
             }
         }));

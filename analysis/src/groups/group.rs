@@ -1,9 +1,9 @@
 //! Groups the trials of each configuration.
 //!
-//! The figures of a group come from the trials that count ([`same_trials`]). The report lists the others separately.
+//! The figures of a group come from the trials that count. The report lists the others separately.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
 use telegraft_loadgen::results::{Latencies, LatencyUs, OrOther, RunLine, RunRow, SERVICE_SUFFIX};
@@ -11,7 +11,6 @@ use telegraft_loadgen::settings::Setting;
 use telegraft_loadgen::suite::System;
 
 use super::metric::{Figure, Metric};
-use super::pairing::same_trials;
 use super::settings::{CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
@@ -50,8 +49,10 @@ struct Cache {
 impl<'a> Group<'a> {
     /// Returns the group of these runs, at least one. All valid ones count.
     pub(crate) fn of(runs: Vec<&'a Run>) -> Self {
+        let mut counted: Vec<&Run> = runs.iter().copied().filter(|run| run.valid()).collect();
+        counted.sort_by_key(|run| run.turn());
         Group {
-            counted: same_trials(&[&runs]).concat(),
+            counted,
             label: String::new(),
             settings: settings(runs[0].any()),
             runs,
@@ -80,11 +81,6 @@ impl<'a> Group<'a> {
     /// Whether its runs end with elections. Their load is then only a prelude.
     pub(crate) fn has_elections(&self) -> bool {
         self.runs.iter().any(|run| !run.elections.is_empty())
-    }
-
-    /// The number of valid trials that are left out because their partners do not count.
-    pub(crate) fn without_partners(&self) -> usize {
-        self.runs.iter().filter(|run| run.valid()).count() - self.counted.len()
     }
 
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
@@ -269,7 +265,6 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
         }
     }
     let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::of).collect();
-    share_trials(&mut groups);
     label_groups(&mut groups, data);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
     for group in &groups {
@@ -282,25 +277,6 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
         (workload, group.is_baseline(), &row.system, row.replicas)
     });
     groups
-}
-
-/// Lets the groups of a workload count the same trials, if they took turns.
-fn share_trials(groups: &mut [Group<'_>]) {
-    let mut compared: BTreeMap<_, Vec<&mut Group<'_>>> = BTreeMap::new();
-    for group in groups.iter_mut().filter(|group| !group.is_stress()) {
-        let directories: BTreeSet<usize> = group.runs.iter().map(|run| run.source).collect();
-        // Short and long trials have different warm-ups, and take turns among themselves.
-        let row = group.any();
-        let key = (&row.workload, row.warmup_s.to_bits(), directories);
-        compared.entry(key).or_default().push(group);
-    }
-    for groups in compared.into_values() {
-        let runs: Vec<&[&Run]> = groups.iter().map(|group| &group.runs[..]).collect();
-        let counted = same_trials(&runs);
-        for (group, counted) in groups.into_iter().zip(counted) {
-            group.counted = counted;
-        }
-    }
 }
 
 /// Sets the labels of groups with the same workload, system and replicas. A label has the settings

@@ -7,7 +7,7 @@ use telegraft_loadgen::results::{LatencyUs, RunRow};
 use crate::groups::settings::CLOSED;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::stats::{self, Better, Responses, Sample};
+use crate::stats::{self, Better, Estimate, MIN_TRIALS, Responses, Sample};
 
 /// A metric of an operation that is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -46,6 +46,15 @@ impl TrialValue {
         }
     }
 
+    /// Like [`TrialValue::known`], but a percentile beyond the timeout is infinite.
+    pub(crate) fn own(&self) -> Option<f64> {
+        match self {
+            TrialValue::Histogram(_, own) => own.as_ref()?.own(),
+            TrialValue::BeyondTimeout => Some(f64::INFINITY),
+            known => known.known(),
+        }
+    }
+
     fn of(latency: LatencyUs) -> Option<TrialValue> {
         match latency {
             #[allow(clippy::cast_precision_loss, reason = "latencies stay below 2^52 µs")]
@@ -59,7 +68,7 @@ impl TrialValue {
 /// A metric over all trials.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Figure {
-    Known(Sample),
+    Known(Estimate),
     /// Too many operations have no answer.
     BeyondTimeout,
     /// The figure is 0, so it has no ratio.
@@ -69,9 +78,9 @@ pub(crate) enum Figure {
 }
 
 impl Figure {
-    pub(crate) fn known(&self) -> Option<&Sample> {
+    pub(crate) fn known(&self) -> Option<Estimate> {
         match self {
-            Figure::Known(sample) => Some(sample),
+            Figure::Known(estimate) => Some(*estimate),
             Figure::BeyondTimeout | Figure::Zero | Figure::Missing => None,
         }
     }
@@ -97,15 +106,12 @@ impl Metric {
     /// Returns the figure of all trials together. Rates and histograms are added up. Trials that lack their
     /// histogram add nothing, unless all do: then the figure is the geometric mean of their percentiles.
     pub(crate) fn pool(self, trials: &[&TrialValue]) -> Figure {
-        let or_zero = |sample: Option<Sample>| sample.map_or(Figure::Zero, Figure::Known);
-        let rate = |trial: &&TrialValue| match trial {
-            TrialValue::Rate(per_s, seconds) => Some((per_s * seconds, *seconds)),
-            _ => None,
-        };
+        let or_zero =
+            |sample: Option<Sample>| sample.map_or(Figure::Zero, |it| Figure::Known(it.estimate()));
         if trials.is_empty() {
             return Figure::Missing;
         }
-        if let Some(rates) = trials.iter().map(rate).collect::<Option<Vec<_>>>() {
+        if let Some(rates) = rates(trials) {
             return or_zero(Sample::rate(&rates));
         }
         let nothing = Responses::default();
@@ -115,8 +121,8 @@ impl Metric {
         });
         let histograms: Vec<&Responses> = histograms.collect();
         let per_mille = if self == Metric::P50 { 500 } else { 990 };
-        if let Some(sample) = stats::percentile(&histograms, per_mille) {
-            return Figure::Known(sample);
+        if let Some(estimate) = stats::percentile(&histograms, per_mille) {
+            return Figure::Known(estimate);
         }
         match Responses::together(&histograms).at(per_mille) {
             LatencyUs::Known(_) => return Figure::Zero,
@@ -131,6 +137,26 @@ impl Metric {
             return Figure::Missing;
         }
         or_zero(Sample::geometric_mean(&known))
+    }
+
+    /// Returns the figure by which these trials are compared with others; `None` if it is 0 or unknown. A rate is that of all
+    /// trials together. A percentile is that of a typical trial, if `trials_on_both_sides` are enough for a test.
+    pub(crate) fn compared(
+        self,
+        trials: &[&TrialValue],
+        trials_on_both_sides: usize,
+    ) -> Option<Sample> {
+        if let Some(rates) = rates(trials) {
+            return Sample::rate(&rates);
+        }
+        if trials_on_both_sides < MIN_TRIALS {
+            return Some(Sample::untested(
+                self.pool(trials).known()?.value,
+                trials.len(),
+            ));
+        }
+        let own: Option<Vec<f64>> = trials.iter().map(|trial| trial.own()).collect();
+        Sample::trimmed_mean(&own?)
     }
 
     pub(crate) fn better(self) -> Better {
@@ -149,6 +175,15 @@ impl Metric {
             Metric::P50 | Metric::P99 => (value / FINE_US).log2().floor().max(0.0).exp2(),
         }
     }
+}
+
+/// Returns the amount and the seconds of each trial, if these are rates.
+fn rates(trials: &[&TrialValue]) -> Option<Vec<(f64, f64)>> {
+    let rate = |trial: &&TrialValue| match trial {
+        TrialValue::Rate(per_s, seconds) => Some((per_s * seconds, *seconds)),
+        _ => None,
+    };
+    trials.iter().map(rate).collect()
 }
 
 /// Returns the histogram of an operation, or else the percentile in its row.

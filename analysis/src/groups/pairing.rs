@@ -2,30 +2,31 @@
 //!
 //! A suite alternates between the configurations, so that trials with the same number see the
 //! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
-//! If one of them does not count, its partners are left out too ([`same_trials`]). A ratio is always
-//! the quotient of the two figures that tables show.
+//! A row shows all its trials that count, and a ratio uses the trials that both rows have ([`Shared`]).
 //!
 //! A difference is sure if its p-value stays below [`stats::ALPHA`] after a correction for the
 //! three metrics (Bonferroni). The correction ignores other configurations, so that the answer does
 //! not depend on the table in which it stands.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::groups::group::Group;
-use crate::groups::metric::Metric;
+use crate::groups::metric::{Metric, TrialValue};
 use crate::input::op::Op;
-use crate::input::run::Run;
+use crate::input::run::Turn;
 use crate::stats::{self, Estimate, MIN_TRIALS, NOISE, Sample, Verdict};
 
 /// The largest relative difference between numbers that differ only by rounding errors.
 const ROUNDING: f64 = 1e-9;
 
+/// Ratios that differ by a smaller fraction are equal in the digits that tables show.
+const INVISIBLE: f64 = 5e-4;
+
 /// Compares a metric of `op` in the group `of` with the same in the group `to`.
 ///
 /// Say that they differ only if [`Difference::is_sure`]; an interval that excludes 1 is not enough.
 ///
-/// Returns `None` if there is no ratio: for the throughput of an open loop, or if a figure is 0,
+/// Returns `None` if there is no ratio: for the throughput of an open loop, without shared trials, or if a figure is 0,
 /// unknown or beyond the timeout.
 pub(crate) fn difference(
     of: &Group<'_>,
@@ -33,15 +34,95 @@ pub(crate) fn difference(
     op: &Op,
     metric: Metric,
 ) -> Option<Difference> {
-    let [one, other] = [of.figure(op, metric), to.figure(op, metric)];
-    let is_paired = are_pairs(&of.counted, &to.counted);
-    Some(Difference::between(
-        one.known()?,
-        other.known()?,
-        is_paired,
-        metric,
-        NOISE,
-    ))
+    let rows = of.figure(op, metric).known()?.value / to.figure(op, metric).known()?.value;
+    let sides = [of, to].map(|it| it.per_trial(|run| Some((run.turn(), metric.of(run, op)?))));
+    let shared = Shared::of(sides.each_ref().map(Vec::as_slice));
+    Some(shared.samples(metric)?.difference(rows, metric, NOISE))
+}
+
+/// The trials that two rows both have, in the order of their turns.
+pub(crate) struct Shared<'a> {
+    pub(crate) sides: [Vec<&'a TrialValue>; 2],
+    /// Whether trials with the same index ran side by side.
+    pub(crate) is_paired: bool,
+}
+
+impl<'a> Shared<'a> {
+    /// Rows from different directories have no turns in common, and keep all their trials.
+    /// A suite that lists a configuration twice has two trials in a turn, which make no independent pairs.
+    pub(crate) fn of(sides: [&'a [(Turn, TrialValue)]; 2]) -> Self {
+        let with_value = |side: &'a [(Turn, TrialValue)]| -> Vec<_> {
+            side.iter().filter(|it| it.1.own().is_some()).collect()
+        };
+        let mut sides = sides.map(with_value);
+        let [one, other] = sides
+            .each_ref()
+            .map(|side| -> BTreeSet<Turn> { side.iter().map(|it| it.0).collect() });
+        let directories =
+            |turns: &BTreeSet<Turn>| -> BTreeSet<usize> { turns.iter().map(|it| it.0).collect() };
+        let took_turns = !directories(&one).is_disjoint(&directories(&other));
+        let common = &one & &other;
+        for side in sides.iter_mut().filter(|_| took_turns) {
+            side.retain(|it| common.contains(&it.0));
+            side.sort_by_key(|it| it.0);
+        }
+        Shared {
+            is_paired: took_turns && sides.iter().all(|side| side.len() == common.len()),
+            sides: sides.map(|side| side.into_iter().map(|it| &it.1).collect()),
+        }
+    }
+
+    /// The number of trials on the smaller side.
+    pub(crate) fn count(&self) -> usize {
+        self.sides[0].len().min(self.sides[1].len())
+    }
+
+    /// Returns the figures that a ratio divides; `None` if one is 0 or unknown.
+    pub(crate) fn samples(&self, metric: Metric) -> Option<Samples> {
+        let [of, to] = self
+            .sides
+            .each_ref()
+            .map(|side| metric.compared(side, self.count()));
+        Some(Samples {
+            of: of?,
+            to: to?,
+            is_paired: self.is_paired,
+            is_typical: self.count() >= MIN_TRIALS
+                && !matches!(self.sides[0][0], TrialValue::Rate(..)),
+        })
+    }
+}
+
+/// The numerator and the denominator of a ratio.
+#[derive(Clone, Debug)]
+pub(crate) struct Samples {
+    pub(crate) of: Sample,
+    pub(crate) to: Sample,
+    pub(crate) is_paired: bool,
+    /// Whether they are the figures of a typical trial, and not of all trials together.
+    pub(crate) is_typical: bool,
+}
+
+impl Samples {
+    /// Divides them. `quotient_of_rows` is what a reader gets from the figures of all trials.
+    pub(crate) fn difference(
+        &self,
+        quotient_of_rows: f64,
+        metric: Metric,
+        noise: f64,
+    ) -> Difference {
+        let found = self.of.divided_by(&self.to, self.is_paired);
+        let (a, b) = (self.of.value(), self.to.value());
+        Difference {
+            ratio: found.ratio,
+            figures: [a, b],
+            is_typical: self.is_typical,
+            has_own_figures: (found.ratio.value / quotient_of_rows - 1.0).abs() > INVISIBLE,
+            p: found.ratio.interval.and(found.p),
+            noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
+            metric,
+        }
+    }
 }
 
 /// How two configurations differ in one metric.
@@ -50,29 +131,28 @@ pub(crate) struct Difference {
     /// The ratio with its 95 % interval. `ratio.trials` is the number of pairs, or without pairs
     /// the number of trials on the smaller side.
     pub(crate) ratio: Estimate,
+    /// The ratio's numerator and denominator.
+    pub(crate) figures: [f64; 2],
+    /// [`Samples::is_typical`].
+    is_typical: bool,
+    /// Whether the ratio is not the quotient of its rows. Its figures must then be shown with it.
+    pub(crate) has_own_figures: bool,
     /// The p-value; `None` if there are too few trials for an interval.
     pub(crate) p: Option<f64>,
     /// The largest change that does not matter, or that the resolution of the values may cause.
     pub(crate) noise: f64,
-    metric: Metric,
+    pub(crate) metric: Metric,
 }
 
 impl Difference {
-    /// Compares two figures. If `is_paired`, their trials ran side by side. The pairs are used only if no trial lacks its value.
-    pub(crate) fn between(
-        of: &Sample,
-        to: &Sample,
-        is_paired: bool,
-        metric: Metric,
-        noise: f64,
-    ) -> Difference {
-        let found = of.divided_by(to, is_paired && of.trials() == to.trials());
-        let (a, b) = (of.value(), to.value());
-        Difference {
-            ratio: found.ratio,
-            p: found.ratio.interval.and(found.p),
-            noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
-            metric,
+    /// Says which trials the figures have: `9 shared trials`, or `a typical one of 9 trials`.
+    pub(crate) fn trials(&self) -> String {
+        match (self.ratio.trials, self.is_typical) {
+            (1, _) => "1 shared trial".to_owned(),
+            (count, true) => {
+                format!("a typical one of {count} trials")
+            }
+            (count, false) => format!("{count} shared trials"),
         }
     }
 
@@ -98,63 +178,12 @@ pub(crate) fn resolution(step: f64, value: f64) -> f64 {
     step / value * (1.0 + ROUNDING)
 }
 
-/// Takes all runs of configurations that are compared with each other, and returns the trials that count for each, in the order
-/// of their turns.
-///
-/// A turn counts only if its trial is valid in all of them. But one configuration must not cost the others their trials. It keeps
-/// its own valid trials and has no partners if fewer than half or fewer than [`MIN_TRIALS`] would remain, or if it would take
-/// [`is_many`] from several others.
-pub(crate) fn same_trials<'a>(configurations: &[&[&'a Run]]) -> Vec<Vec<&'a Run>> {
-    let valid = |runs: &&[&'a Run]| {
-        let mut valid: Vec<&Run> = runs.iter().copied().filter(|run| run.valid()).collect();
-        valid.sort_by_key(|run| run.turn());
-        valid
-    };
-    let mut counted: Vec<Vec<&Run>> = configurations.iter().map(valid).collect();
-    let turns = |runs: &[&Run]| -> BTreeSet<_> { runs.iter().map(|run| run.turn()).collect() };
-    let mut most_first: Vec<&mut Vec<&Run>> = counted.iter_mut().collect();
-    most_first.sort_by_key(|runs| Reverse(turns(runs).len()));
-    let mut common = most_first
-        .first()
-        .map(|runs| turns(runs))
-        .unwrap_or_default();
-    let most = common.len();
-    most_first.retain(|runs| {
-        let own = turns(runs);
-        let remaining = &common & &own;
-        let costs_much = configurations.len() > 2 && is_many(most - own.len(), most);
-        let takes_part = !costs_much && remaining.len() >= most.div_ceil(2).max(MIN_TRIALS);
-        if takes_part {
-            common = remaining;
-        }
-        takes_part
-    });
-    for runs in most_first {
-        runs.retain(|run| common.contains(&run.turn()));
-    }
-    counted
-}
-
-/// Whether so many of `all` trials are `lost` that the others may not represent them: more than one in five.
-pub(crate) fn is_many(lost: usize, all: usize) -> bool {
-    lost * 5 > all
-}
-
-/// Whether trials with the same index ran side by side. A suite that lists a configuration twice has two trials in a turn,
-/// which make no independent pairs.
-pub(crate) fn are_pairs(of: &[&Run], to: &[&Run]) -> bool {
-    let is_same = of
-        .iter()
-        .map(|it| it.turn())
-        .eq(to.iter().map(|it| it.turn()));
-    is_same && of.windows(2).all(|two| two[0].turn() != two[1].turn())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::groups::settings::CLOSED;
     use crate::input::op::ALL;
+    use crate::input::run::Run;
     use crate::input::shards::tests::run;
 
     /// Trials with numbers from 1: `.` is a good one, `x` an invalid one and `d` a disturbed one.
@@ -177,37 +206,27 @@ mod tests {
         (1..).zip(states.chars()).map(trial).collect()
     }
 
-    /// Returns the numbers of the trials that count for each configuration.
-    fn counted<const N: usize>(states: [&str; N]) -> Vec<Vec<u32>> {
-        let runs = states.map(|states| trials(0, states, 1.0));
-        let runs = runs.each_ref().map(|runs| runs.iter().collect::<Vec<_>>());
-        let numbers = |runs: Vec<&Run>| runs.iter().map(|run| run.any().trial).collect();
-        let found = same_trials(&runs.each_ref().map(Vec::as_slice));
-        found.into_iter().map(numbers).collect()
-    }
-
     fn throughput(of: &[Run], to: &[Run]) -> Difference {
         let [of, to] = [of, to].map(|runs| Group::of(runs.iter().collect()));
         difference(&of, &to, ALL, Metric::OkPerS).unwrap()
     }
 
     #[test]
-    fn a_trial_counts_only_with_its_partners() {
-        assert_eq!(counted([".x...", "..x..", "....."]), [[1, 4, 5]; 3]);
-        assert_eq!(counted(["....", "..."]), [[1, 2, 3]; 2]);
+    fn a_ratio_has_the_trials_that_both_rows_have() {
+        let found = throughput(&trials(0, ".x..d", 0.8), &trials(0, "..x..", 1.0));
+        assert!(found.is_sure() && found.has_own_figures);
+        let expected = (2.0 + 16.0 + 32.0) / 3.0;
+        assert!((found.figures[1] - expected).abs() < 1e-9, "{found:?}");
+        assert!((found.ratio.value - 0.8).abs() < 1e-9, "{found:?}");
+        assert_eq!(found.trials(), "3 shared trials");
+        assert!(!throughput(&trials(0, ".x..", 0.8), &trials(0, ".x..", 1.0)).has_own_figures);
     }
 
     #[test]
-    fn disturbed_trials_count() {
-        assert_eq!(counted(["d...", ".d.."]), [[1, 2, 3, 4]; 2]);
-    }
-
-    #[test]
-    fn a_configuration_that_lost_many_trials_costs_the_others_none() {
-        let found = counted(["xx......", "........", ".......x"]);
-        assert_eq!(found[0], [3, 4, 5, 6, 7, 8]);
-        assert_eq!(found[1..], [[1, 2, 3, 4, 5, 6, 7]; 2]);
-        assert_eq!(counted([".x.", "..."]), [vec![1, 3], vec![1, 2, 3]]);
+    fn rows_without_a_shared_trial_have_no_ratio() {
+        let runs = [trials(0, ".x", 1.0), trials(0, "x.", 1.0)];
+        let [of, to] = runs.each_ref().map(|runs| Group::of(runs.iter().collect()));
+        assert!(difference(&of, &to, ALL, Metric::OkPerS).is_none());
     }
 
     #[test]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use telegraft_loadgen::results::{
-    AuditResult, ElectionRow, EventKind, EventRow, Latencies, LogStorage, OrOther, RefusalRow,
-    RunLine, RunRow, RunVerdict, StageRow, Word as _,
+    AuditResult, ElectionRow, EventKind, EventRow, LAST_WRITE, Latencies, LogStorage, OrOther,
+    RefusalRow, RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
 };
 use telegraft_loadgen::suite::System;
 
@@ -20,6 +20,20 @@ use crate::stats::Responses;
 pub(crate) const INCOMPLETE: &str = "incomplete: ";
 
 pub(crate) use telegraft_loadgen::jobs::run::MUCH_STOLEN;
+
+/// How long after a fault a write that was on its way may still succeed, in milliseconds.
+const IN_FLIGHT_MS: f64 = 100.0;
+
+/// How far the time of a fault's event may be from the start of its outage, in milliseconds.
+const CLOCKS_MS: f64 = 20.0;
+
+/// A time without a successful write.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Outage {
+    pub(crate) ms: f64,
+    /// Whether writes never succeeded again. The time is then only a lower bound.
+    pub(crate) is_unended: bool,
+}
 
 /// A run.
 #[derive(Clone, Debug)]
@@ -68,6 +82,9 @@ pub(crate) type ConfigurationKey<'a> = (
     usize,
 );
 
+/// A run's directory and trial number. Runs that agree in both ran side by side.
+pub(crate) type Turn = (usize, u32);
+
 impl Run {
     /// Returns a run with these rows, at least one, and nothing else.
     pub(crate) fn new(rows: Vec<RunLine>) -> Run {
@@ -106,13 +123,33 @@ impl Run {
     /// The version of the program of `bench --baseline-bin`, if its replicas made the run.
     pub(crate) fn baseline_version(&self) -> Option<&str> {
         let row = self.any();
-        row.system_version.as_deref().filter(|_| is_default(row))
+        let version = row.system_version.as_deref().filter(|_| is_default(row))?;
+        Some(version.trim_end_matches(SAME_BUILD))
     }
 
     /// Whether a fault hit the cluster during the run.
     pub(crate) fn has_faults(&self) -> bool {
         self.rows.iter().any(|row| row.failover_ms.is_some())
             || self.events.iter().any(|event| event.event.is_fault())
+    }
+
+    /// Returns the longest time without a successful write after a fault.
+    pub(crate) fn outage(&self) -> Option<Outage> {
+        let ms = self
+            .rows
+            .iter()
+            .filter_map(|row| row.failover_ms)
+            .reduce(f64::max)?;
+        // Earlier versions wrote no such event. Their time ends with the measured time.
+        let lasts_to_the_end = |fault: &EventRow| {
+            let left_ms = (self.any().duration_s - fault.at_s) * 1e3;
+            ms > IN_FLIGHT_MS && (left_ms - IN_FLIGHT_MS..left_ms + CLOCKS_MS).contains(&ms)
+        };
+        let is_unended = self.events.iter().any(|it| {
+            it.event.as_str() == LAST_WRITE
+                || it.event.is_fault() && self.total(missed) > 0 && lasts_to_the_end(it)
+        });
+        Some(Outage { ms, is_unended })
     }
 
     /// Whether `telegraft stress` made the run. Such a run has faults and a history, and its rates
@@ -169,8 +206,7 @@ impl Run {
         self.whole() && self.audit_fine() && self.rows.iter().all(|row| row.counts())
     }
 
-    /// The run's directory and trial number. Runs that agree in both ran side by side.
-    pub(crate) fn turn(&self) -> (usize, u32) {
+    pub(crate) fn turn(&self) -> Turn {
         (self.source, self.any().trial)
     }
 
@@ -341,4 +377,33 @@ pub(crate) fn unusual_values<'a>(values: impl Iterator<Item = &'a str>, usual: &
         return usual.to_owned();
     }
     found.join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::input::shards::tests::run;
+
+    #[test]
+    fn an_outage_of_an_earlier_version_is_unended_if_it_ends_with_the_measured_time() {
+        let is_unended = |ms| {
+            let mut run = run("", &[1_000], 1);
+            for row in &mut run.rows {
+                (row.duration_s, row.failover_ms) = (3.0, Some(ms));
+            }
+            run.events.push(EventRow {
+                schema_version: 1,
+                run_id: run.name.clone(),
+                at_s: 1.0,
+                event: EventKind::Kill.into(),
+                replica: 1,
+                detail: String::new(),
+            });
+            run.outage().unwrap().is_unended
+        };
+        assert_eq!(
+            [600.0, 1_990.0, 3_400.0].map(is_unended),
+            [false, true, false]
+        );
+    }
 }

@@ -10,6 +10,9 @@ use crate::input::op::Op;
 /// The number of seconds whose tenths are kept. A plot of a longer run has no room for them.
 const MAX_FINE_S: u32 = 60;
 
+/// The shortest part of a second that has a rate, in seconds.
+const SHORTEST_REST_S: f64 = 0.2;
+
 /// The seconds of a run. They count from the start of the measured time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Timeline {
@@ -36,6 +39,13 @@ pub(crate) struct OpSecond {
 }
 
 impl OpSecond {
+    /// Returns the rate of successes in a run of this length. The run may end within the second; too short a rest has no rate.
+    #[allow(clippy::cast_precision_loss, reason = "no second has 2^52 operations")]
+    pub(crate) fn ok_per_s(&self, duration_s: f64) -> Option<f64> {
+        let measured_s = (duration_s - f64::from(self.second)).min(1.0);
+        (measured_s >= SHORTEST_REST_S).then(|| self.ok as f64 / measured_s)
+    }
+
     /// Returns the 99th percentile of the response times of all operations that were due. It is
     /// known if less than one in 100 did not succeed, as in [`LatencyUs::at`].
     pub(crate) fn p99(&self) -> LatencyUs {

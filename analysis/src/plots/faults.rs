@@ -131,7 +131,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let stack = Stack::new(&Legend::new(entries), sides, heights, end, &[]);
     let [upper, lower] = stack.panels([Scale::linear(std::iter::empty(), 1), ops]);
     upper.x_axis(None);
-    let most_lag = replica_lanes::most_lag(replicas);
+    let [most_lag, most_unapplied] = replica_lanes::most(replicas);
     for (nth, replica) in replicas.iter().enumerate() {
         let top = upper.frame.top + float(nth) * replica_lanes::HEIGHT;
         name(
@@ -139,7 +139,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
             top + replica_lanes::HEIGHT / 2.0 - 4.0,
             labels.get(nth),
         );
-        replica_lanes::draw(&upper, top, replica, most_lag);
+        replica_lanes::draw(&upper, top, replica, most_unapplied);
     }
     let below = upper.frame.top + of_replicas;
     draw_lanes(&upper, below, &lanes, &leaders, &labels[replicas.len()..]);
@@ -155,9 +155,9 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let caption = caption(input, length);
     let mut alt = alt(shown, &lanes, leaders.len());
     if !replicas.is_empty() {
-        let most = three_digits(most_lag);
+        let [lag, unapplied] = [most_lag, most_unapplied].map(three_digits);
         alt += &format!(
-            " Above it are role, term, faults and lag of each replica; the highest lag is {most} entries."
+            " Above it are role, term, faults and lag of each replica; the highest lag is {lag} entries, and up to {unapplied} were not applied."
         );
     }
     input.heading.plot(stack.canvas, alt, &caption)

@@ -399,6 +399,7 @@ pub(super) fn faults_input() -> Faults {
                         leads: (id == 1) == (second < 4),
                         term: if second < 4 { 1 } else { 2 },
                         lag: f64::from(if id == 1 && second == 8 { 900 } else { 2 }),
+                        unapplied: f64::from(if id == 1 && second == 8 { 7_000 } else { 2 }),
                     })
                     .collect(),
                 faults: if id == 1 {

@@ -31,6 +31,8 @@ pub(crate) struct Second {
     pub(crate) leads: bool,
     pub(crate) term: u64,
     /// The entries that another replica had applied, and this one had not.
+    pub(crate) unapplied: f64,
+    /// Those of them that its log lacked.
     pub(crate) lag: f64,
 }
 
@@ -42,11 +44,20 @@ fn lag_paint() -> Paint {
     Role::Data(Colour::Shade(1)).into()
 }
 
-pub(super) fn most_lag(replicas: &[Replica]) -> f64 {
+fn unapplied_paint() -> Paint {
+    lag_paint().faint(0.3)
+}
+
+/// Returns the highest lag, and the most entries that a replica had not applied.
+pub(super) fn most(replicas: &[Replica]) -> [f64; 2] {
     let seconds = replicas.iter().flat_map(|replica| &replica.seconds);
-    seconds
-        .filter_map(|second| sane(second.lag))
-        .fold(0.0, f64::max)
+    let most = |of: fn(&Second) -> f64| {
+        seconds
+            .clone()
+            .filter_map(|it| sane(of(it)))
+            .fold(0.0, f64::max)
+    };
+    [most(|it| it.lag), most(|it| it.unapplied)]
 }
 
 /// Returns the entries of the legend.
@@ -60,21 +71,20 @@ pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
             label,
         )
     };
+    let [lag, unapplied] = most(replicas).map(three_digits);
     match replicas {
         [] => Vec::new(),
         _ => vec![
             area(role_paint(true), "leads".to_owned()),
             area(role_paint(false), "does not lead".to_owned()),
-            area(
-                lag_paint(),
-                format!("lag, up to {} entries", three_digits(most_lag(replicas))),
-            ),
+            area(lag_paint(), format!("lag, up to {lag} entries")),
+            area(unapplied_paint(), format!("not applied, up to {unapplied}")),
         ],
     }
 }
 
-/// Draws the lane of a replica from `top` on. A lag of `most` gets the highest bar. The scale is
-/// logarithmic, because the lag after a restart would dwarf that of a partition.
+/// Draws the lane of a replica from `top` on. `most` entries get the highest bar. The scale is
+/// logarithmic, because the replay after a restart would dwarf the lag of a partition.
 pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
     let x = |at_s: f64| panel.at(sane(at_s).unwrap_or(0.0), 0.0).0;
     let (canvas, floor) = (panel.canvas, top + 2.0 * STRIP + 3.0 + BARS);
@@ -82,15 +92,17 @@ pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
         &[(panel.frame.left, floor), (panel.frame.right, floor)],
         line(Role::Grid.into(), 1.0),
     );
-    for second in &replica.seconds {
-        let high = sane(second.lag.ln_1p() / most.ln_1p()).unwrap_or(0.0) * BARS;
+    let bars = replica.seconds.iter().flat_map(|it| {
+        [
+            (it, it.unapplied, unapplied_paint()),
+            (it, it.lag, lag_paint()),
+        ]
+    });
+    for (second, entries, paint) in bars {
+        let high = sane(entries.ln_1p() / most.ln_1p()).unwrap_or(0.0) * BARS;
         if high >= 0.5 {
             let (left, right) = (x(second.begins_s), x(second.begins_s + 1.0));
-            canvas.rect(
-                (left, floor - high),
-                (right.max(left + 1.0), floor),
-                lag_paint(),
-            );
+            canvas.rect((left, floor - high), (right.max(left + 1.0), floor), paint);
         }
     }
     let goes_on = |one: &Second, next: &Second| {

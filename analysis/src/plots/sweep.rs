@@ -74,6 +74,8 @@ pub(crate) struct Point {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) enum PointValue {
     Known(DrawnEstimate),
+    /// A lower bound.
+    MoreThan(f64),
     /// A latency that is unknown because too many operations failed.
     BeyondTimeout,
     /// No trial is valid, or the files do not contain the value.
@@ -113,6 +115,11 @@ impl Point {
     fn estimate(&self) -> Option<DrawnEstimate> {
         match self.value {
             PointValue::Known(estimate) => estimate.sane(),
+            PointValue::MoreThan(value) => DrawnEstimate {
+                value,
+                interval: None,
+            }
+            .sane(),
             PointValue::BeyondTimeout | PointValue::Unknown => None,
         }
     }
@@ -121,6 +128,10 @@ impl Point {
     fn ends(&self) -> impl Iterator<Item = f64> {
         let interval = self.estimate().and_then(|estimate| estimate.interval);
         interval.into_iter().flat_map(|(low, high)| [low, high])
+    }
+
+    fn is_bound(&self) -> bool {
+        matches!(self.value, PointValue::MoreThan(_))
     }
 
     fn beyond_timeout(&self) -> bool {
@@ -233,6 +244,9 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
     if input.points().any(Point::beyond_timeout) {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
     }
+    if input.points().any(Point::is_bound) {
+        entries.push((Symbol::beyond_timeout(), "lower bound".to_owned()));
+    }
     entries
 }
 
@@ -241,7 +255,10 @@ const BAR_OPACITY: f64 = 0.45;
 
 fn caption(input: &Sweep) -> Vec<String> {
     let with = |interval: bool| {
-        let mut estimates = input.points().filter_map(Point::estimate);
+        let mut estimates = input
+            .points()
+            .filter(|it| !it.is_bound())
+            .filter_map(Point::estimate);
         estimates.any(|estimate| estimate.interval.is_some() == interval)
     };
     let any = |test: &dyn Fn(&Quantity, &Scale) -> bool| {
@@ -376,6 +393,9 @@ impl SeriesLayout<'_> {
             canvas.rect(one, other, solid.faint(BAR_OPACITY));
             canvas.rim(one, other, line(solid, 1.3));
         }
+        if point.is_bound() {
+            canvas.marker((x, top - 7.0), Marker::Up, solid, true, 6.0);
+        }
         let beside = self.bar.map_or(8.0, |bar| (bar / 3.0).min(8.0));
         // A hundred trials show their distribution well enough.
         for trial in point.trials.iter().filter(|it| y.contains(**it)).take(100) {
@@ -411,7 +431,11 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
             return Some(format!("beyond the timeout at {place}"));
         }
         let DrawnEstimate { value, interval } = point.estimate()?;
-        Some(format!("{} at {place}", with_interval(value, interval)))
+        let bound = if point.is_bound() { "more than " } else { "" };
+        Some(format!(
+            "{bound}{} at {place}",
+            with_interval(value, interval)
+        ))
     };
     let before = |name: &str| match name {
         "" => String::new(),

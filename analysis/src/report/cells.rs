@@ -5,11 +5,17 @@ use telegraft_loadgen::results::{LatencyUs, RunVerdict, Word as _};
 use super::table::{Cell, MARK};
 use super::text::Text;
 use crate::groups::group::{Group, Pooled};
-use crate::groups::pairing::is_many;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::Difference;
 use crate::input::run::Run;
 use crate::number::{Number, spread};
 use crate::plots::{Heading, Latency};
 use crate::stats::{Estimate, Interval};
+
+/// Whether so many of `all` trials are `lost` that the others may not represent them: more than one in five.
+fn is_many(lost: usize, all: usize) -> bool {
+    lost * 5 > all
+}
 
 /// Whether many of a group's trials are invalid.
 pub(super) fn has_many_invalid(group: &Group<'_>) -> bool {
@@ -149,6 +155,22 @@ pub(super) fn estimate(estimate: Option<Estimate>) -> [Cell; 2] {
         }
         None => [Cell::number(Some(estimate.value)), Cell::Unknown],
     }
+}
+
+/// Names the two figures of a ratio and their trials: `9,600 against 11,800 in 5 shared trials`.
+pub(super) fn figures(found: Difference) -> String {
+    let (divisor, unit) = match found.metric {
+        Metric::OkPerS => (1.0, ""),
+        Metric::P50 | Metric::P99 => (1e3, " ms"),
+    };
+    let [of, to] = found.figures.map(|it| Number::sig3(it / divisor));
+    format!("{of} against {to}{unit} in {}", found.trials())
+}
+
+/// Returns the figures of a ratio that is not the quotient of its rows.
+pub(super) fn own_figures(found: Option<Difference>) -> Cell {
+    let own = found.filter(|it| it.has_own_figures);
+    own.map_or(Cell::Unknown, |it| Cell::Text(figures(it)))
 }
 
 /// For example `0.71 [0.68, 0.74]`, or `0.712` without an interval.

@@ -120,11 +120,12 @@ const METHOD: [&str; 3] = [
      percentile is that of all response times. A trial counts with what it achieved, however slow it was. The 95 % \
      intervals come from the differences between the trials, and need three of them (the delta method for rates, \
      Woodruff's for percentiles). Numbers are rounded to the precision of their interval, or to three digits without one.",
-    "A ratio is the quotient of two such figures. Trials with the same number ran close together, so its interval comes \
-     from these pairs, in which a slow moment of the machine cancels out. If a trial is invalid, its partners are left \
-     out too, unless that would cost the others many trials. Without pairs, the interval is Welch's. *Perhaps* \
-     marks a difference that may be chance: the test allows for three metrics (throughput, p50, p99), so it asks for a \
-     little more than an interval without “no difference”.",
+    "A ratio uses the trials that both rows have. Trials with the same number ran close together, so its interval comes \
+     from these pairs, in which a slow moment of the machine cancels out. Without pairs, the interval is Welch's. One stall \
+     can move the percentile of all trials far, so from three trials on, percentiles are compared by those of a *typical* \
+     trial: their geometric mean, from six trials on without the highest and the lowest fifth (Yuen's test). A ratio that is not the \
+     quotient of its rows names its own two figures. *Not measurably* means that the trials show no difference: the test \
+     allows for three metrics (throughput, p50, p99), so it asks for a little more than an interval without “no difference”.",
 ];
 
 /// Follows the name of the baseline.

@@ -165,24 +165,8 @@ impl<'a> Context<'a> {
             };
             distinct(&reasons).into_iter().map(counted).collect()
         };
-        let mut notes = Vec::new();
-        if !parts.is_empty() {
-            notes.push(format!("{MARK} Not counted: {}.", parts.join(", ")));
-        }
-        notes.extend(self.without_partners());
-        notes.into_iter().map(Text::plain).collect()
-    }
-
-    /// Says how many valid runs are left out with a trial that does not count, if any are.
-    fn without_partners(&self) -> Option<String> {
-        let runs = match self.groups.iter().map(Group::without_partners).sum() {
-            0 => return None,
-            1 => "1 valid run is".to_owned(),
-            runs => format!("{runs} valid runs are"),
-        };
-        Some(format!(
-            "{runs} left out so that compared rows have the same trials."
-        ))
+        let note = || Text::plain(format!("{MARK} Not counted: {}.", parts.join(", ")));
+        (!parts.is_empty()).then(note).into_iter().collect()
     }
 
     /// Returns the configuration of each workload that the findings describe: the user's own program or else

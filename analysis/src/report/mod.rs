@@ -28,7 +28,7 @@ mod files;
 mod hosts;
 mod html;
 mod json;
-mod lists;
+pub(crate) mod lists;
 mod markdown;
 mod not_counted;
 mod original;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::results::{EventKind, Promise};
+use telegraft_loadgen::results::{EventKind, LAST_WRITE, Promise};
 
 use super::cells::{count_f64, heading, latency_in_plot, marked};
 use super::colours;
@@ -63,6 +63,8 @@ fn marks(run: &Run) -> Vec<Mark> {
             }
             last_checkpoint_s = event.at_s;
             event.event.to_string()
+        } else if event.event.as_str() == LAST_WRITE {
+            continue;
         } else {
             format!("{} {}", event.event, event.replica)
         };
@@ -103,7 +105,7 @@ pub(super) fn timelines(context: &Context<'_>) -> Vec<Figure> {
                     .iter()
                     .map(|second| plots::timeline::Second {
                         at_s: f64::from(second.second),
-                        ops_per_s: Some(count_f64(second.ok)),
+                        ops_per_s: second.ok_per_s(run.any().duration_s),
                         p99: latency_in_plot(Some(second.p99())),
                     })
                     .collect(),

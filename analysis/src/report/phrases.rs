@@ -10,6 +10,7 @@ use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
 use crate::number::plain;
+use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::lists::listed;
 use crate::report::trials;
@@ -74,7 +75,11 @@ pub(crate) fn ended(
     group: &Group<'_>,
     said: &[Setting],
 ) -> String {
-    ended_after(group.counted.len(), context, text, group, said)
+    let trials = few_trials(group.counted.len()).unwrap_or_default();
+    sentence(&format!(
+        "{text}{}{trials}.",
+        with_settings(context, group, said)
+    ))
 }
 
 /// Ends a sentence with the rates of configurations. It names the settings of the first, and the trials of all.
@@ -105,13 +110,24 @@ pub(crate) fn ended_after(
     group: &Group<'_>,
     said: &[Setting],
 ) -> String {
-    let settings = with_settings(context, group, said);
-    let trials = match trials {
-        1 => ", in one trial".to_owned(),
-        few @ 2..MIN_TRIALS => format!(", in {} trials", number(few)),
-        _ => String::new(),
-    };
-    sentence(&format!("{text}{settings}{trials}."))
+    sentence(&format!(
+        "{text}{}{}.",
+        with_settings(context, group, said),
+        untested(trials)
+    ))
+}
+
+fn few_trials(trials: usize) -> Option<String> {
+    match trials {
+        1 => Some(", in one trial".to_owned()),
+        2..MIN_TRIALS => Some(format!(", in {} trials", number(trials))),
+        _ => None,
+    }
+}
+
+/// Ends a comparison of so few trials that it only repeats what was measured. Empty for all others.
+pub(crate) fn untested(trials: usize) -> String {
+    few_trials(trials).map_or(String::new(), |few| few + " (too few for a test)")
 }
 
 /// Returns `s` if the configuration is singular: `one replica handle|s`.
@@ -174,9 +190,6 @@ fn weight_of_sends(workload: &Workload) -> Option<f64> {
 /// The largest difference that "about as many" may hide.
 const ABOUT: f64 = 0.1;
 
-/// A smaller difference is not worth a number if it may be chance.
-const SMALL_PERCENT: f64 = 5.0;
-
 /// A ratio in words, for example of operations per second.
 pub(crate) enum Change {
     /// There is no difference to speak of.
@@ -187,50 +200,63 @@ pub(crate) enum Change {
     Times(String),
 }
 
+impl Change {
+    /// Returns its words, or those for no difference.
+    pub(crate) fn or(self, same: &str) -> String {
+        match self {
+            Change::Same => same.to_owned(),
+            Change::Percent(change) | Change::Times(change) => change,
+        }
+    }
+}
+
 /// Describes a ratio. The words are for a smaller value, a larger one, and for multiples: `fewer`,
-/// `more`, `many`. A difference that is not sure is only `perhaps` there, unless its whole interval is too small
-/// to matter.
+/// `more`, `many`. A difference that the test does not show gets no number.
 pub(crate) fn change(difference: Difference, [less, more, much]: [&str; 3]) -> Change {
-    let (ratio, unsure) = (difference.ratio, !difference.is_sure());
-    let is = |test: fn(Interval) -> bool| ratio.interval.is_some_and(test);
-    let narrow = is(|interval| interval.low >= 1.0 - ABOUT && interval.high <= 1.0 + ABOUT);
-    let percent = ((ratio.value - 1.0) * 100.0).round();
-    if unsure && !narrow && percent.abs() < SMALL_PERCENT {
-        return Change::Percent(format!("not measurably {more} or {less}"));
-    }
-    if percent == 0.0 || (unsure && narrow) {
-        return Change::Same;
-    }
-    let perhaps = if unsure { "perhaps " } else { "" };
-    if ratio.value >= 1.5 {
-        Change::Times(format!("{perhaps}{} times as {much}", short(ratio.value)))
+    let ratio = difference.ratio.value;
+    let percent = ((ratio - 1.0) * 100.0).round();
+    if is_open(difference) {
+        Change::Percent(format!("not measurably {more} or {less}"))
+    } else if percent == 0.0 || difference.p.is_some() && !difference.is_sure() {
+        Change::Same
+    } else if ratio >= 1.5 {
+        Change::Times(format!("{} times as {much}", short(ratio)))
     } else if percent > 0.0 {
-        Change::Percent(format!("{perhaps}{percent:.0} % {more}"))
+        Change::Percent(format!("{percent:.0} % {more}"))
     } else if percent <= -99.0 {
         // `100 % fewer` would mean none.
-        let percent = ((1.0 - ratio.value) * 1000.0).floor() / 10.0;
-        Change::Percent(format!("{perhaps}{percent:.1} % {less}"))
+        let percent = ((1.0 - ratio) * 1000.0).floor() / 10.0;
+        Change::Percent(format!("{percent:.1} % {less}"))
     } else {
-        Change::Percent(format!("{perhaps}{:.0} % {less}", -percent))
+        Change::Percent(format!("{:.0} % {less}", -percent))
+    }
+}
+
+/// Whether the test shows no difference, although there may be one that matters.
+fn is_open(difference: Difference) -> bool {
+    let is_wide = |it: Interval| it.low < 1.0 - ABOUT || it.high > 1.0 + ABOUT;
+    !difference.is_sure() && difference.ratio.interval.is_some_and(is_wide)
+}
+
+/// Follows a [`change`] whose figures readers cannot tell from it and the tables: `, at 9,600 against 11,800 in 5 shared
+/// trials`. Empty for all others.
+pub(crate) fn basis(difference: Difference) -> String {
+    if difference.has_own_figures || is_open(difference) {
+        format!(", at {}", cells::figures(difference))
+    } else {
+        String::new()
     }
 }
 
 /// Describes the ratio of two throughputs: `32 % fewer operations a second`.
 pub(crate) fn operations(difference: Difference) -> String {
-    match change(difference, ["fewer", "more", "many"]) {
-        Change::Same => "about as many operations a second".to_owned(),
-        Change::Percent(change) | Change::Times(change) => {
-            format!("{change} operations a second")
-        }
-    }
+    let change = change(difference, ["fewer", "more", "many"]).or("about as many");
+    format!("{change} operations a second{}", basis(difference))
 }
 
 /// Describes the ratio of two latencies, after `a p99 that is`: `27 % lower`.
 pub(crate) fn latency(difference: Difference) -> String {
-    match change(difference, ["lower", "higher", "high"]) {
-        Change::Same => "about the same".to_owned(),
-        Change::Percent(change) | Change::Times(change) => change,
-    }
+    change(difference, ["lower", "higher", "high"]).or("about the same") + &basis(difference)
 }
 
 /// Returns a ratio with one decimal, or with none from 10 on.
@@ -246,26 +272,37 @@ fn short(ratio: f64) -> String {
 mod tests {
     use super::*;
     use crate::groups::metric::Metric;
+    use crate::groups::pairing::Samples;
     use crate::stats::{NOISE, Sample};
 
     /// Describes paired trials with these ratios.
     fn described(ratios: &[f64]) -> String {
         let [of, to] =
             [ratios, &vec![1.0; ratios.len()]].map(|it| Sample::geometric_mean(it).unwrap());
-        operations(Difference::between(&of, &to, true, Metric::OkPerS, NOISE))
+        let (quotient, is_paired) = (of.value(), true);
+        let found = Samples {
+            of,
+            to,
+            is_paired,
+            is_typical: false,
+        }
+        .difference(quotient, Metric::OkPerS, NOISE);
+        operations(found).replace(" operations a second", "") + &untested(ratios.len())
     }
 
     #[test]
-    fn a_difference_that_may_be_chance_is_not_called_none() {
+    fn a_difference_is_shown_or_not_shown_or_untested() {
         for (ratios, expected) in [
             (&[0.67, 0.68, 0.69][..], "32 % fewer"),
-            (&[0.34, 0.68, 1.36], "perhaps 32 % fewer"),
-            (&[0.68], "perhaps 32 % fewer"),
-            (&[0.8, 1.01, 1.27], "not measurably more or fewer"),
+            (
+                &[0.34, 0.68, 1.36],
+                "not measurably more or fewer, at 0.680 against 1.00 in 3 shared trials",
+            ),
+            (&[0.68], "32 % fewer, in one trial (too few for a test)"),
             (&[0.96, 0.98, 1.0], "about as many"),
             (&[0.0030, 0.0031, 0.0032], "99.6 % fewer"),
         ] {
-            assert_eq!(described(ratios), format!("{expected} operations a second"));
+            assert_eq!(described(ratios), expected);
         }
     }
 }

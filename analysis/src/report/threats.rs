@@ -8,7 +8,6 @@ use super::lists::{distinct, listed};
 use super::results::{delivery, slos};
 use super::text::Text;
 use super::trials;
-use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
 use crate::input::system::is_baseline;
@@ -29,20 +28,9 @@ const SPREAD: f64 = 1.1;
 /// The generator's lateness is reported from this fraction of the p99 response time on.
 const LATE_SHARE: f64 = 0.25;
 
-/// How long after a fault a write that was on its way may still succeed, in milliseconds.
-const IN_FLIGHT_MS: f64 = 100.0;
-
-/// Warns of runs with one fault, after which no write succeeded in the measured time.
+/// Warns of runs in which writes never succeeded again after a fault.
 fn no_fail_over(runs: &[Run]) -> Option<Text> {
-    let stayed_down = |run: &&Run| {
-        let mut faults = run.events.iter().filter(|it| it.event.is_fault());
-        let (Some(fault), None) = (faults.next(), faults.next()) else {
-            return false;
-        };
-        let left_ms = (run.any().duration_s - fault.at_s) * 1e3;
-        let mut outages = run.rows.iter().filter_map(|row| row.failover_ms);
-        outages.any(|ms| ms > IN_FLIGHT_MS && ms + IN_FLIGHT_MS >= left_ms)
-    };
+    let stayed_down = |run: &&Run| run.outage().is_some_and(|it| it.is_unended);
     let systems = distinct(
         runs.iter()
             .filter(stayed_down)
@@ -121,12 +109,8 @@ fn lost_many(context: &Context<'_>) -> bool {
 pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();
-    let partners = context.groups.iter().map(Group::without_partners).sum();
-    let invalid = if lost_many(context) { 0 } else { invalid };
-    let parts = [(invalid, "invalid"), (partners, "without a partner")];
-    let parts = parts.iter().filter(|(runs, _)| *runs > 0);
-    let parts: Vec<String> = parts.map(|(runs, why)| format!("{runs} {why}")).collect();
-    (!parts.is_empty()).then(|| format!("Left out of {} runs: {}.", runs.len(), parts.join(", ")))
+    (invalid > 0 && !lost_many(context))
+        .then(|| format!("Left out of {} runs: {invalid} invalid.", runs.len()))
 }
 
 /// Warns about shards of a run that did not start together.

@@ -1,7 +1,7 @@
 //! Statistics behind the claims of reports and comparisons.
 //!
 //! The unit is the trial. The thousands of operations in a run are not independent observations,
-//! because they share a cluster, its elections and its disk. No trial is ever rejected as an outlier.
+//! because they share a cluster, its elections and its disk. No figure rejects a trial as an outlier.
 //!
 //! Reports and comparisons pool their trials:
 //!
@@ -11,7 +11,8 @@
 //!   than a short one;
 //! - [`judge`]: the verdict that readers see.
 //!
-//! A percentile is that of all trials' histograms together (`percentile.rs`).
+//! A percentile is that of all trials' histograms together (`percentile.rs`). One stall can move it far, so two percentiles
+//! are compared by those of their typical trials (`sample.rs`).
 //!
 //! Numbers that cannot be added up, such as the percentiles that another tool has printed, get tests on
 //! their logarithms:
@@ -36,7 +37,7 @@ mod verdict;
 pub mod student;
 
 #[cfg(test)]
-mod simulation_tests;
+pub(crate) mod simulation_tests;
 
 pub use estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS, ratio, typical};
 pub use paired::{Paired, paired};

@@ -2,11 +2,11 @@
 //!
 //! Woodruff's method (JASA 47, 1952): the trials give an interval for the share of operations up to
 //! the percentile, and the histogram turns its ends into times. So the interval is wide if one more
-//! stall or one less would move the percentile far.
+//! stall or one less would move the percentile far. It is too wide for a test: comparisons use the trials' own percentiles.
 
 use telegraft_loadgen::results::{Latencies, LatencyUs};
 
-use super::estimate::Interval;
+use super::estimate::{Estimate, Interval, MIN_TRIALS};
 use super::sample::{Error, Sample};
 
 /// Trials that differ by less are equal, apart from rounding errors.
@@ -61,7 +61,7 @@ impl Responses {
 
 /// Returns the percentile `per_mille` / 10 in microseconds; `None` if it is unknown, beyond the timeout, or 0.
 #[allow(clippy::cast_precision_loss, reason = "they stay far below 2^52")]
-pub(crate) fn percentile(trials: &[&Responses], per_mille: u64) -> Option<Sample> {
+pub(crate) fn percentile(trials: &[&Responses], per_mille: u64) -> Option<Estimate> {
     let all = Responses::together(trials);
     let LatencyUs::Known(us @ 1..) = all.at(per_mille) else {
         return None;
@@ -70,7 +70,7 @@ pub(crate) fn percentile(trials: &[&Responses], per_mille: u64) -> Option<Sample
     let (below, mean_due) = (all.up_to(us) / all.due(), all.due() / trials.len() as f64);
     let slower = |trial: &&Responses| (below * trial.due() - trial.up_to(us)) / mean_due;
     let slower: Vec<f64> = trials.iter().map(slower).collect();
-    let between_trials = Error::of(&slower);
+    let between_trials = Error::of(&slower, slower.len());
     // Few operations cannot tell a share exactly, even if the trials agree.
     let least = share * (1.0 - share) / all.due();
     let margin = between_trials.at_least(least).margin();
@@ -78,7 +78,6 @@ pub(crate) fn percentile(trials: &[&Responses], per_mille: u64) -> Option<Sample
         low: all.time_of(share - margin).min(value),
         high: all.time_of(share + margin).max(value),
     };
-    let mut deviations = slower;
 
     // The histogram ends with the slowest and the fastest operation, but other trials could go beyond them. If the interval
     // reaches an end, it also covers the spread of the trials' own percentiles.
@@ -88,22 +87,15 @@ pub(crate) fn percentile(trials: &[&Responses], per_mille: u64) -> Option<Sample
             _ => trial.time_of(share),
         };
         let own = Sample::geometric_mean(&trials.iter().map(own).collect::<Vec<_>>())?;
-        let spread = Error::of(own.influences()).margin().exp();
+        let spread = own.error().margin().exp();
         interval.low = interval.low.min(value / spread);
         interval.high = interval.high.max(value * spread);
-        deviations = own.influences().to_vec();
     }
-
-    // A ratio needs one width, so it takes the longer side.
-    let longer = (value / interval.low).max(interval.high / value).ln();
-    let width = Error::of(&deviations).margin();
-    let scale = if width > NO_SPREAD {
-        longer / width
-    } else {
-        0.0
-    };
-    let influences = deviations.iter().map(|it| it * scale).collect();
-    Some(Sample::new(value, influences).with_interval(interval))
+    Some(Estimate {
+        value,
+        interval: (trials.len() >= MIN_TRIALS).then_some(interval),
+        trials: trials.len(),
+    })
 }
 
 #[cfg(test)]
@@ -113,7 +105,7 @@ mod tests {
     use super::*;
 
     /// Returns the p99 of three trials, in which four operations take 100 µs and one is the slowest.
-    fn p99(slowest: [u64; 3]) -> Sample {
+    fn p99(slowest: [u64; 3]) -> Estimate {
         let trials = slowest.map(|us| {
             let mut histogram = latency_histogram();
             histogram.record_n(100, 4).unwrap();
@@ -128,14 +120,10 @@ mod tests {
 
     #[test]
     fn the_slowest_of_a_few_operations_is_no_exact_p99() {
-        let (one, other) = (p99([710, 1_240, 560]), p99([1_800, 900, 610]));
-        let interval = one.estimate().interval.unwrap();
+        let interval = p99([710, 1_240, 560]).interval.unwrap();
         assert!(
             interval.low < 710.0 && interval.high > 1_800.0,
             "{interval:?}"
         );
-        for is_paired in [false, true] {
-            assert!(other.divided_by(&one, is_paired).p.unwrap() > 0.05);
-        }
     }
 }

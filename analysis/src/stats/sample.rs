@@ -1,8 +1,11 @@
 //! One figure from all trials, and what each trial adds to its error.
 
-use super::estimate::{Estimate, Interval, MIN_TRIALS, around, critical_value, typical};
+use super::estimate::{Estimate, MIN_TRIALS, around, critical_value, typical};
 use super::paired::Paired;
 use super::student;
+
+/// With fewer trials, too few would remain for a test if the highest and the lowest were set aside.
+const FEWEST_TRIMMED: usize = 6;
 
 /// A positive figure that several trials give together.
 ///
@@ -14,8 +17,8 @@ pub(crate) struct Sample {
     value: f64,
     /// They add up to 0.
     influences: Vec<f64>,
-    /// Replaces the interval that follows from the influences, for a figure whose error is lopsided.
-    lopsided: Option<Interval>,
+    /// The number of trials that the value has as they were measured.
+    kept: usize,
 }
 
 impl Sample {
@@ -44,19 +47,39 @@ impl Sample {
         Some(Sample::new(value, influences.collect()))
     }
 
-    pub(super) fn new(value: f64, influences: Vec<f64>) -> Sample {
+    /// Takes the figure of a typical trial: the geometric mean without the highest and the lowest fifth. So a few stalls
+    /// neither move it nor widen its interval. Returns `None` if a trial that remains is not a positive finite number.
+    ///
+    /// Source: Yuen, "The two-sample trimmed t for unequal population variances", Biometrika 61, 1974.
+    pub(crate) fn trimmed_mean(trials: &[f64]) -> Option<Sample> {
+        let mut ascending = trials.to_vec();
+        ascending.sort_by(f64::total_cmp);
+        let aside = match trials.len() {
+            ..FEWEST_TRIMMED => 0,
+            count => count / 5,
+        };
+        let kept = &ascending[aside..trials.len() - aside];
+        let value = typical(kept)?.value;
+        let nearest_kept = |trial: &f64| trial.clamp(kept[0], kept[kept.len() - 1]);
+        let winsorized: Vec<f64> = trials.iter().map(nearest_kept).collect();
+        Some(Sample {
+            value,
+            kept: kept.len(),
+            ..Sample::geometric_mean(&winsorized)?
+        })
+    }
+
+    fn new(value: f64, influences: Vec<f64>) -> Sample {
         Sample {
             value,
+            kept: influences.len(),
             influences,
-            lopsided: None,
         }
     }
 
-    pub(super) fn with_interval(self, interval: Interval) -> Sample {
-        Sample {
-            lopsided: Some(interval),
-            ..self
-        }
+    /// Takes a figure of trials that are too few for an interval.
+    pub(crate) fn untested(value: f64, trials: usize) -> Sample {
+        Sample::new(value, vec![0.0; trials])
     }
 
     pub(crate) fn value(&self) -> f64 {
@@ -65,24 +88,19 @@ impl Sample {
 
     /// Returns the figure that the same trials would give if each were `factor` times as large.
     pub(crate) fn times(&self, factor: f64) -> Sample {
-        Sample::new(self.value * factor, self.influences.clone())
+        Sample {
+            value: self.value * factor,
+            ..self.clone()
+        }
     }
 
-    pub(crate) fn trials(&self) -> usize {
-        self.influences.len()
-    }
-
-    pub(super) fn influences(&self) -> &[f64] {
-        &self.influences
+    pub(super) fn error(&self) -> Error {
+        Error::of(&self.influences, self.kept)
     }
 
     /// Returns the figure with its interval.
     pub(crate) fn estimate(&self) -> Estimate {
-        let estimate = Error::of(&self.influences).estimate(self.value, self.influences.len());
-        Estimate {
-            interval: estimate.interval.map(|it| self.lopsided.unwrap_or(it)),
-            ..estimate
-        }
+        self.error().estimate(self.value, self.influences.len())
     }
 
     /// Divides by another figure, and tests whether the two differ. If `is_paired`, trials with the
@@ -93,9 +111,9 @@ impl Sample {
         let error = if is_paired {
             assert_eq!(own.len(), others.len(), "each trial has a partner");
             let differences = own.iter().zip(others).map(|(own, other)| own - other);
-            Error::of(&differences.collect::<Vec<_>>())
+            Error::of(&differences.collect::<Vec<_>>(), self.kept)
         } else {
-            Error::of(own).plus(Error::of(others))
+            self.error().plus(other.error())
         };
         let (value, trials) = (self.value / other.value, own.len().min(others.len()));
         let t = match value.ln() {
@@ -118,12 +136,12 @@ pub(super) struct Error {
 }
 
 impl Error {
-    /// Takes numbers that add up to 0.
+    /// Takes numbers that add up to 0, of which the mean has `kept`.
     #[allow(clippy::cast_precision_loss, reason = "trials are few")]
-    pub(super) fn of(deviations: &[f64]) -> Error {
-        let df = (deviations.len() as f64 - 1.0).max(1.0);
+    pub(super) fn of(deviations: &[f64], kept: usize) -> Error {
+        let df = (kept as f64 - 1.0).max(1.0);
         Error {
-            variance: mean(deviations.iter().map(|it| it * it)) / df,
+            variance: deviations.iter().map(|it| it * it).sum::<f64>() / kept as f64 / df,
             df,
         }
     }
@@ -249,5 +267,16 @@ mod tests {
         for (is_paired, p) in [true, false].into_iter().zip(expected) {
             assert!((of.divided_by(&to, is_paired).p.unwrap() / p - 1.0).abs() < 1e-9);
         }
+    }
+
+    #[test]
+    fn a_trimmed_mean_matches_a_calculation_by_hand() {
+        let trials = [3.0, f64::INFINITY, 1.0, 2.0, -9.0, 4.0].map(f64::exp);
+        let found = Sample::trimmed_mean(&trials).unwrap().estimate();
+        // 1, 1, 2, 3, 4 and 4 have squared deviations of 9.5, and four trials remain. t(3) = 3.182446305284263.
+        let margin = 3.182_446_305_284_263 * (9.5_f64 / 12.0).sqrt();
+        assert!((found.value.ln() - 2.5).abs() < 1e-9, "{found:?}");
+        assert!((found.interval.unwrap().high.ln() - 2.5 - margin).abs() < 1e-9);
+        assert_eq!(Sample::trimmed_mean(&trials[..5]), None);
     }
 }

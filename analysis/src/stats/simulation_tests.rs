@@ -18,7 +18,7 @@ const SEED: u64 = 20_260_301;
 const SPREAD: f64 = 0.05;
 
 /// SplitMix64 (Steele, Lea & Flood, OOPSLA 2014).
-struct Random(u64);
+pub(crate) struct Random(pub(crate) u64);
 
 impl Random {
     fn next(&mut self) -> u64 {
@@ -31,7 +31,7 @@ impl Random {
 
     /// Uniform between 0 and 1, both excluded.
     #[allow(clippy::cast_precision_loss, reason = "53 bits are exact")]
-    fn uniform(&mut self) -> f64 {
+    pub(crate) fn uniform(&mut self) -> f64 {
         ((self.next() >> 11) as f64 + 0.5) / (1_u64 << 53) as f64
     }
 
@@ -40,7 +40,7 @@ impl Random {
         (-2.0 * self.uniform().ln()).sqrt() * (TAU * self.uniform()).cos()
     }
 
-    fn log_normal(&mut self, deviation: f64) -> f64 {
+    pub(crate) fn log_normal(&mut self, deviation: f64) -> f64 {
         (deviation * self.normal()).exp()
     }
 
@@ -194,7 +194,7 @@ fn intervals_of_percentiles_mostly_hold_the_truth() {
             let drawn: Vec<_> = (0..n)
                 .map(|_| &all[random.next() as usize % all.len()])
                 .collect();
-            percentile(&drawn, per_mille).unwrap().estimate()
+            percentile(&drawn, per_mille).unwrap()
         });
         eprintln!(
             "seed {}: {percent} % of percentiles at {per_mille} ‰ from {n} trials",

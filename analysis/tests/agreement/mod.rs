@@ -1,5 +1,7 @@
 //! Checks that the numbers of a report agree with each other, as a reader with a calculator would.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 use telegraft_analysis::report::Draft;
 
@@ -8,6 +10,7 @@ pub(crate) fn check(draft: &Draft) {
     let report = Numbers(serde_json::from_str(&draft.json().unwrap()).unwrap());
     report.rates_are_all_operations_over_all_seconds();
     report.ratios_are_quotients();
+    report.own_figures_are_those_of_the_shared_trials();
     report.the_answer_on_replicas_follows_from_the_summary();
     report.plots_show_the_summary();
     report.counts_add_up();
@@ -39,6 +42,36 @@ fn assert_near(found: f64, expected: f64, what: &Value) {
     );
 }
 
+/// Allows for two numbers with three digits.
+#[track_caller]
+fn assert_rounded(found: f64, expected: f64, what: &Value) {
+    assert!(
+        (found / expected - 1.0).abs() <= 0.01,
+        "{found} is not {expected}: {what}"
+    );
+}
+
+/// Returns the geometric mean, from six trials on without the highest and the lowest fifth.
+fn typical(mut trials: Vec<f64>) -> f64 {
+    trials.sort_by(f64::total_cmp);
+    let aside = if trials.len() < 6 {
+        0
+    } else {
+        trials.len() / 5
+    };
+    let kept = &trials[aside..trials.len() - aside];
+    (kept.iter().map(|it| it.ln()).sum::<f64>() / kept.len() as f64).exp()
+}
+
+/// Checks a ratio against its own two figures, and says whether it has any.
+fn has_own_figures(row: &Value, ratio: &str) -> bool {
+    let own = numbers(text(&row[format!("{ratio}_from")]));
+    if let [of, to, _trials] = own[..] {
+        assert_rounded(of / to, row[ratio].as_f64().unwrap(), row);
+    }
+    own.len() == 3
+}
+
 impl Numbers {
     fn rows(&self, table: &str) -> &[Value] {
         list(&self.0["tables"][table]["rows"])
@@ -53,24 +86,85 @@ impl Numbers {
         self.rows(table).iter().find(is_same)?[column].as_f64()
     }
 
-    fn rates_are_all_operations_over_all_seconds(&self) {
-        for configuration in list(&self.0["configurations"]) {
-            let runs = list(&self.0["runs"]).iter();
-            let runs = runs.filter(|run| list(&configuration["runs"]).contains(&run["name"]));
-            let rows: Vec<&Value> = runs.flat_map(|run| list(&run["operations"])).collect();
-            for row in self.rows("throughput") {
-                let is_own = row["workload"] == configuration["workload"]
-                    && row["system"] == configuration["system"];
-                let sum = |key: &str| -> f64 {
-                    let of_op = rows.iter().filter(|it| it["op"] == row["op"]);
-                    of_op.filter_map(|it| it[key].as_f64()).sum()
+    /// Returns the runs that count for a system. The table of throughputs has the configurations in their order.
+    fn valid_runs(&self, workload: &Value, system: &Value) -> Vec<&Value> {
+        let mut systems = self
+            .rows("throughput")
+            .chunk_by(|a, b| ["workload", "system"].iter().all(|key| a[key] == b[key]));
+        let at = systems.position(|it| {
+            it[0]["workload"] == *workload && text(&it[0]["system"]) == text(system)
+        });
+        let names = list(&self.0["configurations"][at.unwrap()]["runs"]);
+        let is_own = |run: &&Value| names.contains(&run["name"]) && run["valid"] == true;
+        list(&self.0["runs"]).iter().filter(is_own).collect()
+    }
+
+    /// Computes the figures of each ratio of replicas from the single runs.
+    fn own_figures_are_those_of_the_shared_trials(&self) {
+        for row in self.rows("replicas") {
+            let [of, to] = ["system", "of"].map(|key| {
+                let runs = self.valid_runs(&row["workload"], &row[key]);
+                let of_run = |run: &Value| {
+                    let own = list(&run["operations"])
+                        .iter()
+                        .find(|it| it["op"] == row["op"])?;
+                    Some((own["trial"].as_u64().unwrap(), own.clone()))
                 };
-                let has_all_trials = !text(&row["trials"]).contains('/');
-                if is_own && has_all_trials && sum("duration_s") > 0.0 {
-                    let rate = row["typical_per_s"].as_f64().unwrap();
-                    assert_near(rate, sum("ok") / sum("duration_s"), row);
-                    assert_eq!(row["pooled_per_s"], row["typical_per_s"]);
+                runs.into_iter()
+                    .filter_map(of_run)
+                    .collect::<BTreeMap<_, _>>()
+            });
+            for (ratio, column) in [
+                ("ops_per_s_ratio", "ok_per_s"),
+                ("p50_ratio", "response_p50_us"),
+                ("p99_ratio", "response_p99_us"),
+            ] {
+                let is_rate = column == "ok_per_s";
+                let has = |side: &BTreeMap<u64, Value>, trial| {
+                    side.get(trial).is_some_and(|it| !it[column].is_null())
+                };
+                let shared: Vec<&u64> = of
+                    .keys()
+                    .filter(|it| has(&of, *it) && has(&to, *it))
+                    .collect();
+                if shared.is_empty() || !row[ratio].is_number() || !is_rate && shared.len() < 3 {
+                    continue;
                 }
+                let figures = [&of, &to].map(|side| {
+                    let all = |key: &str| -> Vec<f64> {
+                        shared
+                            .iter()
+                            .map(|it| side[it][key].as_f64().unwrap_or(f64::INFINITY))
+                            .collect()
+                    };
+                    if is_rate {
+                        all("ok").iter().sum::<f64>() / all("duration_s").iter().sum::<f64>()
+                    } else {
+                        typical(all(column)) / 1e3
+                    }
+                });
+                assert_near(row[ratio].as_f64().unwrap(), figures[0] / figures[1], row);
+                if let [of, to, trials] = numbers(text(&row[format!("{ratio}_from")]))[..] {
+                    assert_rounded(of, figures[0], row);
+                    assert_rounded(to, figures[1], row);
+                    assert_eq!(trials as usize, shared.len(), "{row}");
+                }
+            }
+        }
+    }
+
+    fn rates_are_all_operations_over_all_seconds(&self) {
+        for row in self.rows("throughput") {
+            let runs = self.valid_runs(&row["workload"], &row["system"]);
+            let sum = |key: &str| -> f64 {
+                let rows = runs.iter().flat_map(|run| list(&run["operations"]));
+                let of_op = rows.filter(|it| it["op"] == row["op"]);
+                of_op.filter_map(|it| it[key].as_f64()).sum()
+            };
+            if sum("duration_s") > 0.0 {
+                let rate = row["typical_per_s"].as_f64().unwrap();
+                assert_near(rate, sum("ok") / sum("duration_s"), row);
+                assert_eq!(row["pooled_per_s"], row["typical_per_s"]);
             }
         }
     }
@@ -83,7 +177,7 @@ impl Numbers {
                 ("p99_ratio", "latency", "p99_ms"),
             ] {
                 let [of, to] = ["system", "of"].map(|key| self.cell(table, row, &row[key], column));
-                if let Some((of, to)) = of.zip(to) {
+                if let Some((of, to)) = of.zip(to).filter(|_| !has_own_figures(row, ratio)) {
                     assert_near(row[ratio].as_f64().unwrap_or(of / to), of / to, row);
                 }
             }
@@ -96,7 +190,10 @@ impl Numbers {
             }
         }
         let rates = self.rows("throughput");
-        for row in rates.iter().filter(|row| row["of_null"].is_number()) {
+        for row in rates
+            .iter()
+            .filter(|row| row["of_null"].is_number() && !has_own_figures(row, "of_null"))
+        {
             let ceiling = row["typical_per_s"].as_f64().unwrap() / row["of_null"].as_f64().unwrap();
             let is_ceiling = |it: &Value| {
                 let rate = it["typical_per_s"].as_f64().unwrap_or(0.0);
@@ -117,9 +214,17 @@ impl Numbers {
         };
         let rate = |row: &Value| row["ops_per_s"]["value"].as_f64().unwrap_or(f64::NAN);
         for claim in text(&answer["text"]).split("; ") {
-            let Some((before, _)) = claim.split_once(" % fewer") else {
+            let Some((before, after)) = claim.split_once(" % fewer") else {
                 continue;
             };
+            if let Some((_, own)) = after.split_once(", at ") {
+                let (loss, own) = (numbers(before).pop().unwrap(), numbers(own));
+                assert!(
+                    (100.0 * (1.0 - own[0] / own[1]) - loss).abs() <= 1.0,
+                    "{claim}"
+                );
+                continue;
+            }
             let rows = list(&summary["rows"]);
             let mut pairs = rows
                 .iter()
@@ -168,7 +273,6 @@ impl Numbers {
     fn counts_add_up(&self) {
         let (runs, summary) = (list(&self.0["runs"]), &self.0["summary"]);
         let invalid = runs.iter().filter(|run| run["valid"] == false).count() as f64;
-        let mut without_partners = 0.0;
         for said in list(&summary["warnings"])
             .iter()
             .chain(list(&summary["notes"]))
@@ -185,7 +289,6 @@ impl Numbers {
                     invalid,
                     "{said}"
                 );
-                without_partners = number_before(" without a partner").unwrap_or(0.0);
             }
         }
         let trials = self
@@ -194,6 +297,6 @@ impl Numbers {
         let counted: f64 = trials
             .map(|rows| numbers(text(&rows[0]["trials"]))[0])
             .sum();
-        assert_eq!(counted + invalid + without_partners, runs.len() as f64);
+        assert_eq!(counted + invalid, runs.len() as f64);
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use telegraft_analysis::compare::{self, Comparison, Judgement, Setting};
 use telegraft_analysis::stats::NOISE;
-use telegraft_loadgen::results::{RunRow, RunVerdict};
+use telegraft_loadgen::results::{LatencyUs, RunRow, RunVerdict, SAME_BUILD};
 
 use crate::made::{AFTER, BEFORE, Made, Seen};
 use crate::regressions::{compared, steady};
@@ -321,4 +321,75 @@ fn a_comparison_can_move_between_threads() {
     let comparison = compared(&[steady()], &[steady()]);
     let sentence = std::thread::spawn(move || comparison.sentence());
     assert!(sentence.join().unwrap().starts_with("No difference seen"));
+}
+
+/// Multiplies the p99 in the trials up to `LAST`.
+fn stall<const LAST: u32>(row: &mut RunRow) {
+    if let (true, LatencyUs::Known(us)) = (row.trial <= LAST, row.response_p99_us) {
+        row.response_p99_us = LatencyUs::Known(us * 2_000);
+    }
+}
+
+#[test]
+fn a_stall_in_the_baseline_hides_no_regression() {
+    for (trials, expected, text) in [
+        (20, Judgement::Regressed, "10 times as long"),
+        (3, Judgement::Incomplete, "p99 ms"),
+    ] {
+        let before = Made {
+            trials,
+            change: stall::<1>,
+            ..steady()
+        };
+        let after = Made {
+            trials,
+            p99_us: steady().p99_us * 10.0,
+            ..steady()
+        };
+        assert_judged(&[before], &[after], expected, text);
+    }
+}
+
+#[test]
+fn a_build_that_stalls_in_a_few_trials_does_not_pass() {
+    let before = Made {
+        trials: 20,
+        ..steady()
+    };
+    let after = Made {
+        change: stall::<3>,
+        ..before
+    };
+    assert_judged(
+        &[before],
+        &[after],
+        Judgement::Incomplete,
+        "all trials together give",
+    );
+}
+
+#[test]
+fn a_side_without_a_run_that_counts_names_the_reason() {
+    let late = [Made {
+        change: |row| row.verdict = RunVerdict::ScheduleMissed.into(),
+        ..steady()
+    }];
+    let expected =
+        "There is nothing to compare: no run of either side counts (invalid:schedule-missed).";
+    assert_eq!(compared(&late, &late).sentence(), expected);
+    assert_judged(
+        &[steady()],
+        &late,
+        Judgement::Incomplete,
+        "no run of after counts (invalid:schedule-missed)",
+    );
+}
+
+#[test]
+fn a_build_that_is_compared_with_itself_gets_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+1{SAME_BUILD}"));
+    let suite = directory(&dir, "suite", &BEFORE, &[Made { change, ..steady() }]);
+    let text = words(&compare::by(&suite, Setting::Build, NOISE).unwrap());
+    assert!(text.contains("the builds cannot differ"), "{text}");
 }

@@ -1,4 +1,4 @@
-//! Comparisons of directories whose trials differ in length.
+//! Comparisons of directories whose trials differ in length, or whose tables of sites differ.
 
 use telegraft_analysis::compare::{self, Judgement};
 use telegraft_analysis::stats::NOISE;
@@ -36,6 +36,28 @@ fn a_baseline_with_longer_trials_is_checked_with_a_warning() {
         let text = words(&comparison);
         let lengths = "10 s after a warm-up of 1 s (A), 0.4 s after a warm-up of 0.15 s (B)";
         assert!(text.contains(lengths), "{text}");
+    }
+}
+
+#[test]
+fn the_same_places_are_compared_whatever_else_their_tables_have() {
+    let dir = tempfile::tempdir().unwrap();
+    let with = |table| {
+        [Made {
+            round_trips: Some(table),
+            ..SENDS
+        }]
+    };
+    let old = directory(&dir, "old", &BEFORE, &with("a-b-4ms-a-c-9ms-b-c-7ms"));
+    for (table, expected) in [
+        ("a-c-9ms-a-b-4ms-c-b-7ms-a-far-2s", Judgement::Passed),
+        ("a-b-4ms-a-c-9ms-b-c-8ms", Judgement::Incomplete),
+    ] {
+        let new = directory(&dir, table, &AFTER, &with(table));
+        let mut comparison = compare::sides(&old, &new, NOISE).unwrap();
+        assert_eq!(comparison.find_regressions(0.05).judgement(), expected);
+        let warns = words(&comparison).contains("the tables of round trips differ");
+        assert_eq!(warns, expected == Judgement::Passed);
     }
 }
 

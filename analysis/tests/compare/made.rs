@@ -8,6 +8,7 @@ use telegraft_loadgen::results::{
     AuditResult, Environment, LatencyUs, ResultDir, RunRow, RunVerdict, SCHEMA_VERSION, SyncTimes,
     latency_histogram, utc,
 };
+use telegraft_loadgen::settings::{Added, Setting};
 
 /// The factors by which the trials differ from a typical one.
 const VARIES: [f64; 6] = [1.000, 1.006, 0.994, 1.003, 0.997, 1.001];
@@ -38,6 +39,8 @@ pub(crate) struct Made {
     pub(crate) seen: Option<Seen>,
     /// Ends the configuration's name.
     pub(crate) suffix: &'static str,
+    /// The column `round_trips`, if it has sites.
+    pub(crate) round_trips: Option<&'static str>,
     /// Changes the row of each trial.
     pub(crate) change: fn(&mut RunRow),
 }
@@ -67,6 +70,7 @@ pub(crate) const SENDS: Made = Made {
     invalid: None,
     seen: None,
     suffix: "",
+    round_trips: None,
     change: |_| {},
 };
 
@@ -197,6 +201,7 @@ impl Made {
     fn write(&self, dir: &ResultDir, trial: u32, place: &Place) {
         let mut row = self.row(trial, place);
         (self.change)(&mut row);
+        row.config_hash += self.round_trips.unwrap_or_default();
         let seen = self.seen.map(|seen| seen.row(&row));
         let rows: Vec<RunRow> = [row].into_iter().chain(seen).collect();
         let mut writer = dir
@@ -213,7 +218,11 @@ impl Made {
                 .unwrap();
         }
         writer.finish().unwrap();
-        dir.append_run(&rows).unwrap();
+        let mut added = Added::default();
+        if let Some(table) = self.round_trips {
+            added.set(Setting::RoundTrips, table.to_owned());
+        }
+        dir.append_run_with(&rows, &added).unwrap();
     }
 
     fn row(&self, trial: u32, place: &Place) -> RunRow {

@@ -204,18 +204,20 @@ fn the_correction_covers_the_whole_table() {
     let comparison = compare::sides(&before, &after, NOISE).unwrap();
     let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
     let rows = json["rows"].as_array().unwrap();
-    let tested: Vec<(f64, f64)> = rows
-        .iter()
-        .filter_map(|row| Some((row["p"].as_f64()?, row["p_adjusted"].as_f64()?)))
-        .collect();
-    assert_eq!(tested.len(), 7);
-    let least = tested
-        .iter()
-        .copied()
-        .min_by(|a, b| a.0.total_cmp(&b.0))
-        .unwrap();
-    // Three of the rows are main rows, and share half of the significance level.
-    assert!((least.1 / least.0 - 6.0).abs() < 1e-12, "{least:?}");
+    let tested = || rows.iter().filter(|row| row["p"].is_number());
+    assert_eq!(tested().count(), 7);
+    // The three main rows share half of the significance level, and the four others share the other half.
+    for (metric, factor) in [("ok_per_s", 6.0), ("response_p50_us", 8.0)] {
+        let p = |row: &serde_json::Value| {
+            (
+                row["p"].as_f64().unwrap(),
+                row["p_adjusted"].as_f64().unwrap(),
+            )
+        };
+        let of_metric = tested().filter(|row| row["metric"] == metric).map(p);
+        let least = of_metric.min_by(|a, b| a.0.total_cmp(&b.0)).unwrap();
+        assert!((least.1 / least.0 - factor).abs() < 1e-12, "{least:?}");
+    }
 }
 
 #[test]

@@ -141,7 +141,15 @@ fn pairs_cancel_the_drift_of_the_machine() {
         (&row["paired"], &row["verdict"]),
         (&true.into(), &"slower".into())
     );
-    assert!(words(&comparison).contains("(4 pairs of trials of 10 s)"));
+    let text = words(&comparison);
+    assert!(
+        text.contains("(5 trials of 10 s, then 4 trials of 10 s)"),
+        "{text}"
+    );
+    assert!(
+        text.contains("10.0 % slower") && text.contains("in 4 shared trials"),
+        "{text}"
+    );
 }
 
 #[test]

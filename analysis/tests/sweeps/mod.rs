@@ -211,14 +211,33 @@ fn an_unsteady_trial_counts_and_is_named() {
 }
 
 #[test]
-fn an_invalid_trial_takes_its_partner_along() {
+fn an_invalid_trial_costs_no_other_row_a_trial() {
     let summary = with_first_trial(|row| row.verdict = "invalid:generator-saturated".into());
-    assert_eq!(trials(&summary), [9, 9]);
+    assert_eq!(trials(&summary), [10, 9]);
     let notes = summary.notes.join(" ");
-    assert!(
-        notes.contains("Left out of 20 runs: 1 invalid, 1 without a partner."),
-        "{notes}"
-    );
+    assert!(notes.contains("Left out of 20 runs: 1 invalid."), "{notes}");
+}
+
+#[test]
+fn a_ratio_of_unequal_rows_shows_its_own_figures() {
+    let slow_at_first = |replicas, verdict: &'static str| {
+        variant(move |row| {
+            row.replicas = replicas;
+            row.ok = if replicas == 1 { 930 } else { 744 };
+            if row.trial == 1 {
+                (row.ok, row.verdict) = (93, verdict.into());
+            }
+        })
+    };
+    let variants = [
+        slow_at_first(1, "valid"),
+        slow_at_first(3, "invalid:generator-saturated"),
+    ];
+    let (_dir, draft) = reported(4, &variants);
+    let expected =
+        "20 % fewer operations a second than one, at 2,200 against 2,750 in 3 shared trials";
+    let answer = &draft.summary().answers[0].text;
+    assert!(answer.contains(expected), "{answer}");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::report::{self, Draft, Question};
 use telegraft_analysis::stats::NOISE;
-use telegraft_loadgen::results::{DelayBy, Promise, RunRow};
+use telegraft_loadgen::results::{DelayBy, LAST_WRITE, Promise, RunRow};
 use tempfile::TempDir;
 
 use crate::fixtures::{self, SYSTEMS, SystemFixture, Variant};
@@ -211,4 +211,26 @@ fn one_configuration_takes_no_turns_with_itself() {
     let same = || -> Variant { Box::new(|row| row.config_hash = "same".to_owned()) };
     let (_dir, paths) = results(|path| fixtures::sweep(path, 3, &[same(), same()]));
     assert!(!reported(&paths).report().markdown.contains("take turns"));
+}
+
+#[test]
+fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
+    let (_dir, paths) = measured(&SYSTEMS);
+    let events = paths[0].join("events.csv");
+    let last_write = format!("1,etcd-3-failover-t2,1.0,{LAST_WRITE},0,\n");
+    fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
+    let draft = reported(&paths);
+    assert_has(
+        answer(&draft, Question::Failover),
+        "more than 1,300 ms with etcd",
+    );
+    let rows = table(&paths, "failover", &["system", "failover_ms", "unended"]);
+    assert_eq!(rows[1], "etcd ×3 | >1,300 | 1");
+    for text in [
+        "write for more than 1,300 ms (3 trials, 1 unended",
+        "more than 1,300 at etcd",
+        "In a run of etcd, no write",
+    ] {
+        assert_has(&draft.report().markdown, text);
+    }
 }

@@ -39,11 +39,14 @@ impl Comparison {
     /// other direction, and how many other configurations differ. After
     /// [`Comparison::find_regressions`], it states the judgement instead.
     pub fn sentence(&self) -> String {
+        if let Some(found) = self.regressions.as_ref().filter(|_| !self.is_empty()) {
+            return self.sentence_of_check(found);
+        }
+        if let Some(why) = self.nothing_counts() {
+            return format!("There is nothing to compare: {why}.");
+        }
         if self.is_empty() {
             return self.nothing();
-        }
-        if let Some(found) = &self.regressions {
-            return self.sentence_of_check(found);
         }
         if self.what == Compared::Halves {
             return self.halves();
@@ -215,7 +218,7 @@ impl Comparison {
                 .iter()
                 .filter(|row| row.is_total || is_apart(&row.op));
             rows.filter_map(move |row| {
-                // The sentence names two sides, so it has the ratio of their figures.
+                // The sentence names two sides, so it compares these alone.
                 let after = row.steps.first()?.at;
                 let before = row.values[..after]
                     .iter()

@@ -45,11 +45,21 @@ impl Comparison {
         if self.trend.is_some() {
             columns.push(Column::text("steps", "steps"));
         }
+        let has_own_figures = self.rows.iter().any(|row| row.own_figures().is_some());
+        columns.extend(has_own_figures.then_some(Column::text("from", "Δ from")));
         let mut table = Table::new("comparison", self.caption(), &columns);
+        let own_figures = |row: Option<&MetricRow>| {
+            has_own_figures.then(|| {
+                row.and_then(MetricRow::own_figures)
+                    .map_or(Cell::Unknown, Cell::Text)
+            })
+        };
         match &self.trend {
             Some(trend) => {
                 for row in &trend.rows {
-                    table.row(self.cells_of_trend(trend, row));
+                    let mut cells = self.cells_of_trend(trend, row);
+                    cells.extend(own_figures(row.change.map(|at| &self.rows[at])));
+                    table.row(cells);
                 }
             }
             None => {
@@ -57,6 +67,10 @@ impl Comparison {
                     let names = [row.workload.as_str(), &row.system, &row.op];
                     let mut cells = first_cells(names, row.measure, row.sides.iter());
                     cells.extend(changes(row, self.letters));
+                    cells.extend(
+                        has_own_figures
+                            .then(|| row.own_figures().map_or(Cell::Unknown, Cell::Text)),
+                    );
                     table.row(cells);
                 }
             }
@@ -102,7 +116,8 @@ impl Comparison {
             _ => "Welch's test on the trials, corrected for the number of rows",
         };
         Text::parse(&format!(
-            "A figure covers all trials that count.{percentiles} Δ is the change from {a} to {b}, with its {} % interval. p comes from \
+            "A figure covers all trials that count.{percentiles} Δ is the change from {a} to {b}, with its {} % interval. It has the \
+             trials that both sides share, and for a percentile their typical one. p comes from \
              {test}. A difference is \
              seen if p < {ALPHA}, and is within noise if the whole interval lies within {} %. A test \
              needs {MIN_TRIALS} trials on each side.{steps} Throughput is compared only for closed \

@@ -8,11 +8,11 @@ use super::table::{length, value};
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::differs::minute;
 use crate::compare::pairs::name;
-use crate::compare::rows::Sample;
+use crate::compare::rows::{MetricRow, Sample};
 use crate::compare::trend_rows::{Step, Trend, TrendRow};
 use crate::input::op::is_apart;
 use crate::report::table::MARK;
-use crate::stats::Verdict;
+use crate::stats::{Estimate, Verdict};
 
 /// Longer names of operations are cut.
 const LONGEST_OP: usize = 12;
@@ -102,7 +102,9 @@ impl Comparison {
             let rows = || places.iter().map(|at| &self.rows[*at]);
             let sides = [0, 1].map(|side| fullest(rows().map(|row| &row.sides[side])));
             let first = &self.rows[places[0]];
-            let trials = trials(&sides, first.is_paired);
+            let has_all = |ratio: Estimate| sides.iter().all(|side| side.count() == ratio.trials);
+            let all_are_pairs = rows().any(|row| row.is_paired() && row.ratio.is_some_and(has_all));
+            let trials = trials(&sides, all_are_pairs);
             lines.push(TableLine::Heading(format!(
                 "{} ({trials})",
                 first.configuration()
@@ -118,6 +120,7 @@ impl Comparison {
                     value(row.measure, b).shown(),
                     result(row, self.letters),
                 ]));
+                lines.extend(own_figures(row, 4));
                 above = &row.op;
             }
         }
@@ -181,6 +184,10 @@ impl Comparison {
                 let names = [op(&row.op, above), row.measure.shown().to_owned()];
                 let of = |at: usize| value(row.measure, &row.values[at]).shown();
                 lines.push(cells(names, &of, self.result_of_trend(trend, row)));
+                lines.extend(
+                    row.change
+                        .and_then(|at| own_figures(&self.rows[at], 2 + shown.len())),
+                );
                 above = &row.op;
             }
         }
@@ -216,6 +223,13 @@ impl Comparison {
         let mut lines = Vec::new();
         if self.trend.is_none() && self.rows.iter().any(|row| row.adjusted_p.is_some()) {
             lines.push("In brackets: the range of the change, with 95 % confidence.".to_owned());
+        }
+        if self
+            .rows
+            .iter()
+            .any(|row| row.measure.is_percentile() && row.own_figures().is_some())
+        {
+            lines.push("The columns have all trials together. Percentiles are compared by those of a typical trial.".to_owned());
         }
         lines.extend(self.without_histograms().map(str::to_owned));
         if self.rows.iter().any(|row| row.op == SEEN) {
@@ -253,6 +267,13 @@ impl Comparison {
         let differs = self.differs.join("; ");
         (!differs.is_empty()).then(|| format!("What else differs: {differs}."))
     }
+}
+
+/// Returns the line below a change that is not the quotient of its columns. So many `columns` precede the change.
+fn own_figures(row: &MetricRow, columns: usize) -> Option<TableLine> {
+    let mut cells = vec![String::new(); columns];
+    cells.push(format!("  {}", row.own_figures()?));
+    Some(TableLine::Cells(cells))
 }
 
 /// Returns the sample with the most trials. There must be one.

@@ -209,3 +209,9 @@ fn a_directory_is_read_into_seconds_and_sums() {
     assert_eq!(follower.stale_entries.map(|stale| stale.max), Some(9));
     assert_eq!(sums.replicas[&2].leader_seconds, 2);
 }
+
+#[test]
+fn the_last_part_of_a_second_has_the_rate_of_its_length() {
+    let rates = [3.0, 2.5, 2.01].map(|duration_s| second(2, 200).ok_per_s(duration_s));
+    assert_eq!(rates, [Some(200.0), Some(400.0), None]);
+}

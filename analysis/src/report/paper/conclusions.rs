@@ -5,7 +5,7 @@ use crate::report::context::Context;
 use crate::report::document::Document;
 use crate::report::lists::{distinct, listed};
 use crate::report::phrases::{number, whole};
-use crate::report::results::speed::share_of_ceiling;
+use crate::report::results::speed::{own_figures, share_of_ceiling};
 use crate::report::results::{failover, transports};
 use crate::report::summary::{Question, Summary, percent};
 use crate::report::text::Text;
@@ -60,8 +60,9 @@ fn cost(context: &Context<'_>) -> Option<String> {
     let workload = &groups.first()?.any().workload;
     let same = groups.iter().filter(|it| it.any().workload == *workload);
     let shares = same.map(|group| {
-        let share = percent(share_of_ceiling(group, whole(group), context)?);
-        Some(format!("{share} % {}", transports::phrase(group)))
+        let share = share_of_ceiling(group, whole(group), context)?;
+        let (way, own) = (transports::phrase(group), own_figures(share));
+        Some(format!("{} % {way}{own}", percent(share.ratio)))
     });
     Some(format!(
         "Of the throughput of a server without consensus and log, the cluster keeps {} ({workload}).",

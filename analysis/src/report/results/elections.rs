@@ -17,16 +17,18 @@ use crate::report::text::Text;
 
 const CAPTION: &str = "\
 The time from the kill of the idle leader until another replica answers that it leads, over all trials whose audit has not failed. An \
-election that is not over at the *limit* counts as *unended*, and as slower than all others (>limit). *Terms*: the mean number of \
+election that is not over at the *limit* counts as *unended*, and as slower than all others (>limit). *Least–greatest*: the means of the \
+single trials, each of which has a cluster of its own. *Terms*: the mean number of \
 terms that an election began, unless one is unended; 1 means no split vote. *Write*: the median time until the first send was acknowledged. \
 *Late by*: the replicas are asked every millisecond, and 99 % of the times are too long by less than this.";
 
-const COLUMNS: [Column; 12] = [
+const COLUMNS: [Column; 13] = [
     Column::text("election_timeout", "timeout"),
     Column::number("elections", "elections", ""),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
     Column::number("mean_ms", "mean", "ms"),
+    Column::interval("mean_trials_ms", "least–greatest", "ms"),
     Column::number("max_ms", "max", "ms"),
     Column::number("terms", "terms", ""),
     Column::number("first_write_p50_ms", "write", "ms"),
@@ -58,6 +60,18 @@ impl Elections<'_, '_> {
 
     fn elected(&self) -> Vec<f64> {
         self.times(|row| row.elected_ms)
+    }
+
+    /// Returns the mean election of each trial, unless one is unended.
+    fn means_of_trials(&self) -> Option<Vec<f64>> {
+        let of_trial = |run: &Run| {
+            let times: Option<Vec<f64>> = run.elections.iter().map(|row| row.elected_ms).collect();
+            Some(mean(&times?))
+        };
+        audited(self.group)
+            .filter(|run| !run.elections.is_empty())
+            .map(of_trial)
+            .collect()
     }
 
     fn unended(&self) -> u64 {
@@ -228,6 +242,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             time(percentile(&elected, 50)),
             time(percentile(&elected, 99)),
             Cell::number(Some(mean(&elected)).filter(|ms| ms.is_finite())),
+            it.means_of_trials()
+                .map_or(Cell::Unknown, |means| cells::range(&means)),
             time(percentile(&elected, 100)),
             Cell::number((it.unended() == 0).then(|| mean(&terms))),
             time(percentile(&it.times(|row| row.first_write_ms), 50)),

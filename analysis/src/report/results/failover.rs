@@ -19,8 +19,8 @@ use crate::report::text::Text;
 use crate::stats::{self, Estimate};
 
 const CAPTION: &str = "\
-The longest time without a successful write after a fault. If writes never succeeded again, \
-the real time is longer.";
+The longest time without a successful write after a fault. A time with > is a lower bound: \
+in the *unended* trials, writes never succeeded again.";
 
 /// Follows the caption if the results have these columns.
 const TIMEOUTS: &str = " \
@@ -28,7 +28,7 @@ const TIMEOUTS: &str = " \
 long a client waits for an answer before it tries again. A leader that hangs or is cut off can stop writes for that long, \
 however soon another is elected.";
 
-const COLUMNS: [Column; 8] = [
+const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("failover_ms", "mean", "ms"),
@@ -37,19 +37,34 @@ const COLUMNS: [Column; 8] = [
     Column::interval("election_timeout_ms", "election timeout", "ms"),
     Column::number("attempt_limit_ms", "attempt limit", "ms"),
     Column::text("trials", "trials"),
+    Column::number("unended", "unended", ""),
 ];
 
 fn by_trial(group: &Group<'_>) -> Vec<f64> {
-    group.per_trial(|run| {
-        let longest = run.rows.iter().filter_map(|row| row.failover_ms);
-        longest.reduce(f64::max)
-    })
+    group.per_trial(|run| Some(run.outage()?.ms))
 }
 
-/// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
+/// The number of trials in which writes never succeeded again. With any, the group's times are lower bounds.
+fn unended(group: &Group<'_>) -> usize {
+    group
+        .per_trial(|run| run.outage().filter(|it| it.is_unended))
+        .len()
+}
+
+/// Returns the words before a time of the group.
+fn bound(group: &Group<'_>) -> &'static str {
+    if unended(group) > 0 { "more than " } else { "" }
+}
+
+/// Returns the longest time without a successful write, in milliseconds, as the mean of the trials. A lower bound has no
+/// interval.
 fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     let trials = by_trial(group).into_iter().map(|ms| (ms, 1.0));
-    stats::rate(&trials.collect::<Vec<_>>())
+    let mean = stats::rate(&trials.collect::<Vec<_>>())?;
+    Some(Estimate {
+        interval: mean.interval.filter(|_| unended(group) == 0),
+        ..mean
+    })
 }
 
 /// Returns the shortest and the longest election timeout, in milliseconds.
@@ -65,7 +80,7 @@ pub(crate) fn election_timeout(row: &RunRow) -> Option<String> {
 
 /// The configurations with faults. Those that differ only in the system form a set.
 fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
-    let has_failover = |run: &&Run| run.rows.iter().any(|row| row.failover_ms.is_some());
+    let has_failover = |run: &&Run| run.outage().is_some();
     let groups = context.groups.iter();
     let groups = groups.filter(|group| group.runs.iter().any(has_failover));
     side_by_side(&groups.collect::<Vec<_>>())
@@ -98,13 +113,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("failover", &caption, &all, &COLUMNS);
     for group in all {
         let by_trial = by_trial(group);
-        let [mean, interval] = estimate(outage_ms(group));
+        let [mut mean, interval] = estimate(outage_ms(group));
+        let (mut range, mut unended_trials) = (cells::range(&by_trial), Cell::Unknown);
+        if let count @ 1.. = unended(group) {
+            mean = Cell::text(format!(">{}", mean.shown()));
+            (range, unended_trials) = (Cell::Unknown, Cell::count(count as u64));
+        }
         table.row(vec![
             Cell::text(&group.any().workload),
             cells::system(group),
             mean,
             interval,
-            cells::range(&by_trial),
+            range,
             election_ms(group.any())
                 .map_or(Cell::Unknown, |[least, most]| Cell::Interval(least, most)),
             group
@@ -112,6 +132,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .attempt_limit_ms
                 .map_or(Cell::Unknown, Cell::count),
             cells::trials_of(by_trial.len(), group),
+            unended_trials,
         ]);
     }
     table.notes = context.left_out();
@@ -127,17 +148,19 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             let by_trial = by_trial(group);
             let mean = outage_ms(group)?;
             let longest = by_trial.iter().copied().reduce(f64::max)?;
-            let trials = match by_trial.len() {
-                1 => "one trial".to_owned(),
-                n => format!("{n} trials, {} ms at most", sig3(longest)),
+            let trials = match (by_trial.len(), unended(group)) {
+                (1, _) => "one trial".to_owned(),
+                (n, 0) => format!("{n} trials, {} ms at most", sig3(longest)),
+                (n, unended) => format!("{n} trials, {unended} unended"),
             };
             let election =
                 election_timeout(group.any()).map_or(String::new(), |it| format!("; {it}"));
             Some(Text::plain(format!(
-                "{}, after {}: {} had no successful write for {} ms ({trials}{election}).",
+                "{}, after {}: {} had no successful write for {}{} ms ({trials}{election}).",
                 group.any().workload,
                 faults(group),
                 group.system(),
+                bound(group),
                 estimate_text(mean)
             )))
         });
@@ -160,7 +183,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let set = sets.min_by_key(|set| (set.len() == 1, set[0].any().replicas != USUAL_REPLICAS))?;
     let first = set[0];
     let outage = |group: &&Group<'_>| {
-        let (row, ms) = (group.any(), rounded(outage_ms(group)?));
+        let (row, ms) = (
+            group.any(),
+            format!("{}{}", bound(group), rounded(outage_ms(group)?)),
+        );
         // Only the first range is named, so that the sentence fits into a terminal.
         let is_first = std::ptr::eq(*group, first);
         let name = if is_first { "election timeout " } else { "" };
@@ -202,10 +228,13 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
             place: places
                 .iter()
                 .position(|name| name == group.any().system.as_str())?,
-            value: PointValue::Known(DrawnEstimate {
-                value: outage.value,
-                interval: outage.interval.map(|it| (it.low, it.high)),
-            }),
+            value: match unended(group) {
+                0 => PointValue::Known(DrawnEstimate {
+                    value: outage.value,
+                    interval: outage.interval.map(|it| (it.low, it.high)),
+                }),
+                _ => PointValue::MoreThan(outage.value),
+            },
             trials: by_trial(group),
         })
     };

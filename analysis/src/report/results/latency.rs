@@ -142,7 +142,7 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
 
 /// Returns a percentile in milliseconds, if it is known.
 pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
-    let us = percentile.known()?.estimate();
+    let us = percentile.known()?;
     let interval = us.interval.map(|it| Interval {
         low: it.low / 1e3,
         high: it.high / 1e3,

@@ -197,7 +197,8 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
             .iter()
             .max_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms))?;
         let send = OrOther::Known(Operation::Kind(Kind::Send));
-        let change = phrases::latency(difference(worst.group, base.group, &send, Metric::P50)?);
+        let found = difference(worst.group, base.group, &send, Metric::P50)?;
+        let change = phrases::latency(found) + &phrases::untested(found.ratio.trials);
         let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
         Some(format!(
             "With a far or slow minority, the median of a send is {change}. A send takes {} ms if the slowest replica needs {} ms to store an entry, against {}.",

@@ -18,17 +18,24 @@ The results of a cluster divided by those of the cluster that it is compared wit
 only in the number of replicas. The 95 % intervals come from paired trials. Open loops have a \
 given rate, so only their response times are compared.";
 
-const COLUMNS: [Column; 10] = [
+const COLUMNS: [Column; 4] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
     Column::text("of", "compared with"),
+];
+
+/// The columns of [`ratio_cells`].
+pub(crate) const RATIO_COLUMNS: [Column; 9] = [
     Column::number("ops_per_s_ratio", "throughput ratio", ""),
     Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
     Column::number("p50_ratio", "p50 ratio", "").page_only(),
     Column::interval("p50_ratio_95", "95 % interval", "").page_only(),
     Column::number("p99_ratio", "p99 ratio", ""),
     Column::interval("p99_ratio_95", "95 % interval", ""),
+    Column::text("ops_per_s_ratio_from", "throughput ratio from").page_only(),
+    Column::text("p50_ratio_from", "p50 ratio from").page_only(),
+    Column::text("p99_ratio_from", "p99 ratio from").page_only(),
 ];
 
 /// Compares each number of replicas with the usual one.
@@ -38,7 +45,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .iter()
         .flat_map(|(group, base)| [*group, *base])
         .collect();
-    let mut table = context.table("replicas", CAPTION, &groups, &COLUMNS);
+    let mut table = context.table(
+        "replicas",
+        CAPTION,
+        &groups,
+        &[&COLUMNS[..], &RATIO_COLUMNS].concat(),
+    );
     for (group, base) in pairs {
         for op in group.operations() {
             let ratios = ratio_cells(group, base, op);
@@ -59,16 +71,16 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
-/// Returns the ratios of throughput, p50 and p99, with their intervals.
+/// Returns the ratios of throughput, p50 and p99, with their intervals, and then their own figures.
 pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<Cell> {
-    let cells = Metric::EACH.into_iter().flat_map(|metric| {
-        let ratio = difference(group, base, op, metric).map(|found| found.ratio);
-        estimate(ratio.map(|ratio| match metric {
-            Metric::OkPerS => ratio,
-            Metric::P50 | Metric::P99 => cells::as_recorded(ratio, 2.0 * cells::BUCKET),
+    let found = Metric::EACH.map(|metric| difference(group, base, op, metric));
+    let ratios = found.into_iter().flat_map(|found| {
+        estimate(found.map(|it| match it.metric {
+            Metric::OkPerS => it.ratio,
+            Metric::P50 | Metric::P99 => cells::as_recorded(it.ratio, 2.0 * cells::BUCKET),
         }))
     });
-    cells.collect()
+    ratios.chain(found.map(cells::own_figures)).collect()
 }
 
 /// Says how the throughput and the p99 of a group differ from those of `base`, if that is known. `change` names the
@@ -79,10 +91,11 @@ pub(crate) fn comparison(
     change: &str,
     changed: &[Setting],
 ) -> Option<Text> {
-    let of = |metric| difference(group, base, phrases::whole(group), metric);
-    let rate = of(Metric::OkPerS).map(phrases::operations);
-    let rate = rate.map(|rate| format!("the cluster handles {rate}"));
-    let p99 = of(Metric::P99).map(|p99| format!("the p99 is {}", phrases::latency(p99)));
+    let [rate, p99] =
+        [Metric::OkPerS, Metric::P99].map(|it| difference(group, base, phrases::whole(group), it));
+    let untested = phrases::untested(p99.or(rate)?.ratio.trials);
+    let rate = rate.map(|rate| format!("the cluster handles {}", phrases::operations(rate)));
+    let p99 = p99.map(|p99| format!("the p99 is {}", phrases::latency(p99)));
     let effect = rate
         .into_iter()
         .chain(p99)
@@ -95,7 +108,7 @@ pub(crate) fn comparison(
     let named = named.filter(|setting| !changed.contains(setting));
     shared.extend(named.map(|setting| setting.phrase(group.any())));
     Some(Text::plain(format!(
-        "With {change}, {effect} ({}).",
+        "With {change}, {effect} ({}){untested}.",
         shared.join(", ")
     )))
 }

@@ -11,7 +11,7 @@ use crate::input::op::Op;
 use crate::report::cells::{self, estimate};
 use crate::report::context::Context;
 use crate::report::lists::listed;
-use crate::report::results::replicas::{comparison, ratio_cells};
+use crate::report::results::replicas::{RATIO_COLUMNS, comparison, ratio_cells};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 
@@ -80,16 +80,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("op", "op"),
         Column::text("system", "before"),
         Column::text("change", "change"),
-        Column::number("ops_per_s_ratio", "throughput ratio", ""),
-        Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
-        Column::number("p50_ratio", "p50 ratio", "").page_only(),
-        Column::interval("p50_ratio_95", "95 % interval", "").page_only(),
-        Column::number("p99_ratio", "p99 ratio", ""),
-        Column::interval("p99_ratio_95", "95 % interval", ""),
     ];
     let pairs = pairs(context);
     let groups: Vec<&Group<'_>> = pairs.iter().flat_map(|p| [p.group, p.base]).collect();
-    let mut table = context.table("settings", CAPTION, &groups, &columns);
+    let mut table = context.table(
+        "settings",
+        CAPTION,
+        &groups,
+        &[&columns[..], &RATIO_COLUMNS].concat(),
+    );
     for pair in pairs {
         for op in pair.group.operations() {
             let row = pair.group.any();

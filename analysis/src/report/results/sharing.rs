@@ -9,7 +9,7 @@ use crate::groups::limit::has_busy_processors;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::number::{Number, sig3};
-use crate::report::phrases::{number, whole};
+use crate::report::phrases::{basis, number, whole};
 use crate::stats;
 
 /// Returns the leader's processor time for an operation, in microseconds.
@@ -43,10 +43,11 @@ pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
     Some(format!(
         "The leader needs {} µs of processor time for an operation with {} replicas, and {} µs with {}. If this time \
          limits a cluster (Ailijiang et al., 2019), separate machines would lose {separate}, where one shared machine loses \
-         {measured} %.",
+         {measured} %{}.",
         sig3(to),
         number(more.any().replicas),
         sig3(from),
         number(fewer.any().replicas),
+        basis(found),
     ))
 }

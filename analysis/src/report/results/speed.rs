@@ -2,7 +2,7 @@
 
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
-use crate::groups::pairing::difference;
+use crate::groups::pairing::{Difference, difference};
 use crate::input::op::Op;
 use crate::report::audit::Audit;
 use crate::report::cells::{self, estimate, estimate_text};
@@ -11,13 +11,12 @@ use crate::report::phrases::several;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::report::trials;
-use crate::stats::Estimate;
 
 const CAPTION: &str = "\
 All successful operations divided by all measured time. *Of ceiling*: the share of what the same server \
 handles under that load without consensus. Open loops have a given rate and so no ceiling.";
 
-const COLUMNS: [Column; 10] = [
+const COLUMNS: [Column; 11] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
@@ -28,6 +27,7 @@ const COLUMNS: [Column; 10] = [
     Column::interval("of_null_95", "95 % interval", ""),
     Column::text("trials", "trials"),
     Column::text("audit", "audit").page_only(),
+    Column::text("of_null_from", "of ceiling from").page_only(),
 ];
 
 /// Throughput by workload, operation and system.
@@ -36,7 +36,8 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
     for group in &context.groups {
         for op in group.operations() {
             let [rate, interval] = estimate(group.throughput(op));
-            let share = share_of_ceiling(group, op, context).map(cells::share_with_ends);
+            let found = share_of_ceiling(group, op, context);
+            let share = found.map(|it| cells::share_with_ends(it.ratio));
             let ends = share.and_then(|(_, ends)| ends);
             table.row(vec![
                 Cell::text(&group.any().workload),
@@ -49,6 +50,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
                 ends.map_or(Cell::Unknown, |[low, high]| Cell::Interval(low, high)),
                 cells::trials(group),
                 Audit::of(group).cell(),
+                cells::own_figures(found),
             ]);
         }
     }
@@ -62,9 +64,17 @@ pub(crate) fn share_of_ceiling(
     group: &Group<'_>,
     op: &Op,
     context: &Context<'_>,
-) -> Option<Estimate> {
-    let baseline = ceiling(group, &context.groups)?;
-    Some(difference(group, baseline, op, Metric::OkPerS)?.ratio)
+) -> Option<Difference> {
+    difference(group, ceiling(group, &context.groups)?, op, Metric::OkPerS)
+}
+
+/// Follows a share of the ceiling that is not the quotient of its rows: ` (9,600 against 20,000 in 5 shared trials)`.
+pub(crate) fn own_figures(share: Difference) -> String {
+    if share.has_own_figures {
+        format!(" ({})", cells::figures(share))
+    } else {
+        String::new()
+    }
 }
 
 /// Compares the throughput of each workload's usual cluster with the ceiling.
@@ -76,13 +86,15 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let op = *group.operations().last()?;
-    let share = match share_of_ceiling(group, op, context).map(cells::share_with_ends) {
+    let found = share_of_ceiling(group, op, context);
+    let own = found.map(own_figures).unwrap_or_default();
+    let share = match found.map(|it| cells::share_with_ends(it.ratio)) {
         Some((share, Some([low, high]))) => format!(", {share} [{low}, {high}] of the ceiling"),
         Some((share, None)) => format!(", {share} of the ceiling"),
         None => String::new(),
     };
     Some(Text::plain(format!(
-        "{}: {} handles {} {} a second{share} ({}).",
+        "{}: {} handles {} {} a second{share}{own} ({}).",
         group.any().workload,
         group.system(),
         estimate_text(group.throughput(op)?),

@@ -6,9 +6,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::report::context::Context;
-use crate::report::phrases::{
-    self, Change, change, ended_after, mix, replicas, verb_ending, whole,
-};
+use crate::report::phrases::{self, basis, change, ended_after, mix, replicas, verb_ending, whole};
 use crate::report::varied::Varied;
 
 /// Compares the middle and the last value of a setting with the first, on the curve of the usual cluster.
@@ -47,11 +45,8 @@ fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Op
             verb_ending(base),
             phrases::operations(of_middle)
         );
-        let again = match change(of_last, ["fewer", "more", "many"]) {
-            Change::Same => "about as many".to_owned(),
-            Change::Percent(change) | Change::Times(change) => change,
-        };
-        (effect, again)
+        let again = change(of_last, ["fewer", "more", "many"]).or("about as many");
+        (effect, again + &basis(of_last))
     };
     let mut text = format!(
         "With {} instead of {}, {effect}",

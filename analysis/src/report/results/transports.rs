@@ -9,7 +9,7 @@ use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
 use crate::report::lists::listed;
 use crate::report::phrases::{self, whole};
-use crate::report::results::speed::share_of_ceiling;
+use crate::report::results::speed::{own_figures, share_of_ceiling};
 use crate::report::summary::percent;
 use crate::report::table::{Cell, Column, Table};
 
@@ -17,7 +17,7 @@ const CAPTION: &str = "\
 Over HTTP, each client has a connection of its own. On a WebSocket, up to 1,024 clients share one. *Ceiling*: what the same \
 server handles without consensus and log, with the same clients and the same transport.";
 
-const COLUMNS: [Column; 9] = [
+const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("transport", "transport"),
     Column::text("replicas", "replicas"),
@@ -27,6 +27,7 @@ const COLUMNS: [Column; 9] = [
     Column::number("of_ceiling_percent", "of ceiling", "%"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
+    Column::text("of_ceiling_from", "of ceiling from").page_only(),
 ];
 
 pub(crate) fn is_socket(group: &Group<'_>) -> bool {
@@ -91,13 +92,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             rate,
             interval,
             most,
-            share.map_or(Cell::Unknown, |share| Cell::Number(percent(share))),
+            share.map_or(Cell::Unknown, |share| Cell::Number(percent(share.ratio))),
             cells::pooled(pooled.as_deref(), 500),
             cells::pooled(pooled.as_deref(), 990),
+            cells::own_figures(share),
         ]);
     }
     table.notes = context.left_out();
-    table
+    table.without_empty_columns()
 }
 
 /// Returns a sentence for each transport: its ceiling, and how close the cluster comes to it.
@@ -114,10 +116,8 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
                 ""
             };
             rates.push(format!("{rate}{unit} ({})", group.any().workload));
-            shares.push(format!(
-                "{} %",
-                percent(share_of_ceiling(group, op, context)?)
-            ));
+            let share = share_of_ceiling(group, op, context)?;
+            shares.push(format!("{} %{}", percent(share.ratio), own_figures(share)));
         }
         Some(phrases::sentence(&format!(
             "{}, the ceiling is {}, and the cluster reaches {} of it.",

@@ -15,8 +15,8 @@ use crate::number::{plain, sig3};
 use crate::report::cells::{ms, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::{
-    self, Change, change, ended, ended_after, ended_with_extent, mix, number, operations, replicas,
-    settings, several, share_of_sends, verb_ending, whole,
+    self, Change, basis, change, ended, ended_after, ended_with_extent, mix, number, operations,
+    replicas, settings, several, share_of_sends, verb_ending, whole,
 };
 use crate::report::results::{
     delivery, elections, failover, floor, growth, places, sharing, sweep, systems, transports,
@@ -300,7 +300,7 @@ fn by_replicas(context: &Context<'_>) -> Option<String> {
             Change::Percent(change) => format!("{change}{what} than {than}"),
             Change::Times(change) => format!("{change}{what} as {than}"),
         };
-        parts.push(format!("{who} handle {how}"));
+        parts.push(format!("{who} handle {how}{}", basis(found)));
     }
     let parts = parts.join("; ");
     Some(ended_after(
@@ -366,10 +366,7 @@ fn disk(context: &Context<'_>) -> Option<String> {
         ))
     });
     let (usual, found) = found?;
-    let how = match change(found, ["slower", "faster", "fast"]) {
-        Change::Same => "about as fast".to_owned(),
-        Change::Percent(change) | Change::Times(change) => change,
-    };
+    let how = change(found, ["slower", "faster", "fast"]).or("about as fast") + &basis(found);
     let verb = if usual.any().replicas > 1 {
         "are"
     } else {

@@ -9,11 +9,14 @@ use crate::groups::settings::CLOSED;
 use crate::input::system::has_system_file;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
+use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems::synced;
 use crate::report::{phrases, threats, trials};
 use crate::stats::MIN_TRIALS;
 
 pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
+
+const SHARED: &str = "Its share is from the trials that both have; see the table of throughputs.";
 
 const SEEN: &str = "Seen: from a send until a member has the message. The other times are those of single requests.";
 
@@ -27,6 +30,12 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
         notes.push(SEEN.to_owned());
     }
     let groups: Vec<&Group<'_>> = groups(context).into_iter().map(|it| it.0).collect();
+    let mut shares = groups
+        .iter()
+        .filter_map(|it| share_of_ceiling(it, phrases::whole(it), context));
+    if shares.any(|it| it.has_own_figures) {
+        notes.push(SHARED.to_owned());
+    }
     notes.extend(intervals(&groups));
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
     let columns: Vec<Setting> = settings.map(|it| it.setting).collect();

@@ -160,7 +160,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             replicas: group.any().replicas,
             open_loop: group.any().arrival != CLOSED,
             ops_per_s: group.throughput(op),
-            of_ceiling: share_of_ceiling(group, op, context),
+            of_ceiling: share_of_ceiling(group, op, context).map(|it| it.ratio),
             p50: at(500),
             p99: at(990),
             seen_p50: group

@@ -3,12 +3,12 @@
 use telegraft_loadgen::settings::Setting;
 
 use super::{
-    DEPTH, HEARTBEAT, Measure, REFUSALS, SYNCS, conditions, differ_only_in, elections,
-    equally_weighted, has_lanes, overall, overloaded,
+    DEPTH, HEARTBEAT, Measure, REFUSALS, SYNCS, conditions, differ_only_in, elections, has_lanes,
+    overall, overloaded,
 };
 use crate::groups::group::Group;
-use crate::groups::metric::Metric;
-use crate::groups::pairing::{Difference, are_pairs, difference};
+use crate::groups::metric::{Metric, TrialValue};
+use crate::groups::pairing::{Difference, Shared, difference};
 use crate::number::sig3;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
@@ -17,7 +17,7 @@ use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::phrases::{self, whole};
 use crate::report::trials;
-use crate::stats::{NOISE, Sample};
+use crate::stats::NOISE;
 
 /// What a control takes away from the actors.
 #[derive(Clone, Copy)]
@@ -106,11 +106,13 @@ impl Control<'_, '_> {
 
     /// Says under which load the control ran, and what it does to the throughput.
     fn answer(&self) -> Option<String> {
+        let found = self.difference(Metric::OkPerS)?;
         Some(format!(
-            "With {}, {} gives {}.",
+            "With {}, {} gives {}{}.",
             conditions(self.more, Some(self.feature.setting())),
             self.subject(),
-            phrases::operations(self.difference(Metric::OkPerS)?)
+            phrases::operations(found),
+            phrases::untested(found.ratio.trials)
         ))
     }
 
@@ -118,10 +120,8 @@ impl Control<'_, '_> {
     fn finding(&self) -> Option<String> {
         let [less, more] = self.figures(Measure::Throughput)?;
         let p99 = self.difference(Metric::P99).zip(self.figures(Measure::P99));
-        let p99 = p99.map(|(p99, [less, more])| {
-            let change = phrases::latency(p99);
-            format!(" The p99 is {change} ({less} ms against {more} ms).")
-        });
+        let p99 =
+            p99.map(|(p99, [less, more])| format!(" The p99 is {}.", latency(p99, [less, more])));
         let inside = match self.feature {
             Feature::Batches => self.leader("syncs", "times", SYNCS),
             Feature::Room => self.leader("refuses", "requests", REFUSALS),
@@ -145,20 +145,38 @@ impl Control<'_, '_> {
 
     /// Compares the delays of heartbeats, and the elections that late ones may cause.
     fn heartbeats(&self) -> Option<String> {
-        let microseconds = |group| Sample::rate(&equally_weighted(group, HEARTBEAT, 1e3));
-        let is_paired = are_pairs(&self.less.counted, &self.more.counted);
-        let (fifo, lanes) = (microseconds(self.less)?, microseconds(self.more)?);
-        let delay = Difference::between(&fifo, &lanes, is_paired, Metric::P99, NOISE);
-        let [fifo, lanes] = self.figures(HEARTBEAT)?;
+        // A mean is a rate of trials that have the same weight.
+        let microseconds = |group: &Group<'_>| {
+            group.per_trial(|run| {
+                Some((
+                    run.turn(),
+                    TrialValue::Rate(HEARTBEAT.of(run, group)? * 1e3, 1.0),
+                ))
+            })
+        };
+        let (fifo, lanes) = (microseconds(self.less), microseconds(self.more));
+        let rows = overall(self.less, HEARTBEAT)? / overall(self.more, HEARTBEAT)?;
+        let delay = Shared::of([&fifo, &lanes])
+            .samples(Metric::P99)?
+            .difference(rows, Metric::P99, NOISE);
         let held = match [self.less, self.more].map(elections) {
             [0, 0] => "Neither mailbox causes an election".to_owned(),
             [fifo, lanes] => format!("Elections: {fifo} with one queue, {lanes} with lanes"),
         };
         Some(format!(
-            " The delay of heartbeats is {} ({fifo} ms against {lanes} ms). {held}.",
-            phrases::latency(delay)
+            " The delay of heartbeats is {}. {held}.",
+            latency(delay, self.figures(HEARTBEAT)?)
         ))
     }
+}
+
+/// Describes a ratio of times. It names the figures of its rows, unless it has named its own.
+fn latency(found: Difference, [less, more]: [String; 2]) -> String {
+    let rows = match phrases::basis(found).as_str() {
+        "" => format!(" ({less} ms against {more} ms)"),
+        _ => String::new(),
+    };
+    phrases::latency(found) + &rows + &phrases::untested(found.ratio.trials)
 }
 
 /// Says what each control changes; none without controls.

@@ -86,16 +86,16 @@ impl Measure {
 /// Returns the figure of all trials together.
 fn overall(group: &Group<'_>, measure: Measure) -> Option<f64> {
     match measure {
-        Measure::OfActor(_) => Some(stats::rate(&equally_weighted(group, measure, 1.0))?.value),
+        Measure::OfActor(_) => Some(stats::rate(&equally_weighted(group, measure))?.value),
         Measure::Throughput => group.ok_per_s(whole(group)),
-        Measure::P99 => Some(group.figure(whole(group), Metric::P99).known()?.value() / 1e3),
+        Measure::P99 => Some(group.figure(whole(group), Metric::P99).known()?.value / 1e3),
     }
 }
 
-/// Returns the trials' values times `scale`, in the form whose rate is their mean.
-fn equally_weighted(group: &Group<'_>, measure: Measure, scale: f64) -> Vec<(f64, f64)> {
+/// Returns the trials' values in the form whose rate is their mean.
+fn equally_weighted(group: &Group<'_>, measure: Measure) -> Vec<(f64, f64)> {
     let trials = measure.by_trial(group).into_iter();
-    trials.map(|value| (value * scale, 1.0)).collect()
+    trials.map(|value| (value, 1.0)).collect()
 }
 
 fn elections(group: &Group<'_>) -> u64 {

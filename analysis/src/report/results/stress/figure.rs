@@ -53,8 +53,9 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
             [] => "The faults by kind, above the successful sends.".to_owned(),
             _ => format!(
                 "Each replica has three rows. The first has its role and term, sampled once a second; in a gap it did \
-                 not answer. The second has its faults.{letters} The third has its lag on a logarithmic scale: the entries \
-                 that another replica had applied and it had not."
+                 not answer. The second has its faults.{letters} The third has, on a logarithmic scale, the entries \
+                 that another replica had applied and it had not. The dark part is its lag: its log lacked them. A replica that \
+                 has just started holds the others, and is still applying them."
             ),
         };
         Figure::from_plot(faults::draw(&input), &what)
@@ -72,7 +73,7 @@ fn input(stress: &Stress, run: &Run) -> faults::Faults {
             colour: colours::of_operation(op),
             seconds: seconds
                 .iter()
-                .map(|second| (f64::from(second.second), count_f64(second.ok)))
+                .filter_map(|second| Some((f64::from(second.second), second.ok_per_s(end_s)?)))
                 .collect(),
             // The lanes of replicas have whole seconds too, and the bursts before faults would dwarf the rest.
             tenths: timeline
@@ -119,11 +120,13 @@ fn replicas(run: &Run) -> Vec<Replica> {
         *index = seen.applied_index.unwrap_or(0).max(*index);
     }
     let second = |seen: &ReplicaSecond| {
+        let unapplied = highest[&seen.second] - seen.applied_index?;
         Some(Second {
             begins_s: f64::from(seen.second),
             leads: seen.leads(),
             term: seen.term?,
-            lag: count_f64(highest[&seen.second] - seen.applied_index?),
+            lag: count_f64(seen.lag_entries.unwrap_or(0).min(unapplied)),
+            unapplied: count_f64(unapplied),
         })
     };
     let lane = |(id, seconds): (&u64, &Vec<ReplicaSecond>)| {
