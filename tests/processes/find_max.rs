@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use telegraft_cluster::local::{LocalCluster, LocalOptions, System};
 use tempfile::TempDir;
 
-use crate::harness::{BINARY, options, slot};
+use crate::harness::{BINARY, all_slots, options};
 
 async fn null(dir: &Path) -> LocalCluster {
     let started = LocalCluster::start(LocalOptions {
@@ -30,7 +30,8 @@ async fn find_max(target: &str, duration: &str, out: &Path, more: &[&str]) -> Ou
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_highest_rate_of_a_running_system_is_found() {
-    let _slot = slot().await;
+    // A probe counts only if the generator keeps its schedule.
+    let _slots = all_slots().await;
     let dir = TempDir::new().expect("a directory");
     let null = null(&dir.path().join("null")).await;
     let target = null.replicas()[0].url.clone();

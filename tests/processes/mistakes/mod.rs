@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::harness::{all_slots, slot, wait_at_most};
+use crate::harness::{slot, slots, wait_at_most};
 use crate::runs::{Ended, file};
 use crate::system_files::{Project, has_python};
 
@@ -98,7 +98,7 @@ async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends()
     if !has_python() {
         return;
     }
-    let _slots = all_slots().await;
+    let _slots = slots(4).await;
     let (_, _, _, refusal) = tokio::join!(
         finds(
             "leader-reads-alone",
@@ -133,7 +133,7 @@ async fn new_leaders_and_restarts_show_wrong_states() {
     if !has_python() {
         return;
     }
-    let _slots = all_slots().await;
+    let _slots = slots(4).await;
     tokio::join!(
         finds(
             "followers-skip",
