@@ -15,6 +15,19 @@ const MAX_MS: f64 = 3_600_000.0;
 /// What published tables have in the place of a round trip that they lack.
 const GAPS: [&str; 5] = ["", "-", "–", "—", "n/a"];
 
+/// How the corner of a matrix may name a unit other than milliseconds.
+const OTHER_UNITS: [&str; 9] = [
+    "s",
+    "sec",
+    "seconds",
+    "us",
+    "µs",
+    "μs",
+    "usec",
+    "microseconds",
+    "ns",
+];
+
 /// A round trip, with the names of its sites as the file has them.
 struct Cell<'a> {
     /// Where an error is reported.
@@ -101,6 +114,8 @@ fn matrix<'a>(item: &Item<'_>, text: &'a str) -> Result<Vec<Cell<'a>>, Invalid> 
         fields.map(|it| it.trim_matches(is_padding)).collect()
     };
     let (head, mut cells) = (fields(head), Vec::new());
+    let mut corner = head[0].split(|c: char| c.is_whitespace() || "()[]/".contains(c));
+    let other_unit = corner.find(|word| OTHER_UNITS.contains(word));
     for row in lines.map(fields) {
         let from = row[0];
         if from == head[0] {
@@ -118,6 +133,11 @@ fn matrix<'a>(item: &Item<'_>, text: &'a str) -> Result<Vec<Cell<'a>>, Invalid> 
             if GAPS.contains(&text.to_lowercase().as_str()) {
                 continue;
             }
+            if let Some(unit) = other_unit.filter(|_| is_bare(text)) {
+                return Err(item.invalid(format!(
+                    "round_trips: the first cell names the unit {unit}, but {text} would count milliseconds: write the unit after each number"
+                )));
+            }
             let invalid =
                 |why| item.invalid(format!("round_trips: from {from:?} to {to:?}: {why}"));
             cells.push(Cell {
@@ -132,8 +152,13 @@ fn matrix<'a>(item: &Item<'_>, text: &'a str) -> Result<Vec<Cell<'a>>, Invalid> 
 
 /// Reads a duration. A number without a unit counts milliseconds, as in all published tables.
 fn time(text: &str) -> Result<Duration, ValueError> {
-    if text.ends_with(|last: char| last.is_ascii_digit()) {
+    if is_bare(text) {
         return parse_duration(&format!("{text}ms"));
     }
     parse_duration(text)
+}
+
+/// Whether a number lacks its unit.
+fn is_bare(text: &str) -> bool {
+    text.ends_with(|last: char| last.is_ascii_digit())
 }

@@ -176,6 +176,8 @@ fn numbers_that_may_be_ticks_are_refused_unless_a_row_settles_it() {
     let error = due_us("time", &["638800869010000000", "638800869610000000"]).unwrap_err();
     let expected = ":2: column time: 638800869010000000 may be .NET ticks";
     assert!(error.contains(expected), "{error}");
+    let error = due_us("time", &["1744490103", "638800869010000000"]).unwrap_err();
+    assert!(error.contains("may be .NET ticks"), "{error}");
     let nanoseconds = due_us("time", &["660000000000000000", "670000000000000000"]);
     assert_eq!(nanoseconds, Ok(vec![0, 10_000_000_000_000]));
 }

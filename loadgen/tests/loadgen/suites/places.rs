@@ -186,6 +186,7 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ),
         (";a;b\na;;1,5\n", "from \"a\" to \"b\""),
         (",a,b\na,,1\na,,2\n", "from a to b is given twice"),
+        ("RTT (s),a,b\na,,0.4\n", "names the unit s, but 0.4"),
         ("a b\na 0 1\n", "must name the sites"),
     ] {
         let found = pasted("", matrix).unwrap_err();

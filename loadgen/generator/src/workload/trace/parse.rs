@@ -10,7 +10,7 @@ use super::error::{FieldError, LineError, ParseError};
 use super::layout::{self, Layout};
 use super::other_format::{OtherFormat, START_BYTES};
 use super::row::Values;
-use super::time::{Clock, OFFSET_ZERO_NS, TimeError};
+use super::time::{Clock, OFFSET_ZERO_NS, TICKS, TimeError};
 use super::{
     MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
 };
@@ -50,6 +50,7 @@ pub(super) fn parse(
         understood: Understood::new(layout, send_bytes),
         clock: None,
         ticks: None,
+        has_nanoseconds: false,
         dates: OrderSearch::new(selection.columns.date_order),
         users: NameNumbers::default(),
         rooms: NameNumbers::default(),
@@ -69,8 +70,10 @@ struct ParsedRows {
     understood: Understood,
     /// The clock of the first row. All others must have the same.
     clock: Option<Clock>,
-    /// The first line and its time, as long as all times may be .NET's ticks.
+    /// The first line whose time may be .NET's ticks, and that time.
     ticks: Option<(u64, String)>,
+    /// Whether a time can only be Unix nanoseconds. The others are no ticks then.
+    has_nanoseconds: bool,
     dates: OrderSearch,
     users: NameNumbers,
     rooms: NameNumbers,
@@ -99,10 +102,13 @@ impl ParsedRows {
             return Err(LineError::TooManyLines(max_lines));
         }
         let due_ns = values.time_ns(&mut self.clock, &mut self.dates, self.steps.len(), line)?;
-        if self.steps.is_empty() {
-            self.ticks = values.ticks().map(|text| (line, shown(&text)));
+        match values.long_number() {
+            Some((number, text)) if TICKS.contains(&number) => {
+                self.ticks.get_or_insert_with(|| (line, shown(&text)));
+            }
+            Some(_) => self.has_nanoseconds = true,
+            None => {}
         }
-        self.ticks.take_if(|_| values.ticks().is_none());
         let user = self
             .users
             .number(user)
@@ -147,7 +153,7 @@ impl ParsedRows {
         let ambiguous = |(line, error): (u64, TimeError)| {
             ParseError::Line(line, layout.error_in(layout.time().0)(error.into()))
         };
-        if let Some((line, text)) = self.ticks {
+        if let Some((line, text)) = self.ticks.filter(|_| !self.has_nanoseconds) {
             return Err(ambiguous((line, TimeError::Ticks(text))));
         }
         understood.dates = self.dates.settle(&mut self.steps).map_err(ambiguous)?;

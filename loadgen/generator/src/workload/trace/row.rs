@@ -56,11 +56,14 @@ impl<'a> Values<'a> {
         time_ns.map_err(self.layout.error_in(self.layout.time().0))
     }
 
-    /// Returns the time, if it is a number that may count .NET's ticks.
-    pub(super) fn ticks(&self) -> Option<Cow<'a, str>> {
+    /// Returns the time and its text, if it is a number as long as Unix nanoseconds and .NET's ticks are.
+    pub(super) fn long_number(&self) -> Option<(f64, Cow<'a, str>)> {
         let text = self.time_text(|at| self.row.text(at));
+        if text.contains(':') {
+            return None;
+        }
         let number = self.row.real_in(&text).ok()?;
-        time::TICKS.contains(&number).then_some(text)
+        (number >= 1e17).then_some((number, text))
     }
 
     /// Returns the date of a row that need not have one.
