@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::Consensus;
+use super::{Consensus, HOUSEKEEPING};
 use crate::http::Refusal;
 use crate::node::mailboxes::WriteReply;
 use crate::node::mailboxes::consensus::split_commands;
 use crate::node::shared::health::STALLED_AFTER;
 use crate::node::{Bounds, Limits};
-use crate::raft::{Entry, LogIndex, Role};
+use crate::raft::{Entry, LogIndex, Role, Status};
 use crate::time::Time;
 
 /// The bounds of what a leader holds for its clients and its followers.
@@ -22,6 +22,8 @@ pub(crate) struct Admission {
     pub(super) follower_patience: Duration,
     /// The end of the log when this leader began to refuse writes, until that entry is durable here.
     refused_at: Option<LogIndex>,
+    /// Grows while that entry waits only for this leader's disk, and shrinks at all other times.
+    outrun_for: Duration,
 }
 
 impl Admission {
@@ -31,7 +33,22 @@ impl Admission {
             drops_messages: limits.retention.is_on(),
             follower_patience: limits.follower_patience,
             refused_at: None,
+            outrun_for: Duration::ZERO,
         }
+    }
+
+    /// Counts one interval of housekeeping. Returns whether this leader's disk has held writes up for [`STALLED_AFTER`], at once
+    /// or again and again.
+    fn is_outrun(&mut self, status: &Status) -> bool {
+        let is_over = |index: &mut _| status.role != Role::Leader || *index <= status.durable_index;
+        self.refused_at.take_if(is_over);
+        self.outrun_for = match self.refused_at {
+            Some(index) if index <= status.commit_index => {
+                STALLED_AFTER.min(self.outrun_for + HOUSEKEEPING)
+            }
+            _ => self.outrun_for.saturating_sub(HOUSEKEEPING),
+        };
+        self.outrun_for == STALLED_AFTER
     }
 }
 
@@ -85,14 +102,11 @@ impl Consensus {
     /// Lets another replica lead if this one refuses writes, and a majority without it has room or has stored more.
     ///
     /// - If disks are full, only the leader's drops can free them. So a leader with a slow disk lets all disks fill.
-    /// - If too many proposals are open, a majority must have had all of them for [`STALLED_AFTER`]. Disks that are equally
+    /// - If too many proposals are open, they must wait only for this leader's disk most of the time. Disks that are equally
     ///   slow finish at about the same time, so they do not pass the lead around.
     pub(super) fn give_way_if_refusing(&mut self, now: Time) {
         let status = self.core.status();
-        let refused_at = &mut self.admission.refused_at;
-        refused_at.take_if(|index| status.role != Role::Leader || *index <= status.durable_index);
-        let long_committed = self.recent_commits.as_of(now - STALLED_AFTER);
-        let is_outrun = refused_at.is_some_and(|index| Some(index) <= long_committed);
+        let is_outrun = self.admission.is_outrun(&status);
         if !is_outrun && !self.context.shared.refuses_writes() {
             return;
         }

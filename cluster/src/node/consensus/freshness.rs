@@ -18,14 +18,6 @@ pub(super) struct RecentCommits {
     waits_until: Option<Time>,
 }
 
-impl RecentCommits {
-    /// An entry that was committed by this time; none if the samples are all later.
-    pub(super) fn as_of(&self, time: Time) -> Option<LogIndex> {
-        let sample = self.samples.iter().rfind(|(at, _)| *at <= time);
-        sample.map(|(_, commit)| *commit)
-    }
-}
-
 impl Consensus {
     /// Publishes the oldest of the recent commit indexes. After a start or a long silence, that is the first one that arrives.
     pub(super) fn publish_fresh_from(&mut self, leader: Option<NodeId>, now: Time) {
