@@ -137,7 +137,7 @@ impl Comparison {
     /// regression.
     fn must_be_judged(&self, row: &MetricRow) -> bool {
         let first = &row.sides[0];
-        first.estimate.is_some() || self.foreign && first.count() > 0
+        first.estimate.is_some() || row.samples.is_some() || self.foreign && first.count() > 0
     }
 
     /// Returns why a row has no interval.

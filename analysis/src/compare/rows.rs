@@ -33,7 +33,7 @@ pub(super) struct MetricRow {
     pub(super) measure: Measure,
     pub(super) sides: [Sample; 2],
     /// The two figures of the ratio, which has the trials that both sides have.
-    samples: Option<Samples>,
+    pub(super) samples: Option<Samples>,
     /// The comparison of the second side with the first, before any correction.
     pub(super) difference: Option<Difference>,
     /// The medians of the trials in the ratio: that of the second side divided by that of the first.

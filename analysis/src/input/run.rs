@@ -145,9 +145,11 @@ impl Run {
             let left_ms = (self.any().duration_s - fault.at_s) * 1e3;
             ms > IN_FLIGHT_MS && (left_ms - IN_FLIGHT_MS..left_ms + CLOCKS_MS).contains(&ms)
         };
+        // Only the beginning of a fault names the role of its replica.
+        let begins_fault = |it: &EventRow| it.event.is_fault() && !it.detail.is_empty();
         let is_unended = self.events.iter().any(|it| {
             it.event.as_str() == LAST_WRITE
-                || it.event.is_fault() && self.total(missed) > 0 && lasts_to_the_end(it)
+                || begins_fault(it) && self.total(missed) > 0 && lasts_to_the_end(it)
         });
         Some(Outage { ms, is_unended })
     }
@@ -397,7 +399,7 @@ mod tests {
                 at_s: 1.0,
                 event: EventKind::Kill.into(),
                 replica: 1,
-                detail: String::new(),
+                detail: "leader".to_owned(),
             });
             run.outage().unwrap().is_unended
         };

@@ -6,6 +6,7 @@ use super::{ClusterFacts, Measured, Run, Scenario};
 use crate::check::audit;
 use crate::check::slo::{self, Miss};
 use crate::check::steady::{self, Steadiness};
+use crate::driver::OPERATION_DEADLINE;
 use crate::engine::Stop;
 use crate::engine::recorder::{ByKind, Counts, Timing};
 use crate::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult};
@@ -394,11 +395,13 @@ fn stolen(measured: &Measured) -> String {
 }
 
 /// Says that an open loop missed its schedule by a noticeable part of its response times. Operations that did not succeed
-/// count as slower than all others.
+/// count with their deadline.
 fn late(timing: &Timing, all: &Counts) -> Option<String> {
     let lag = timing.lag.value_at_quantile(0.99);
-    let LatencyUs::Known(response) = LatencyUs::at(&all.response, 990, all.missed()) else {
-        return None;
+    let response = match LatencyUs::at(&all.response, 990, all.missed()) {
+        LatencyUs::Known(us) => us,
+        LatencyUs::BeyondTimeout => OPERATION_DEADLINE.as_secs() * 1_000_000,
+        LatencyUs::None => return None,
     };
     let much = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
     much.then(|| {
@@ -439,5 +442,7 @@ mod tests {
         assert!(late(&timing, &all).is_some());
         all.unknown = 40;
         assert_eq!(late(&timing, &all), None);
+        timing.lag.record(5_000_000).unwrap();
+        assert!(late(&timing, &all).is_some());
     }
 }
