@@ -1,5 +1,6 @@
 //! A cluster on the hosts. Each agent has a part of it.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -257,12 +258,26 @@ impl Launcher for OnHosts {
     }
 
     fn kill(&mut self, id: NodeId) -> Launching<'_> {
-        self.steer(id, Step::Kill)
+        self.steer(id, |id| Step::Kill(vec![id]))
     }
 
     fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
-        let kills: Vec<_> = ids.iter().map(|id| self.steer(*id, Step::Kill)).collect();
-        Box::pin(async { join_all(kills).await.into_iter().collect() })
+        let hosts = Arc::clone(&self.hosts);
+        let placed = ids
+            .iter()
+            .map(|id| self.host_of(*id).map(|host| (host, *id)));
+        let placed: Result<Vec<_>, _> = placed.collect();
+        Box::pin(blocking(move || {
+            let mut by_host = BTreeMap::<_, Vec<NodeId>>::new();
+            for (host, id) in placed? {
+                by_host.entry(host).or_default().push(id);
+            }
+            let asked: Vec<_> = by_host.keys().copied().collect();
+            hosts.ask_all::<()>(&asked, |host| {
+                Request::Steer(Step::Kill(by_host[&host].clone()))
+            })?;
+            Ok(())
+        }))
     }
 
     fn terminate(&mut self, id: NodeId) -> Launching<'_> {

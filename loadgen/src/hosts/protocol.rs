@@ -111,7 +111,8 @@ pub(crate) enum Step {
     Start(Vec<Replica>),
     /// Starts a replica that joins these. The answer is the new one.
     Add(Vec<Replica>),
-    Kill(NodeId),
+    /// Signals all these replicas before it waits for one.
+    Kill(Vec<NodeId>),
     Terminate(NodeId),
     Restart(NodeId),
     Pause(NodeId),

@@ -72,6 +72,9 @@ async fn a_correct_program_passes_and_a_situation_that_needs_more_replicas_is_sk
 
 #[tokio::test]
 async fn an_interruption_keeps_the_outcomes_so_far_and_leaves_no_replica() {
+    if !has_python() {
+        return;
+    }
     let _slot = slot().await;
     let project = project("none");
     let running = project.start("stress --situations all --out results --election-timeout 300ms");

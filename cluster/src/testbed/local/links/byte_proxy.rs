@@ -66,9 +66,10 @@ pub(super) async fn connect(
     dialers: Arc<Dialers>,
 ) -> io::Result<()> {
     dialer.set_nodelay(true)?;
-    let (source, proxy) = (dialer.peer_addr()?, dialer.local_addr()?);
     // The search may take milliseconds, which must not delay other connections.
     let turn = SEARCHES.acquire().await.map_err(io::Error::other)?;
+    // This fails for a connection that was reset while it waited, so that needs no search.
+    let (source, proxy) = (dialer.peer_addr()?, dialer.local_addr()?);
     let found = spawn_blocking(move || dialers.find(source, proxy)).await?;
     drop(turn);
     let Some(from) = found else {

@@ -68,7 +68,9 @@ impl Dialers {
         source: SocketAddr,
         proxy: SocketAddr,
     ) -> Option<NodeId> {
-        sockets::inode(source, proxy).and_then(|inode| {
+        // A socket that its process has closed has the inode 0.
+        let inode = sockets::inode(source, proxy).filter(|inode| *inode != 0);
+        inode.and_then(|inode| {
             let socket = PathBuf::from(format!("socket:[{inode}]"));
             let holds = |pid: u32| {
                 let files = fs::read_dir(format!("/proc/{pid}/fd"));

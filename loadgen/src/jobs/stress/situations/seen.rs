@@ -63,6 +63,8 @@ pub(super) struct Pace(pub(super) Duration);
 impl Pace {
     /// The pace until one is measured.
     pub(super) const ASSUMED: Pace = Pace(Duration::from_secs(2));
+    /// A measured election may be shorter by chance, if it had begun before the leader was cut off.
+    pub(super) const SHORTEST: Pace = Pace(Duration::from_millis(150));
 
     pub(super) fn elections(self, count: u32) -> Duration {
         self.0 * count

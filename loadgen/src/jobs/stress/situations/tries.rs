@@ -101,7 +101,7 @@ impl<'a> Runner<'a> {
         drop(stage);
         let _ = (fs::remove_file(history), fs::remove_dir_all(data));
         let shortest = times.into_iter().min();
-        self.pace = shortest.map_or(self.pace, Pace);
+        self.pace = shortest.map_or(self.pace, |time| Pace(time.max(Pace::SHORTEST.0)));
         Ok(shortest)
     }
 
