@@ -351,6 +351,21 @@ fn a_stall_in_the_baseline_hides_no_regression() {
 }
 
 #[test]
+fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
+    let before = Made {
+        trials: 20,
+        timed_out: Some(1),
+        ..steady()
+    };
+    let after = Made {
+        trials: 20,
+        p99_us: steady().p99_us * 10.0,
+        ..steady()
+    };
+    assert_judged(&[before], &[after], Judgement::Incomplete, "p99");
+}
+
+#[test]
 fn a_build_that_stalls_in_a_few_trials_does_not_pass() {
     let before = Made {
         trials: 20,
