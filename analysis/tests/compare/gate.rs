@@ -353,12 +353,12 @@ fn a_stall_in_the_baseline_hides_no_regression() {
 #[test]
 fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
     let before = Made {
-        trials: 20,
+        trials: 6,
         timed_out: Some(1),
         ..steady()
     };
     let after = Made {
-        trials: 20,
+        trials: 6,
         p99_us: steady().p99_us * 10.0,
         ..steady()
     };
