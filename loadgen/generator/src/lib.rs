@@ -7,7 +7,7 @@
 //!
 //! | module | subject |
 //! |---|---|
-//! | [`csv_reader`], [`stop`] | CSV files as people save them; the signal that ends a load early |
+//! | [`csv_reader`], [`exposition`], [`stop`] | CSV files as people save them; the text of `/metrics`; the signal that ends a load early |
 //! | [`workload`] | what clients do and when: settings, plans, random draws, recordings |
 //! | [`driver`] | the systems: how each starts, sends and reads, and what it promises |
 //! | [`settings`] | the table of settings, from which options, keys, columns and phrases follow |
@@ -25,6 +25,7 @@ pub mod audit;
 pub mod csv_reader;
 pub mod driver;
 pub mod engine;
+pub mod exposition;
 pub mod places;
 pub mod results;
 pub mod settings;

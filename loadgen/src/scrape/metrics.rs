@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::exposition::{Sample, samples};
+use telegraft_generator::exposition::{Sample, samples};
+
 use super::histogram::Histogram;
 
 /// The stages' names in result files. The first four are labels of one metric.

@@ -6,14 +6,12 @@
 //! | `stages.rs` | the times of a replica's stages over the whole window |
 //! | `leaders.rs` | changes of leader, and new checkpoints |
 //! | `metrics.rs` | the values from `/metrics` |
-//! | `exposition.rs` | the text format of `/metrics` |
 //! | `histogram.rs` | differences and percentiles of histograms |
 //!
 //! Scraping shares the machine with the load, so it must be cheap. Each replica gets two small
 //! requests a second. For five replicas this took 2 ms of processor time, including the replicas'
 //! answers. The replicas are asked at the same time.
 
-mod exposition;
 mod histogram;
 mod leaders;
 mod metrics;

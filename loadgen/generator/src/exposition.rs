@@ -1,29 +1,32 @@
 //! Parses the samples in the text formats of Prometheus and OpenMetrics, which write samples in the
 //! same way. (<https://prometheus.io/docs/instrumenting/exposition_formats/>)
+//!
+//! The scraper calls it during a load, so it is in the optimised crate.
 
 use std::borrow::Cow;
 
 /// One sample.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Sample<'a> {
+pub struct Sample<'a> {
     /// The metric's name with its suffix, like `_total` or `_bucket`.
-    pub(super) name: &'a str,
+    pub name: &'a str,
     labels: Vec<(&'a str, Cow<'a, str>)>,
     /// The value, which can be infinite or NaN.
-    pub(super) value: f64,
+    pub value: f64,
 }
 
 impl Sample<'_> {
     /// Returns the value of a label.
-    pub(super) fn label(&self, name: &str) -> Option<&str> {
+    pub fn label(&self, name: &str) -> Option<&str> {
         let mut labels = self.labels.iter();
         labels.find_map(|(key, value)| (*key == name).then_some(value.as_ref()))
     }
 }
 
 /// Returns the samples of a text. Comments and bad lines are skipped.
-pub(super) fn samples(text: &str) -> impl Iterator<Item = Sample<'_>> {
-    text.lines().filter_map(sample)
+pub fn samples(text: &str) -> Vec<Sample<'_>> {
+    // An iterator would be compiled in the caller's crate.
+    text.lines().filter_map(sample).collect()
 }
 
 /// Parses `name{label="value",…} value`. A timestamp and an exemplar may follow.
@@ -111,6 +114,7 @@ mod tests {
     /// Returns each sample as `name|a=x|1`.
     fn shown(text: &str) -> Vec<String> {
         samples(text)
+            .into_iter()
             .map(|sample| {
                 let labels = sample.labels.iter();
                 let labels: String = labels
@@ -138,7 +142,7 @@ mod tests {
                 "big|inf",
             ]
         );
-        let first = samples(text).nth(1).expect("there are four");
+        let first = samples(text).remove(1);
         assert_eq!(first.label("stage"), Some("queue"));
         assert_eq!(first.label("stag"), None);
         assert_eq!(shown("x{ a = \"1\" , b=\"2\" } 1"), ["x|a=1|b=2|1"]);
@@ -147,7 +151,7 @@ mod tests {
     #[test]
     fn label_values_are_unescaped() {
         let text = r#"x{a="a \"b\" \\ c\nd",b="}é😀{,=",c=""} 1"#;
-        let sample = samples(text).next().expect("it is a sample");
+        let sample = samples(text).remove(0);
         assert_eq!(sample.label("a"), Some("a \"b\" \\ c\nd"));
         assert_eq!(sample.label("b"), Some("}é😀{,="));
         assert_eq!(sample.label("c"), Some(""));
@@ -193,10 +197,10 @@ mod tests {
         // A line that is cut off anywhere causes no panic.
         let whole = "h_bucket{le=\"0.5\",stage=\"é\\\"\\n\"} 12 # {id=\"42\"} 1.0";
         for end in (0..=whole.len()).filter(|end| whole.is_char_boundary(*end)) {
-            assert!(samples(&whole[..end]).count() <= 1);
-            assert!(samples(&whole[end..]).count() <= 1);
+            assert!(samples(&whole[..end]).len() <= 1);
+            assert!(samples(&whole[end..]).len() <= 1);
         }
         let long = format!("x{{{}", "a=\"\",".repeat(100_000));
-        assert_eq!(samples(&long).count(), 0);
+        assert_eq!(samples(&long).len(), 0);
     }
 }
