@@ -56,7 +56,7 @@ impl Ballast {
         let space = self.disk.space(&self.directory);
         Room {
             beside_ballast: space.map_or(Some(u64::MAX), |space| self.room_in(space)),
-            in_ballast: space.map_or(0, entry_bytes),
+            in_ballast: space.map_or(MOST_ENTRY_BYTES, entry_bytes),
         }
     }
 

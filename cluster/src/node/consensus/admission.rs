@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::upkeep::Why;
 use super::{Consensus, HOUSEKEEPING};
 use crate::http::Refusal;
 use crate::node::mailboxes::WriteReply;
@@ -75,14 +76,14 @@ impl Consensus {
     }
 
     /// How many of the commands fit beside the open proposals. A single one may have any length. ⚠ A drop comes after all open
-    /// entries, so it can free the disk only if these have room.
+    /// entries, so it can free a disk only if these fit into its ballast. A follower's disk may be nearly full at any time.
     fn count_fitting(&self, commands: &[Bytes]) -> usize {
         let Some(mut open) = self.core.open_bytes() else {
             return commands.len();
         };
         let mut most = self.admission.open_bytes;
         if self.admission.drops_messages {
-            let room = self.context.shared.room_for_entries();
+            let room = self.context.shared.ballast_entry_bytes();
             most = most.min(usize::try_from(room).unwrap_or(most));
         }
         let fits = |command: &&Bytes| {
@@ -99,9 +100,12 @@ impl Consensus {
         Refusal::Overloaded("open proposals")
     }
 
-    /// Lets another replica lead if this one refuses writes, and a majority without it has room or has stored more.
+    /// Lets another replica lead if this one refuses writes, and a majority without it is better off.
     ///
-    /// - If disks are full, only the leader's drops can free them. So a leader with a slow disk lets all disks fill.
+    /// - ⚠ A new leader serves no read until a majority has stored its first entry, and all before it. A follower that has just
+    ///   died or filled its disk still seems to have room. So it must have stored what waits for this leader's disk.
+    /// - If disks are full, only the leader's drops can free them. So a leader with a slow disk lets all disks fill, and a full
+    ///   follower that has stored more is better off.
     /// - If too many proposals are open, they must wait only for this leader's disk most of the time. Disks that are equally
     ///   slow finish at about the same time, so they do not pass the lead around.
     pub(super) fn give_way_if_refusing(&mut self, now: Time) {
@@ -111,14 +115,18 @@ impl Consensus {
             return;
         }
         let followers = self.judge_followers(now);
+        let waiting = self.admission.refused_at.filter(|_| is_outrun);
+        let waiting = waiting.unwrap_or(status.last_index);
         let is_better_off = |id| {
             followers.get(&id).is_some_and(|follower| {
-                follower.can_lead()
-                    && (follower.can_store() || follower.match_index > status.durable_index)
+                let stored = follower.match_index;
+                let has_room = follower.can_store() && stored >= waiting;
+                let frees_sooner = self.admission.drops_messages && stored > status.durable_index;
+                follower.can_lead() && (has_room || frees_sooner)
             })
         };
         if self.core.members().1.agree(is_better_off) {
-            self.hand_over_unless_recent(now);
+            self.hand_over_unless_recent(now, Why::RefusesWrites);
         }
     }
 }

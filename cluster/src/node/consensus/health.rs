@@ -16,7 +16,7 @@ use crate::time::Time;
 /// Why a follower stores nothing.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 enum Stall {
-    #[error("it has not answered for {} s: it is paused, or cannot reach the leader's address for peers", .0.as_secs())]
+    #[error("it has not answered for {} s: it is paused, its disk hangs, or it cannot reach the leader's address for peers", .0.as_secs())]
     Silent(Duration),
     #[error("it has stored nothing for {} s: its disk may be full, or hang", .0.as_secs())]
     Stuck(Duration),

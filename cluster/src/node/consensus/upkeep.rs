@@ -26,6 +26,17 @@ const HAND_OVER_PAUSE: Duration = Duration::from_secs(5);
 /// The most committed entries to keep for a slow applier, in bytes. It reads others from the log.
 const MAX_BACKLOG_BYTES: usize = 16 << 20;
 
+/// Why a leader hands its leadership over.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(super) enum Why {
+    #[error("this replica stops")]
+    Stops,
+    #[error("this replica cannot read its log")]
+    CannotRead,
+    #[error("this replica refuses writes: its disk is full or slow, or hangs")]
+    RefusesWrites,
+}
+
 impl Consensus {
     /// Lets the core handle timeouts. ⚠ This happens after the peers' messages of the same wake-up, and
     /// not at once after the process was stopped for a while.
@@ -91,7 +102,7 @@ impl Consensus {
                 tracing::error!(peer, first, "cannot read the log for a follower: {error}");
                 // Another replica may be able to read them, and there may be no majority
                 // without this follower.
-                self.hand_over_unless_recent(now);
+                self.hand_over_unless_recent(now, Why::CannotRead);
                 Vec::new()
             }
         };
@@ -126,7 +137,7 @@ impl Consensus {
         if view.role == Role::Leader {
             self.offer_checkpoint();
             if self.handing_over {
-                self.hand_over(now);
+                self.hand_over(now, Why::Stops);
             }
         } else if let Some(leader) = view.leader {
             let Applied { index, digest } = *self.channels.applied.borrow();
@@ -151,17 +162,17 @@ impl Consensus {
     }
 
     /// Transfers the leadership because of this replica's disk, unless it has just tried that.
-    pub(super) fn hand_over_unless_recent(&mut self, now: Time) {
+    pub(super) fn hand_over_unless_recent(&mut self, now: Time, why: Why) {
         // The pause counts from the end of a transfer, which may take a long election timeout and blocks all proposals.
         if now >= self.next_hand_over || self.core.is_transferring() {
             self.next_hand_over = now + HAND_OVER_PAUSE;
-            self.hand_over(now);
+            self.hand_over(now, why);
         }
     }
 
     /// Transfers the leadership to a voter that has all committed entries, and room if possible. It chooses another one in each
     /// term, because a peer that cannot read its log either gives the leadership back.
-    fn hand_over(&mut self, now: Time) {
+    fn hand_over(&mut self, now: Time, why: Why) {
         let status = self.core.status();
         let mut candidates = status.peers;
         let voters = &self.core.members().1.configuration.voters;
@@ -178,7 +189,7 @@ impl Consensus {
         if let Some(peer) = candidates.get(turn)
             && self.core.transfer_leadership(now, peer.id)
         {
-            tracing::info!(to = peer.id, "handing leadership over");
+            tracing::info!(to = peer.id, "handing leadership over, because {why}");
         }
     }
 }

@@ -185,10 +185,9 @@ impl Shared {
         self.room_bytes.load(Ordering::Relaxed)
     }
 
-    /// How many bytes of entries the disk surely takes before a drop must free it.
-    pub(crate) fn room_for_entries(&self) -> u64 {
-        let in_ballast = self.ballast_entry_bytes.load(Ordering::Relaxed);
-        self.room_bytes().saturating_add(in_ballast)
+    /// How many bytes of entries a disk of this size still takes when it is full, before a drop must free it.
+    pub(crate) fn ballast_entry_bytes(&self) -> u64 {
+        self.ballast_entry_bytes.load(Ordering::Relaxed)
     }
 
     pub(crate) fn set_room(&self, room: Room) {

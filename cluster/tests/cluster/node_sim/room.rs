@@ -1,5 +1,6 @@
 //! Followers whose disks are slow or full, and what that does to the room on the other disks.
 
+use telegraft_cluster::env::Disk;
 use telegraft_cluster::http::NewSend;
 use tokio::time::sleep;
 
@@ -170,6 +171,31 @@ fn a_full_leader_hands_over_only_to_a_majority_with_room() {
 }
 
 #[test]
+fn a_full_leader_keeps_serving_reads_if_its_successor_could_commit_nothing() {
+    for follower_dies in [false, true] {
+        simulate(async {
+            let (mut cluster, leader, [follower, _]) =
+                Cluster::of_three(node::Limits::default()).await;
+            cluster.disks[&leader].set_capacity(cluster.disks[&leader].used());
+            if follower_dies {
+                // The leader's disk is full before the follower counts as stalled.
+                cluster.crash(follower);
+            } else {
+                // It stores more than the leader, but not all.
+                cluster.disks[&follower].set_capacity(3 * MIB);
+            }
+            for _ in 0..2 {
+                assert!(cluster.burst(leader, 80).await.iter().any(Result::is_err));
+            }
+            sleep(Duration::from_secs(10)).await;
+            for (id, (node, _)) in &cluster.nodes {
+                assert_eq!(node.ready(), Ok(()), "replica {id}, {follower_dies}");
+            }
+        });
+    }
+}
+
+#[test]
 fn a_follower_with_a_full_disk_gets_a_checkpoint_once_it_lacks_a_dropped_message() {
     simulate(async {
         let (mut cluster, _, [full, _]) = Cluster::of_three(retaining(60)).await;
@@ -272,6 +298,32 @@ fn a_burst_leaves_a_nearly_full_disk_the_room_to_free_itself() {
         assert!(results.contains(&Err(Refusal::Overloaded("open proposals"))));
         for number in 0..20 {
             sleep(Duration::from_secs(1)).await;
+            cluster.write(long(number), None).await;
+        }
+    });
+}
+
+#[test]
+fn a_burst_leaves_followers_the_room_to_free_their_disks_although_their_leader_has_more() {
+    simulate(async {
+        let (mut cluster, leader, followers) = Cluster::of_three(retaining(60)).await;
+        for disk in cluster.disks.values() {
+            disk.set_capacity(32 * MIB);
+        }
+        for id in followers {
+            let other = cluster.disks[&id].create(Path::new("/other"));
+            let other = other.expect("it can be made");
+            other.allocate(23 * MIB).expect("it fits");
+        }
+        for number in 0..80 {
+            cluster.write(long(number), None).await;
+        }
+        // These are more than the followers have left.
+        let results = cluster.burst(leader, 200).await;
+        assert!(!results.contains(&Err(Refusal::Unknown)));
+        for number in 0..20 {
+            sleep(Duration::from_secs(1)).await;
+            cluster.install_checkpoints().await;
             cluster.write(long(number), None).await;
         }
     });
