@@ -120,9 +120,8 @@ impl Consensus {
         let is_better_off = |id| {
             followers.get(&id).is_some_and(|follower| {
                 let stored = follower.match_index;
-                let has_room = follower.can_store() && stored >= waiting;
                 let frees_sooner = self.admission.drops_messages && stored > status.durable_index;
-                follower.can_lead() && (has_room || frees_sooner)
+                follower.can_lead() && stored >= waiting && (follower.can_store() || frees_sooner)
             })
         };
         if self.core.members().1.agree(is_better_off) {

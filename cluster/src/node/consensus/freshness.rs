@@ -45,6 +45,11 @@ impl Consensus {
         }
         let oldest = recent.front().map(|(_, commit)| *commit);
         self.context.shared.health.set_fresh_from(oldest);
-        self.core.set_fresh_from(oldest.unwrap_or(LogIndex::MAX));
+        // A follower is paced to leave room for writes. If there are none, it may be the one that they wait for.
+        let paced_before = match self.context.shared.refuses_writes() {
+            true => 0,
+            false => oldest.unwrap_or(LogIndex::MAX),
+        };
+        self.core.set_fresh_from(paced_before);
     }
 }

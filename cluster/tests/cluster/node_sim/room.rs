@@ -31,6 +31,15 @@ impl Cluster {
         self.nodes[&id].0.send_all(&sends, DEADLINE).await
     }
 
+    /// Gives a replica a disk of 128 MiB, on which another file leaves so many bytes free.
+    fn leave_free(&self, id: NodeId, free: u64) {
+        let disk = &self.disks[&id];
+        disk.set_capacity(128 * MIB);
+        let other = disk.create(Path::new("/other")).expect("it can be made");
+        let bytes = 128 * MIB - disk.used() - free;
+        other.allocate(bytes).expect("it fits");
+    }
+
     /// Starts each replica again that has received a checkpoint. Returns how many there were.
     async fn install_checkpoints(&mut self) -> usize {
         let ids = self.nodes.keys().copied();
@@ -172,17 +181,17 @@ fn a_full_leader_hands_over_only_to_a_majority_with_room() {
 
 #[test]
 fn a_full_leader_keeps_serving_reads_if_its_successor_could_commit_nothing() {
-    for follower_dies in [false, true] {
+    let limits = [node::Limits::default(), retaining(1_000_000)];
+    for (limits, follower_dies) in limits.iter().flat_map(|it| [(it, false), (it, true)]) {
         simulate(async {
-            let (mut cluster, leader, [follower, _]) =
-                Cluster::of_three(node::Limits::default()).await;
-            cluster.disks[&leader].set_capacity(cluster.disks[&leader].used());
+            let (mut cluster, leader, [follower, _]) = Cluster::of_three(limits.clone()).await;
+            cluster.leave_free(leader, 0);
             if follower_dies {
                 // The leader's disk is full before the follower counts as stalled.
                 cluster.crash(follower);
             } else {
                 // It stores more than the leader, but not all.
-                cluster.disks[&follower].set_capacity(3 * MIB);
+                cluster.leave_free(follower, 3 * MIB / 2);
             }
             for _ in 0..2 {
                 assert!(cluster.burst(leader, 80).await.iter().any(Result::is_err));
@@ -193,6 +202,30 @@ fn a_full_leader_keeps_serving_reads_if_its_successor_could_commit_nothing() {
             }
         });
     }
+}
+
+#[test]
+fn a_full_leader_does_not_pace_the_follower_that_its_successor_needs() {
+    simulate(async {
+        let (mut cluster, leader, [away, _]) = Cluster::of_three(retaining(1_000_000)).await;
+        // With a ballast, the leader stores and commits all open writes. So it does not need the follower itself.
+        cluster.disks[&leader].set_capacity(128 * MIB);
+        cluster.crash(away);
+        for number in 0..600 {
+            cluster.write(long(number), None).await;
+        }
+        sleep(Duration::from_secs(4)).await;
+        cluster.boot(away, false).await;
+        cluster.leave_free(leader, 0);
+        let node = &cluster.nodes[&leader].0;
+        while node.leads() && !node.disk_full() {
+            let _ = node.write(long(0), None, DEADLINE).await;
+        }
+        // At its usual pace, the follower would take more than ten seconds.
+        sleep(Duration::from_secs(2)).await;
+        assert!(!node.leads());
+        cluster.write(long(0), None).await;
+    });
 }
 
 #[test]
@@ -307,13 +340,10 @@ fn a_burst_leaves_a_nearly_full_disk_the_room_to_free_itself() {
 fn a_burst_leaves_followers_the_room_to_free_their_disks_although_their_leader_has_more() {
     simulate(async {
         let (mut cluster, leader, followers) = Cluster::of_three(retaining(60)).await;
-        for disk in cluster.disks.values() {
-            disk.set_capacity(32 * MIB);
-        }
+        cluster.leave_free(leader, 60 * MIB);
         for id in followers {
-            let other = cluster.disks[&id].create(Path::new("/other"));
-            let other = other.expect("it can be made");
-            other.allocate(23 * MIB).expect("it fits");
+            // This holds the kept messages, two segments and the ballast of 6 MiB.
+            cluster.leave_free(id, 13 * MIB);
         }
         for number in 0..80 {
             cluster.write(long(number), None).await;
