@@ -46,9 +46,10 @@ impl Consensus {
         let oldest = recent.front().map(|(_, commit)| *commit);
         self.context.shared.health.set_fresh_from(oldest);
         // A follower is paced to leave room for writes. If there are none, it may be the one that they wait for.
-        let paced_before = match self.context.shared.refuses_writes() {
-            true => 0,
-            false => oldest.unwrap_or(LogIndex::MAX),
+        let paced_before = if self.context.shared.refuses_writes() {
+            0
+        } else {
+            oldest.unwrap_or(LogIndex::MAX)
         };
         self.core.set_fresh_from(paced_before);
     }
