@@ -184,7 +184,7 @@ fn a_full_leader_keeps_serving_reads_if_its_successor_could_commit_nothing() {
     let limits = [node::Limits::default(), retaining(1_000_000)];
     for (limits, follower_dies) in limits.iter().flat_map(|it| [(it, false), (it, true)]) {
         simulate(async {
-            let (mut cluster, leader, [follower, _]) = Cluster::of_three(limits.clone()).await;
+            let (mut cluster, leader, [follower, _]) = Cluster::of_three(*limits).await;
             cluster.leave_free(leader, 0);
             if follower_dies {
                 // The leader's disk is full before the follower counts as stalled.
