@@ -1,16 +1,18 @@
 //! The report names what limited a run: the resource that was made scarce.
 
 use std::fs;
+use std::net::TcpStream;
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 
-use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
-use telegraft_cluster::local::{LocalCluster, LocalOptions, System};
+use rustix::process::Signal;
+use rustix::thread::{CpuSet, sched_getaffinity};
 use tempfile::TempDir;
 
-use crate::harness::{all_slots, options};
+use crate::harness::{BINARY, Port, all_slots, until};
 use crate::runs::{Running, file, path_in, telegraft};
 
 const SENDS: &str = r#"
@@ -101,18 +103,16 @@ async fn the_scarce_resource_is_named() {
 /// How often the generator is tried. Other programs may need its only processor, too.
 const TRIES: usize = 5;
 
-/// Starts a command that may use one processor only.
-fn start_on_one_processor(arguments: &[&str]) -> Running {
-    let start = || {
-        let all = sched_getaffinity(None).expect("Linux has it");
-        let first = (0..CpuSet::MAX_CPU).find(|cpu| all.is_set(*cpu));
-        let mut one = CpuSet::new();
-        one.set(first.expect("this thread runs somewhere"));
-        sched_setaffinity(None, &one).expect("it is one of ours");
-        Running::start(&mut telegraft(arguments))
-    };
-    // Only this thread and what it starts are bound to the processor.
-    thread::scope(|scope| scope.spawn(start).join().expect("it starts"))
+/// Starts a command on this processor alone, ahead of other programs: a generator that shares its processor with a compiler is
+/// not the limit. Linux may divide the time among sessions first, so the command gets one of its own. Only root may raise
+/// these priorities. Other users need an idle machine.
+fn start_on_processor(processor: usize, arguments: &[&str]) -> Running {
+    let script = r#"echo -20 >/proc/self/autogroup; exec nice -n -20 taskset -c "$0" "$@""#;
+    // Ctrl-C does not reach another session.
+    let mut command = Command::new("setpriv");
+    command.args(["--pdeathsig", "KILL", "setsid", "sh", "-c", script]);
+    command.arg(processor.to_string()).arg(BINARY);
+    Running::start(command.args(arguments))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -121,14 +121,14 @@ async fn a_generator_with_too_few_processors_is_named() {
         println!("skipped: the generator and its server need a processor each");
         return;
     }
+    let all = sched_getaffinity(None).expect("Linux has it");
+    let processors: Vec<_> = (0..CpuSet::MAX_CPU).filter(|it| all.is_set(*it)).collect();
     let _slots = all_slots().await;
     let dir = TempDir::new().expect("a directory");
-    let null = LocalOptions {
-        system: System::Null,
-        ..options(&dir.path().join("null"), 1)
-    };
-    let null = LocalCluster::start(null).await.expect("it starts");
-    let target = &null.replicas()[0].url;
+    let port = Port::reserve();
+    let target = &port.address();
+    let null = start_on_processor(processors[1], &["null", "--listen", target]);
+    until("null listens", async || TcpStream::connect(target).ok()).await;
     let sends = file(dir.path(), "sends.toml", SENDS);
     let mut found = Vec::new();
     while found.len() < TRIES {
@@ -137,10 +137,11 @@ async fn a_generator_with_too_few_processors_is_named() {
         let length = ["--clients", "32", "--warmup", "300ms", "--duration", "1s"];
         let output = ["--out", &out, "--quiet"];
         let arguments = [load.as_slice(), &length, &output].concat();
-        start_on_one_processor(&arguments).ended().await;
+        start_on_processor(processors[0], &arguments).ended().await;
         found.push(limit_in(dir.path()));
         if found.iter().any(|limit| limit.starts_with("generator (")) {
-            null.stop().await.expect("it stops cleanly");
+            null.signal(Signal::TERM);
+            assert_eq!(null.ended().await.code, Some(0));
             return;
         }
         fs::remove_dir_all(&out).expect("it was made");
