@@ -30,7 +30,7 @@ const MOST_PART: u64 = 4;
 pub(crate) struct Room {
     /// What is free besides the whole ballast and one more segment; none if these two do not fit.
     pub(crate) beside_ballast: Option<u64>,
-    /// The ballast's first part.
+    /// The ballast's first part; its largest size if the disk's size is unknown.
     pub(crate) in_ballast: u64,
 }
 

@@ -103,7 +103,7 @@ impl Consensus {
     /// Lets another replica lead if this one refuses writes, and a majority without it is better off.
     ///
     /// - ⚠ A new leader serves no read until a majority has stored its first entry, and all before it. A follower that has just
-    ///   died or filled its disk still seems to have room. So it must have stored what waits for this leader's disk.
+    ///   died or filled its disk still seems to have room. So a follower counts only if it has stored the waiting entries.
     /// - If disks are full, only the leader's drops can free them. So a leader with a slow disk lets all disks fill, and a full
     ///   follower that has stored more is better off.
     /// - If too many proposals are open, they must wait only for this leader's disk most of the time. Disks that are equally
@@ -115,6 +115,7 @@ impl Consensus {
             return;
         }
         let followers = self.judge_followers(now);
+        // A full leader's log has stopped growing. A slow leader's log still grows, so its first refusal sets the mark.
         let waiting = self.admission.refused_at.filter(|_| is_outrun);
         let waiting = waiting.unwrap_or(status.last_index);
         let is_better_off = |id| {

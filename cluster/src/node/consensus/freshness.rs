@@ -45,7 +45,7 @@ impl Consensus {
         }
         let oldest = recent.front().map(|(_, commit)| *commit);
         self.context.shared.health.set_fresh_from(oldest);
-        // A follower is paced to leave room for writes. If there are none, it may be the one that they wait for.
+        // Pacing protects clients' writes. A leader that refuses them paces no follower, so that it can hand over soon.
         let paced_before = if self.context.shared.refuses_writes() {
             0
         } else {
