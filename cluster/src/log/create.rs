@@ -85,6 +85,9 @@ pub(super) fn make_segment(
     let Some(file) = allocator.take(needed.max(options.segment_bytes))? else {
         return Ok(None);
     };
+    // On a Windows drive under WSL 2, an open file has no length any more once it has been renamed.
+    let length = file.len();
+    let length = length.map_err(LogError::io("cannot read", allocator.path()))?;
     let path = dir.join(file_name(header.sequence));
     let sync = options.durability == Durability::Fsync;
     let begin = || {
@@ -109,6 +112,5 @@ pub(super) fn make_segment(
         disk.sync_dir(dir)
             .map_err(LogError::io("cannot sync", dir))?;
     }
-    let length = file.len().map_err(LogError::io("cannot read", &path))?;
     Ok(Some(Segment::new(file, path, header, end, length, end)))
 }

@@ -118,15 +118,20 @@ impl Extras {
 
 /// The path of this process's own program, for starting replicas. It refers to the running program
 /// even after a new build has replaced the file, so all replicas of a long run are the same.
+/// Under an emulator, it is the path of the file.
 ///
 /// # Errors
 /// If `/proc` is missing.
 pub fn this_program() -> io::Result<PathBuf> {
     let file = std::env::current_exe()?;
-    // Other processes can only open `/proc/<pid>/exe` if this process is dumpable. It is not if,
-    // for example, its file has capabilities.
-    if matches!(dumpable_behavior(), Ok(DumpableBehavior::Dumpable)) {
-        Ok(format!("/proc/{}/exe", std::process::id()).into())
+    let pid = std::process::id();
+    // Under an emulator, `/proc/<pid>/exe` leads other processes to the emulator. The emulator hides this from its own
+    // process, but not in the link of a thread.
+    let is_native = fs::read_link(format!("/proc/{pid}/task/{pid}/exe")).is_ok_and(|it| it == file);
+    // Other processes can only open the link if this process is dumpable. It is not if, for example, its file has
+    // capabilities.
+    if is_native && matches!(dumpable_behavior(), Ok(DumpableBehavior::Dumpable)) {
+        Ok(format!("/proc/{pid}/exe").into())
     } else {
         Ok(file)
     }
