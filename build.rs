@@ -7,7 +7,7 @@ use std::process::Command;
 
 /// The program's sources. If one of them changes, the revision may become "dirty". Tests are not among them, so
 /// that a changed test does not build the program again.
-const SOURCES: [&str; 17] = [
+const SOURCES: [&str; 18] = [
     "Cargo.lock",
     "Cargo.toml",
     "analysis/Cargo.toml",
@@ -20,6 +20,7 @@ const SOURCES: [&str; 17] = [
     "history/Cargo.toml",
     "history/src",
     "loadgen/Cargo.toml",
+    "loadgen/build.rs",
     "loadgen/generator/Cargo.toml",
     "loadgen/generator/src",
     "loadgen/src",

@@ -7,5 +7,8 @@ RUN cargo install --locked --path . --root /installed
 # `--hosts` needs a shell in the image.
 FROM debian:trixie-slim
 COPY --from=build /installed/bin/telegraft /usr/local/bin/telegraft
+# `bench` and `stress` write their results into the working directory.
+RUN install -d -o 2500 -g 2500 /work
+WORKDIR /work
 USER 2500:2500
 ENTRYPOINT ["telegraft"]

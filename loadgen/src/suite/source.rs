@@ -11,42 +11,22 @@ use super::SuiteError;
 use super::document::Invalid;
 use crate::workload::{names, text};
 
+/// Pairs each name with the text of its file. `build.rs` finds the directory.
+macro_rules! embedded {
+    ($($name:literal)*) => {
+        [$(($name, include_str!(concat!("../../", env!("TELEGRAFT_WORKLOADS"), "/", $name, ".toml")))),*]
+    };
+}
+
 /// The suites that are built into the binary, so that their names work in any directory.
-pub(super) const SUITES: [(&str, &str); 12] = [
-    ("default", include_str!("../../workloads/default.toml")),
-    ("replicas", include_str!("../../workloads/replicas.toml")),
-    ("exam", include_str!("../../workloads/exam.toml")),
-    ("full", include_str!("../../workloads/full.toml")),
-    (
-        "conditions",
-        include_str!("../../workloads/conditions.toml"),
-    ),
-    ("places", include_str!("../../workloads/places.toml")),
-    ("peers", include_str!("../../workloads/peers.toml")),
-    ("delivery", include_str!("../../workloads/delivery.toml")),
-    ("failover", include_str!("../../workloads/failover.toml")),
-    ("elections", include_str!("../../workloads/elections.toml")),
-    ("growth", include_str!("../../workloads/growth.toml")),
-    ("original", include_str!("../../workloads/original.toml")),
-];
+pub(super) const SUITES: [(&str, &str); 12] = embedded!(
+    "default" "replicas" "exam" "full" "conditions" "places" "peers" "delivery" "failover" "elections" "growth" "original"
+);
 
 /// The workloads that are built into the binary.
-pub(super) const WORKLOADS: [(&str, &str); 8] = [
-    (
-        "write-heavy",
-        include_str!("../../workloads/write-heavy.toml"),
-    ),
-    (
-        "read-heavy",
-        include_str!("../../workloads/read-heavy.toml"),
-    ),
-    ("send-only", include_str!("../../workloads/send-only.toml")),
-    ("read-only", include_str!("../../workloads/read-only.toml")),
-    ("chat", include_str!("../../workloads/chat.toml")),
-    ("community", include_str!("../../workloads/community.toml")),
-    ("hot-room", include_str!("../../workloads/hot-room.toml")),
-    ("burst", include_str!("../../workloads/burst.toml")),
-];
+pub(super) const WORKLOADS: [(&str, &str); 8] = embedded!(
+    "write-heavy" "read-heavy" "send-only" "read-only" "chat" "community" "hot-room" "burst"
+);
 
 /// The largest file that is read. The longest ones that people write have about ten KiB.
 const MAX_FILE_BYTES: u64 = 1 << 20;
