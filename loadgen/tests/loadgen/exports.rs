@@ -150,6 +150,9 @@ fn the_default_formats_of_programs_are_read() {
         "Wed  2 Apr 18:35:01 GMT 2025",
         "Wed Apr 02 18:35:01 +0000 2025",
         "Wed Apr 2 13:35:01 2025 -0500",
+        "2025/04/03 12:05:01 AM GMT+5:30",
+        "2025/04/02 3:05:01 PM GMT-3:30",
+        "2025/04/02 3:05:01 PM UTC−03:30",
     ] {
         let expected = "2025-04-02 18:35:01 UTC to 2025-04-02 18:35:01 UTC.";
         assert_eq!(span_of(&[time], None).as_deref(), Ok(expected), "{time}");
@@ -158,6 +161,7 @@ fn the_default_formats_of_programs_are_read() {
         "Wed Apr  2 18:35:01 CST 2025",
         "Wed Apr  2 18:35:01 UTC",
         "2025-04-02 8:35 +0200 PM",
+        "2025/04/02 8:35 GMT+5:3",
     ] {
         let error = span_of(&[time], None).unwrap_err();
         assert!(error.contains("is no time"), "{error}");

@@ -47,7 +47,10 @@ pub(super) struct LocalTime {
 
 /// Reads a text; none if it is no date, or has more than a date, a time of day and a zone.
 pub(super) fn parse(text: &str) -> Option<LocalTime> {
-    let plain = text.replace(DIRECTION_MARKS, "").to_lowercase();
+    let plain = text
+        .replace(DIRECTION_MARKS, "")
+        .replace('−', "-")
+        .to_lowercase();
     let mut rest = Rest(plain.trim().trim_matches(['[', ']']));
     rest.skip_weekday();
     in_usual_order(rest.0).or_else(|| in_usual_order(&with_year_in_date(rest.0)?))
@@ -243,9 +246,16 @@ impl<'a> Rest<'a> {
             hours if names_utc && hours.len() <= 3 && hours.starts_with(['+', '-']) => {
                 Offset::from_hours(hours.parse().ok()?).ok().map(Some)
             }
-            offset => ["%z", "%:z"]
-                .into_iter()
-                .find_map(|form| Some(strtime::parse(form, offset).ok()?.offset())),
+            offset => {
+                // Google writes the hours of `GMT+5:30` with one digit.
+                let padded = match offset.find(':') {
+                    Some(2) => offset.replacen('+', "+0", 1).replacen('-', "-0", 1),
+                    _ => offset.to_owned(),
+                };
+                ["%z", "%:z"]
+                    .into_iter()
+                    .find_map(|form| Some(strtime::parse(form, &padded).ok()?.offset()))
+            }
         }
     }
 }
