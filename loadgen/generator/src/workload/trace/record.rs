@@ -12,7 +12,9 @@ use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 
-use super::spool::{self, Spool};
+use tempfile::TempPath;
+
+use super::spool::Spool;
 use super::{MAX_LINES, RecordError, merge};
 use crate::workload::plan::Step;
 
@@ -172,9 +174,12 @@ impl Recording {
         }
         // The rename would replace a symbolic link, and not its file.
         let target = fs::canonicalize(&path).unwrap_or_else(|_| path.clone());
-        let mut unfinished = Unfinished::create(&target)?;
-        merge::write(spools, &unfinished.file, &unfinished.path, user, room)?;
-        let bytes = unfinished.rename_to(&target)?;
+        let new = target.with_added_extension(format!("new-{}", std::process::id()));
+        let file = File::create_new(&new).map_err(RecordError::io("write", &new))?;
+        // After an error, this removes the incomplete file.
+        let temporary = TempPath::try_from_path(&new).map_err(RecordError::io("write", &new))?;
+        merge::write(spools, &file, &new, user, room)?;
+        let bytes = publish(&file, temporary, &target)?;
         Ok(RecordingSummary { path, steps, bytes })
     }
 }
@@ -272,54 +277,18 @@ impl Drop for RecordingPart {
     }
 }
 
-/// The incomplete file, which has another name. It is removed on drop unless it was renamed.
-struct Unfinished {
-    path: PathBuf,
-    file: File,
-    renamed: bool,
-}
-
-impl Unfinished {
-    fn create(target: &Path) -> Result<Unfinished, RecordError> {
-        let mut path = target.as_os_str().to_owned();
-        path.push(format!(".new-{}", std::process::id()));
-        let path = PathBuf::from(path);
-        let file = File::create_new(&path).map_err(RecordError::io("write", &path))?;
-        Ok(Unfinished {
-            path,
-            file,
-            renamed: false,
-        })
-    }
-
-    /// Gives the file its name, syncs it to the disk, and returns its size.
-    fn rename_to(&mut self, target: &Path) -> Result<u64, RecordError> {
-        let sync_and_rename = |file: &File| {
-            file.sync_all()?;
-            let bytes = file.metadata()?.len();
-            fs::rename(&self.path, target)?;
-            Ok(bytes)
-        };
-        let bytes = sync_and_rename(&self.file).map_err(RecordError::io("write", target))?;
-        self.renamed = true;
-        let directory = match target.parent() {
-            Some(parent) if !parent.as_os_str().is_empty() => parent,
-            _ => Path::new("."),
-        };
-        File::open(directory)
-            .and_then(|directory| directory.sync_all())
-            .map_err(RecordError::io("sync", directory))?;
-        Ok(bytes)
-    }
-}
-
-impl Drop for Unfinished {
-    fn drop(&mut self) {
-        if !self.renamed {
-            // The first error has been returned already. A second one would not help the user.
-            let _ = spool::remove(&self.path);
-        }
-    }
+/// Gives a complete file its name, syncs it to the disk, and returns its size.
+fn publish(file: &File, temporary: TempPath, target: &Path) -> Result<u64, RecordError> {
+    let failed = || RecordError::io("write", target);
+    let synced = file.sync_all().and_then(|()| file.metadata());
+    let bytes = synced.map_err(failed())?.len();
+    temporary.persist(target).map_err(|it| failed()(it.error))?;
+    let directory = target.parent().filter(|it| !it.as_os_str().is_empty());
+    let directory = directory.unwrap_or(Path::new("."));
+    File::open(directory)
+        .and_then(|directory| directory.sync_all())
+        .map_err(RecordError::io("sync", directory))?;
+    Ok(bytes)
 }
 
 #[cfg(test)]
