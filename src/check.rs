@@ -13,6 +13,7 @@ use telegraft_history::export::elle_file;
 use telegraft_history::{
     CheckOptions, DEFAULT_EXPLAINED, HistoryError, Verdict, check_file, timeline_svg,
 };
+use telegraft_loadgen::results::is_mac_companion;
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
@@ -171,10 +172,8 @@ fn recorded(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in entries {
         let file = entry?.path();
-        if file
-            .extension()
-            .is_some_and(|extension| extension == "jsonl")
-        {
+        let is_history = file.extension().is_some_and(|it| it == "jsonl");
+        if is_history && !file.file_name().is_some_and(is_mac_companion) {
             files.push(file);
         }
     }

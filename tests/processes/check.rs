@@ -20,7 +20,7 @@ fn check(path: &Path, more: &[&str]) -> Output {
 }
 
 /// A history with an acknowledged message and a read that either returns it or does not.
-fn history(seen: bool) -> History {
+pub(crate) fn history(seen: bool) -> History {
     let mut history = History::new();
     let send = Op::Send {
         room: 1,

@@ -25,6 +25,7 @@ mod http_threads;
 mod identity;
 mod idle_connections;
 mod json;
+mod laptops;
 mod later_versions;
 mod launched;
 mod limits;

@@ -1,4 +1,4 @@
-//! Runs the program with a preloaded library that makes fdatasync fail or hang.
+//! Runs the program with a preloaded library that changes calls of the C library, for example makes fdatasync fail.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -66,6 +66,7 @@ int fdatasync(int fd) {
 pub(crate) struct Preloaded {
     /// The program to start.
     pub(crate) binary: PathBuf,
+    pub(crate) library: PathBuf,
     triggers: PathBuf,
 }
 
@@ -81,7 +82,7 @@ impl Preloaded {
             .args([&library, &code])
             .output();
         if !compiled.is_ok_and(|output| output.status.success()) {
-            println!("SKIPPED: cc is missing or cannot compile the library for fdatasync");
+            println!("SKIPPED: cc is missing or cannot compile the library to preload");
             return None;
         }
         let triggers = dir.join("trigger");
@@ -99,6 +100,7 @@ impl Preloaded {
         }
         Some(Preloaded {
             binary: wrapper,
+            library,
             triggers,
         })
     }

@@ -1,7 +1,9 @@
 //! Everything that was read of one result directory or several.
 
+use std::collections::BTreeSet;
+
 use telegraft_loadgen::results::{
-    Environment, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
+    Environment, LogStorage, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
 };
 use telegraft_loadgen::suite::Workload;
 
@@ -68,6 +70,30 @@ impl Data {
             .enumerate()
             .filter_map(unfinished)
             .collect()
+    }
+
+    /// Names the files that a spreadsheet has damaged, and the directories whose replicas synced their logs to a shared folder.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let damaged = self.problems.iter().filter(|it| it.is_of_spreadsheet());
+        let files = BTreeSet::from_iter(damaged.map(|it| &it.file)).into_iter();
+        let damaged = files.map(|file| {
+            format!("{file} is damaged, so figures are missing. A spreadsheet has probably dropped decimal points or cut a cell: use the original file.")
+        });
+        let shared = |(at, source): (usize, &Source)| {
+            let mut own = self.runs.iter().filter(|run| run.source == at);
+            own.find(|run| run.any().durability == LogStorage::Fsync)?;
+            let machines: Vec<&Environment> = match &source.testbed {
+                Some(testbed) => testbed.hosts.iter().map(|it| &it.environment).collect(),
+                None => source.environment.iter().collect(),
+            };
+            let machine = machines.into_iter().find(|it| it.has_shared_folder())?;
+            Some(format!(
+                "The replicas of {} kept their logs in a shared folder ({}), where a sync is not that of a disk. Measure in a directory on the machine's own disk.",
+                source.name, machine.file_system
+            ))
+        };
+        let shared = self.sources.iter().enumerate().filter_map(shared);
+        damaged.chain(shared).collect()
     }
 
     /// Checks that a report may replace an earlier one.

@@ -132,11 +132,10 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
             if known.insert(canonical) {
                 directories.push(found);
             } else {
-                problems.push(Problem {
-                    file: found.display().to_string(),
-                    line: None,
-                    reason: "it was given twice: it counts once".into(),
-                });
+                problems.push(Problem::of_file(
+                    found.display(),
+                    "it was given twice: it counts once",
+                ));
             }
         }
     }

@@ -1,34 +1,7 @@
 //! The machine and the build of a measurement. Trials of one configuration must have the same.
 
+pub(crate) use telegraft_loadgen::results::{BUILD, HOST, MACHINE, OfEnvironment};
 use telegraft_loadgen::results::{Environment, Testbed};
-
-/// Returns a value of an environment as text.
-pub(crate) type OfEnvironment = fn(&Environment) -> String;
-
-/// The host name. It says nothing about speed: containers on one machine have different names, and
-/// so do equal rented machines.
-pub(crate) const HOST: (&str, OfEnvironment) = ("host", |e| e.host.clone());
-
-/// The properties of a machine that determine its speed.
-pub(crate) const MACHINE: [(&str, OfEnvironment); 5] = [
-    ("processor", |e| e.cpu.clone()),
-    ("processors", |e| e.cpus.to_string()),
-    ("memory", |e| format!("{} MiB", e.memory_bytes >> 20)),
-    ("kernel", |e| e.kernel.clone()),
-    ("file system", |e| e.file_system.clone()),
-];
-
-/// The properties of a build.
-pub(crate) const BUILD: [(&str, OfEnvironment); 4] = [
-    ("telegraft", |e| e.version.clone()),
-    ("git revision", |e| {
-        e.git_revision
-            .clone()
-            .unwrap_or_else(|| "unknown".to_owned())
-    }),
-    ("compiler", |e| e.rustc.clone()),
-    ("profile", |e| e.profile.clone()),
-];
 
 /// Whether two directories have equal machines and the same build. A directory without an
 /// environment differs from all others.

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use telegraft_loadgen::results::{
     ClusterRow, ElectionRow, Environment, EventRow, IntervalRow, ProbeRow, Problem,
     ReadConsistency, RefusalRow, ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow,
-    SyncStalls, Testbed,
+    SyncStalls, Testbed, is_mac_companion,
 };
 use telegraft_loadgen::suite::{self, Overrides, Suite};
 
@@ -89,15 +89,11 @@ pub(crate) fn directories(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), R
     })?;
     let is_one = |path: &Path| exists(path, RunRow::FILE);
     let mut inside: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
-    inside.retain(|path| path.is_dir());
+    inside.retain(|path| path.is_dir() && !path.file_name().is_some_and(is_mac_companion));
     inside.sort();
     let (inside, others): (Vec<PathBuf>, Vec<PathBuf>) =
         inside.into_iter().partition(|path| is_one(path));
-    let problem = |path: PathBuf, reason: &str| Problem {
-        file: path.display().to_string(),
-        line: None,
-        reason: reason.into(),
-    };
+    let problem = |path: PathBuf, reason: &str| Problem::of_file(path.display(), reason);
     let holds_any = |path: &Path| FILES.iter().any(|file| exists(path, file));
     if inside.is_empty() && !holds_any(path) {
         let reason = format!(
@@ -228,16 +224,15 @@ impl Directory {
                 .map(String::as_str)
                 .collect();
             if !runs.is_empty() {
-                self.problems.push(Problem {
-                    file: format!("environment-{}.json", at + 2),
-                    line: None,
-                    reason: format!(
-                        "another machine or another build measured these runs, so do not compare \
+                let reason = format!(
+                    "another machine or another build measured these runs, so do not compare \
                          them with the others: {}",
-                        runs.join(", ")
-                    )
-                    .into(),
-                });
+                    runs.join(", ")
+                );
+                self.problems.push(Problem::of_file(
+                    format!("environment-{}.json", at + 2),
+                    reason,
+                ));
             }
         }
     }
@@ -253,14 +248,20 @@ impl Directory {
     }
 
     /// Returns the good rows of a file, with their lines. Early versions did not write the file, so
-    /// it may be missing.
+    /// it may be missing. A file that a spreadsheet has damaged has no good rows.
     fn rows<T: Row>(&mut self) -> Vec<(u64, T)> {
         let mut rows = Vec::new();
         if !exists(self.dir.path(), T::FILE) {
             return rows;
         }
         match self.dir.for_each(|line, row| rows.push((line, row))) {
-            Ok(problems) => self.problems.extend(problems),
+            Ok(problems) => {
+                // The rest would be no fair sample: an election without a winner has no number that could be damaged.
+                if problems.iter().any(Problem::is_of_spreadsheet) {
+                    rows.clear();
+                }
+                self.problems.extend(problems);
+            }
             Err(error) => self.problems.push(error.into()),
         }
         rows
@@ -316,11 +317,8 @@ impl Directory {
                     self.unreadable = problems.first().cloned();
                 }
                 if rows == 0 && problems.is_empty() {
-                    self.problems.push(Problem {
-                        file: RunRow::FILE.to_owned(),
-                        line: None,
-                        reason: "there is no row in it".into(),
-                    });
+                    self.problems
+                        .push(Problem::of_file(RunRow::FILE, "there is no row in it"));
                 }
                 self.problems.extend(problems);
             }
@@ -366,14 +364,10 @@ impl Directory {
                 // Its verdict is listed as a problem already.
                 continue;
             }
-            self.problems.push(Problem {
-                file: RunRow::FILE.to_owned(),
-                line: None,
-                reason: format!(
-                    "{run_id} was begun ({place}) and has no whole row here: it is in no table"
-                )
-                .into(),
-            });
+            let reason = format!(
+                "{run_id} was begun ({place}) and has no whole row here: it is in no table"
+            );
+            self.problems.push(Problem::of_file(RunRow::FILE, reason));
         }
     }
 }
@@ -388,11 +382,7 @@ fn check_file(directory: &Path, file: &str, max_bytes: u64) -> Result<(), Proble
         }
         _ => return Ok(()),
     };
-    Err(Problem {
-        file: file.to_owned(),
-        line: None,
-        reason: reason.into(),
-    })
+    Err(Problem::of_file(file, reason))
 }
 
 /// The rows of a file that were skipped. Only the first ones are listed.
@@ -426,11 +416,10 @@ impl SkippedRows {
 
     fn finish(mut self) -> Vec<Problem> {
         if self.more > 0 {
-            self.listed.push(Problem {
-                file: self.file.to_owned(),
-                line: None,
-                reason: format!("{} more lines like these", self.more).into(),
-            });
+            self.listed.push(Problem::of_file(
+                self.file,
+                format!("{} more lines like these", self.more),
+            ));
         }
         self.listed
     }
@@ -467,11 +456,7 @@ pub(crate) fn shorten(problems: Vec<Problem>) -> Vec<Problem> {
             "" => format!("{more} more like these"),
             reason => format!("{more} more of its files: {reason}"),
         };
-        kept.push(Problem {
-            file,
-            line: None,
-            reason: reason.into(),
-        });
+        kept.push(Problem::of_file(file, reason));
     }
     kept
 }

@@ -95,11 +95,7 @@ fn add_problem(data: &mut Data, run: &Run, reason: String) {
         1 => RunRow::FILE.to_owned(),
         _ => format!("{}/{}", data.source_of(run), RunRow::FILE),
     };
-    data.problems.push(Problem {
-        file,
-        line: None,
-        reason: reason.into(),
-    });
+    data.problems.push(Problem::of_file(file, reason));
 }
 
 /// Merges at least one share into one run. Unusable shares become problems.

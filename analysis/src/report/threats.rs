@@ -94,6 +94,7 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
             "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
         )));
     }
+    found.extend(context.data.warnings().into_iter().map(warning));
     found.extend(trials::warnings(context));
     found
 }

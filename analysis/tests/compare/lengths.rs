@@ -12,6 +12,7 @@ const SHORT: Made = Made {
     suffix: "-short",
     change: |row| {
         (row.warmup_s, row.duration_s) = (0.15, 0.4);
+        row.ok = (row.ok_per_s * row.duration_s).round() as u64;
         row.config_hash += "-short";
     },
     ..SENDS

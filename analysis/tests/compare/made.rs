@@ -178,6 +178,15 @@ impl Seen {
     }
 }
 
+/// Moves the other percentiles out of the way of a p50 or a p99 that a test has changed.
+fn with_ascending_percentiles(mut row: RunRow) -> RunRow {
+    if let LatencyUs::Known(_) = row.response_p99_us {
+        [row.response_p90_us, row.response_p95_us] = [row.response_p99_us; 2];
+        [row.response_p999_us, row.response_max_us] = [row.response_p99_us; 2];
+    }
+    row
+}
+
 fn us(latency: LatencyUs) -> f64 {
     match latency {
         LatencyUs::Known(us) => us as f64,
@@ -222,6 +231,7 @@ impl Made {
         if let Some(table) = self.round_trips {
             added.set(Setting::RoundTrips, table.to_owned());
         }
+        let rows: Vec<RunRow> = rows.into_iter().map(with_ascending_percentiles).collect();
         dir.append_run_with(&rows, &added).unwrap();
     }
 

@@ -1,14 +1,15 @@
 //! The list of a suite's runs, for people who want to know how long it takes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
 use super::{Suite, SuiteError};
+use crate::places::Places;
 use crate::workload::units::rounded_duration_text;
 use crate::workload::{counted, printable};
 
-/// Lists the configurations of a suite with their trials, and the total time under load.
+/// Lists the configurations of a suite with their trials, the round trips that they use, and the total time under load.
 ///
 /// # Errors
 /// As for [`Suite::configurations`].
@@ -21,6 +22,15 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     }
     for sweep in suite.sweeps() {
         text += &format!("  It sweeps {sweep}.\n");
+    }
+    let places = configurations.iter();
+    let places = places.filter_map(|each| Places::of(&added[&each.name], each.replicas).ok()?);
+    let pairs: BTreeSet<_> = places.flat_map(|it| Vec::from_iter(it.pairs())).collect();
+    if !pairs.is_empty() {
+        text += "\nRound trips in use\n";
+    }
+    for ([one, other], time) in pairs {
+        text += &format!("  {one} – {other}: {} ms\n", time.as_micros() as f64 / 1e3);
     }
     text += "\nIn turn, trial by trial\n";
     let widths = configurations.iter().map(|each| each.name.len());

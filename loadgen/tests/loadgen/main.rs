@@ -19,6 +19,7 @@ mod results;
 mod retries;
 mod scrape;
 mod scrape_replica;
+mod spreadsheets;
 mod steady;
 mod suites;
 mod support;

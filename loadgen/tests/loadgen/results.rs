@@ -552,7 +552,7 @@ fn a_file_from_a_spreadsheet_can_be_read() {
     let dir = new_dir(root.path());
     let mut plain = run_row("a-1", "send");
     plain.audit = AuditResult::Ok.into();
-    plain.ok = 78_781;
+    (plain.ok, plain.ok_per_s) = (78_781, 7_502.95);
     dir.append_run(&[plain.clone(), plain.clone()]).unwrap();
     let path = dir.path().join("runs.csv");
     let text = fs::read_to_string(&path).unwrap();

@@ -302,11 +302,7 @@ impl Decoded {
     /// be wrong.
     fn check(&mut self, file: &str, run: &Run) {
         let mut add_problem = |reason: String| {
-            self.problems.push(Problem {
-                file: file.to_owned(),
-                line: None,
-                reason: reason.into(),
-            });
+            self.problems.push(Problem::of_file(file, reason));
         };
         let lacking = &mut self.lacking;
         self.latencies.retain(|tag, _| {

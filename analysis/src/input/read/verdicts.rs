@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use telegraft_loadgen::jobs::stress::StressVerdict;
-use telegraft_loadgen::results::{Problem, ResultsError, SCHEMA_VERSION};
+use telegraft_loadgen::results::{Problem, ResultsError, SCHEMA_VERSION, is_mac_companion};
 
 use super::{Directory, check_file};
 use crate::input::stress::{Stress, ViolationPicture};
@@ -37,15 +37,11 @@ pub(super) fn read(data: &mut Directory) -> Vec<Stress> {
     for id in names.iter().filter_map(|name| name.strip_suffix(".json")) {
         if !ids.iter().any(|known| known == id) {
             ids.push(id.to_owned());
-            data.problems.push(Problem {
-                file: "runs.csv".to_owned(),
-                line: None,
-                reason: format!(
-                    "{id} has a verdict ({PLACE}/{id}.json) and no row here: its rates and \
+            let reason = format!(
+                "{id} has a verdict ({PLACE}/{id}.json) and no row here: its rates and \
                      latencies are in no table"
-                )
-                .into(),
-            });
+            );
+            data.problems.push(Problem::of_file("runs.csv", reason));
         }
     }
     let found = ids.into_iter().map(|run_id| {
@@ -68,18 +64,15 @@ fn names(data: &mut Directory) -> Vec<String> {
         Ok(entries) => entries,
         Err(error) => {
             if error.kind() != ErrorKind::NotFound {
-                data.problems.push(Problem {
-                    file: PLACE.to_owned(),
-                    line: None,
-                    reason: format!("cannot read it: {error}").into(),
-                });
+                data.problems
+                    .push(Problem::of_file(PLACE, format!("cannot read it: {error}")));
             }
             return Vec::new();
         }
     };
-    let names = entries.flatten().take(MAX_FILES);
-    let names = names.filter_map(|entry| entry.file_name().into_string().ok());
-    let mut names: Vec<String> = names.collect();
+    let names = entries.flatten().map(|entry| entry.file_name());
+    let names = names.filter(|name| !is_mac_companion(name)).take(MAX_FILES);
+    let mut names: Vec<String> = names.filter_map(|name| name.into_string().ok()).collect();
     names.sort();
     names
 }
@@ -132,11 +125,9 @@ fn pictures(data: &mut Directory, run_id: &str, names: &[String]) -> Vec<Violati
         let file = format!("{PLACE}/{name}");
         let picture = text(data.dir.path(), &file, MAX_PICTURE_BYTES).and_then(|svg| {
             let is_one = nth > 0 && svg.contains("<svg");
-            is_one.then_some(svg).ok_or_else(|| Problem {
-                file: file.clone(),
-                line: None,
-                reason: "it is no picture of a violation".into(),
-            })
+            is_one
+                .then_some(svg)
+                .ok_or_else(|| Problem::of_file(&file, "it is no picture of a violation"))
         });
         match picture {
             Ok(svg) => pictures.push(ViolationPicture {

@@ -5,6 +5,9 @@ use std::fmt;
 /// The most characters of a value that an error quotes.
 const MAX_SHOWN: usize = 60;
 
+/// The end of each error about a value that a spreadsheet has probably changed.
+pub(crate) const USE_ORIGINAL: &str = "use the original file";
+
 /// An error in a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Wrong {
@@ -87,6 +90,11 @@ pub(crate) enum Cause {
     /// A spreadsheet may have saved the value with fewer digits than it had.
     #[error("{0:?} may be rounded: save the column with all digits")]
     Rounded(String),
+    /// The value is too large for the other values of its row.
+    #[error(
+        "the number contradicts its row. A spreadsheet with a decimal comma saves 52.875 as 52875: {USE_ORIGINAL}"
+    )]
+    Contradiction,
     /// The value is neither `true` nor `false`.
     #[error("{0:?} is neither true nor false")]
     NotBool(String),

@@ -17,7 +17,7 @@
 mod error;
 mod field;
 mod head;
-mod number;
+pub(crate) mod number;
 mod records;
 
 use std::borrow::Cow;
@@ -25,7 +25,7 @@ use std::io::{self, Read};
 
 use encoding_rs::WINDOWS_1252;
 use encoding_rs_io::DecodeReaderBytesBuilder;
-pub(crate) use error::{Cause, Wrong, shown};
+pub(crate) use error::{Cause, USE_ORIGINAL, Wrong, shown};
 use field::Fields;
 use head::Head;
 pub(crate) use head::normal_name;
@@ -185,6 +185,12 @@ impl<'r> RawRow<'r> {
     /// Returns the field at a position in the file.
     pub(crate) fn text(&self, at: usize) -> &'r str {
         self.0.text(at)
+    }
+
+    /// Returns the field of one of the row type's columns; an empty one if the file lacks it.
+    pub(crate) fn column(&self, name: &str) -> &'r str {
+        let found = self.0.head.places.iter().find(|(it, _)| *it == name);
+        found.and_then(|it| it.1).map_or("", |at| self.text(at))
     }
 
     /// Parses a text from this row as a number that may have a fraction.

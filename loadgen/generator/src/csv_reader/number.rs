@@ -8,7 +8,7 @@ use super::error::{Cause, shown};
 const MAX_WITH_EXPONENT: f64 = 1e11;
 
 /// The decimal mark of a file, `.` or `,`; none if it is unknown.
-pub(super) type DecimalMark = Option<char>;
+pub(crate) type DecimalMark = Option<char>;
 
 const MARKS: [char; 2] = ['.', ','];
 
@@ -16,7 +16,7 @@ const MARKS: [char; 2] = ['.', ','];
 const SEPARATORS: [char; 5] = ['.', ',', ' ', '\u{a0}', '\u{202f}'];
 
 /// Returns the decimal mark that a field must have. `1,234` has none, because it may also mean 1234.
-pub(super) fn shown_mark(field: &str) -> DecimalMark {
+pub(crate) fn shown_mark(field: &str) -> DecimalMark {
     let field = field.trim();
     let (whole, fraction) = field.split_once(MARKS)?;
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
@@ -73,7 +73,7 @@ fn plain(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
 }
 
 /// Parses a number that may have a fraction.
-pub(super) fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
+pub(crate) fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
     if decimal == Some('.')
         && let Ok(number) = text.parse()
     {

@@ -1,14 +1,18 @@
 //! Where the replicas, the leader and the clients of a run pretend to be, and which replica has a slow disk.
 //!
-//! The settings of [`Topic::Places`] say this. `floor.rs` computes what an operation then takes at least.
+//! The settings of [`Topic::Places`] say this. `floor.rs` computes what an operation then takes at least. `matrix.rs` and `unit.rs`
+//! read pasted tables of round trips.
 
 mod floor;
+mod matrix;
 mod sites;
+mod unit;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use floor::Even;
+pub use matrix::{MatrixError, read_matrix};
 use sites::RoundTrips;
 pub use sites::{BadText, Form, WORLD, WORLD_SOURCE};
 use telegraft_cluster::node::ElectionTimeout;
@@ -178,6 +182,16 @@ impl Places {
             clients,
             slow_disk,
         }))
+    }
+
+    /// Returns the round trips of these settings, without those that so many replicas and their clients do not use.
+    pub(crate) fn round_trips_in_use(added: &Added, replicas: usize) -> Option<String> {
+        let table = added.text(Setting::RoundTrips)?;
+        let places = Places::of(added, replicas).ok()??;
+        let used: BTreeSet<&str> = places.sites.into_iter().chain(places.clients).collect();
+        // Without a placement, the replicas take the sites in the table's order. A single site may be in no pair of its own.
+        let is_placed = added.value(Setting::Placement) != Setting::Placement.definition().usual;
+        Some(sites::excerpt(table, &used, !is_placed || used.len() == 1))
     }
 
     /// Checks that the replicas can elect a leader with this timeout, if every link has `rtt` too.

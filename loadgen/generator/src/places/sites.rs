@@ -7,7 +7,7 @@ use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::settings::NO_CONDITION;
-use crate::workload::units::parse_duration;
+use crate::workload::units::{duration_text, parse_duration};
 
 /// The name of the built-in sites.
 pub const WORLD: &str = "world";
@@ -24,8 +24,10 @@ const WORLD_PAIRS: &str = "virginia-frankfurt-86ms-virginia-tokyo-152ms-virginia
 
 /// The names of all sites of a cluster are part of a file's name. Google's `northamerica-northeast1` has 23 letters.
 const MAX_LETTERS: usize = 32;
-/// Each row of `runs.csv` has the whole table. Azure publishes one of 50 regions.
+/// Azure publishes a table of 50 regions.
 const MAX_SITES: usize = 64;
+/// How the name of a user's table begins. Its hash follows.
+const OWN: &str = "own-";
 
 /// What a text names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +37,7 @@ pub enum Form {
     /// A site for each replica: `virginia-ohio-tokyo`, or `us-east-1+eu-west-1+sa-east-1`.
     Placement,
     /// [`WORLD`], or pairs of sites with their round trips: `a-b-10ms-a-c-80ms-b-c-75ms`. A pair may have both directions.
+    /// An excerpt of a table begins with the name of the whole: `own-0c4f1e-a-b-10ms`.
     RoundTrips,
 }
 
@@ -86,12 +89,38 @@ impl Form {
     /// Returns a text as names of runs and labels have it. A list of pairs would be too long there.
     pub(crate) fn short(self, text: &str) -> String {
         match self {
-            Form::RoundTrips if text.contains('-') => {
-                format!("own-{:06x}", xxh3_64(text.as_bytes()) >> 40)
-            }
+            Form::RoundTrips if text.contains('-') => match split_excerpt(text) {
+                Some((hash, _)) => format!("{OWN}{hash}"),
+                None => format!("{OWN}{:06x}", xxh3_64(text.as_bytes()) >> 40),
+            },
             _ => text.to_owned(),
         }
     }
+}
+
+/// Returns the pairs of a table that are between `used` sites, after the table's name. So the runs of one table keep one name,
+/// whichever sites they use. With `keeps_order`, the pair that first names a used site stays too.
+pub(super) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> String {
+    // A text that a later version wrote stays as it is.
+    let all = RoundTrips::parse(table).unwrap_or_default();
+    if table == WORLD || all.sites.iter().all(|site| used.contains(site)) {
+        return table.to_owned();
+    }
+    let (mut text, mut unnamed) = (Form::RoundTrips.short(table), used.clone());
+    for ([one, other], time) in all.pairs {
+        let is_first = unnamed.remove(one) | unnamed.remove(other);
+        if (is_first && keeps_order) || (used.contains(one) && used.contains(other)) {
+            text += &format!("-{one}-{other}-{}", duration_text(time));
+        }
+    }
+    text
+}
+
+/// Splits an excerpt into the hash of its table and its pairs. A list of pairs has three words for each, also if it begins with
+/// a site that is called `own`.
+fn split_excerpt(text: &str) -> Option<(&str, &str)> {
+    let parts = text.strip_prefix(OWN)?.split_once('-');
+    parts.filter(|(_, pairs)| pairs.split('-').count().is_multiple_of(3))
 }
 
 /// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for `São Paulo`.
@@ -131,7 +160,10 @@ impl<'a> RoundTrips<'a> {
         let words: Vec<&str> = match text {
             NO_CONDITION => Vec::new(),
             WORLD => WORLD_PAIRS.split('-').collect(),
-            _ => text.split('-').collect(),
+            _ => (split_excerpt(text)
+                .map_or(text, |(_, pairs)| pairs)
+                .split('-'))
+            .collect(),
         };
         let wrong = || BadText::Pairs(text.to_owned());
         for pair in words.chunks(3) {

@@ -17,7 +17,7 @@ use super::rows::{
     ClusterRow, ElectionRow, EventRow, IntervalRow, ProbeRow, RefusalRow, RunLine, RunRow, StageRow,
 };
 use super::table::{self, Row, Rows};
-use super::{SCHEMA_VERSION, read, utc};
+use super::{SCHEMA_VERSION, is_mac_companion, read, utc};
 use crate::settings::Added;
 
 /// The most directories of one suite that can be created in one second.
@@ -78,7 +78,7 @@ impl ResultDir {
     pub fn create_at(path: &Path) -> Result<Self, ResultsError> {
         fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
         let mut entries = fs::read_dir(path).map_err(ResultsError::io("read", path))?;
-        if entries.next().is_some() {
+        if !entries.all(|entry| entry.is_ok_and(|it| is_mac_companion(&it.file_name()))) {
             let full = io::Error::from(ErrorKind::DirectoryNotEmpty);
             return Err(ResultsError::io("write results into", path)(full));
         }

@@ -1,5 +1,6 @@
 //! `environment.json`: the machine and the build.
 
+use std::env::consts::ARCH;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 use std::{fs, thread};
@@ -70,7 +71,7 @@ pub struct Environment {
     /// every other machine. Earlier versions did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub boot_id: Option<String>,
-    /// The processor's model name.
+    /// The processor's model name or its maker, and the program's architecture unless that is `x86_64`.
     pub cpu: String,
     /// The number of processors that this process may use.
     pub cpus: usize,
@@ -95,6 +96,32 @@ pub struct Environment {
     pub profile: String,
 }
 
+/// Returns a value of an environment as text.
+pub type OfEnvironment = fn(&Environment) -> String;
+
+/// The host name. It says nothing about speed: containers on one machine have different names, and
+/// so do equal rented machines.
+pub const HOST: (&str, OfEnvironment) = ("host", |e| e.host.clone());
+
+/// The properties of a machine that determine its speed.
+pub const MACHINE: [(&str, OfEnvironment); 5] = [
+    ("processor", |e| e.cpu.clone()),
+    ("processors", |e| e.cpus.to_string()),
+    ("memory", |e| format!("{} MiB", e.memory_bytes >> 20)),
+    ("kernel", |e| e.kernel.clone()),
+    ("file system", |e| e.file_system.clone()),
+];
+
+/// The properties of a build.
+pub const BUILD: [(&str, OfEnvironment); 4] = [
+    ("telegraft", |e| e.version.clone()),
+    ("git revision", |e| {
+        e.git_revision.clone().unwrap_or_else(unknown)
+    }),
+    ("compiler", |e| e.rustc.clone()),
+    ("profile", |e| e.profile.clone()),
+];
+
 /// All of `environment.json`.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Probed {
@@ -110,7 +137,21 @@ impl ResultDir {
     /// Writes `environment.json`.
     #[doc(hidden)]
     pub fn write_probed(&self, probed: &Probed) -> Result<(), ResultsError> {
-        self.write_json("environment.json", probed)
+        #[derive(Serialize)]
+        struct Written<'a> {
+            #[serde(flatten)]
+            probed: &'a Probed,
+            /// The program's own. It is that of all hosts too, because they run a copy of the program.
+            architecture: &'a str,
+        }
+        let architecture = ARCH;
+        self.write_json(
+            "environment.json",
+            &Written {
+                probed,
+                architecture,
+            },
+        )
     }
 
     /// Reads from `environment.json` how often the disk stalled before the first run; none if the file does not say it.
@@ -145,7 +186,10 @@ impl Probed {
             started_at,
             host: host(),
             boot_id: kernel("random/boot_id"),
-            cpu: cpu_name().unwrap_or_else(unknown),
+            cpu: cpu_name(
+                &fs::read_to_string("/proc/cpuinfo").unwrap_or_default(),
+                ARCH,
+            ),
             cpus: thread::available_parallelism().map_or(1, usize::from),
             memory_bytes: memory::usable_bytes(Path::new("/")).unwrap_or(0),
             kernel: match (kernel("ostype"), kernel("osrelease")) {
@@ -177,41 +221,26 @@ impl Environment {
         Ok(Probed::measure(directory, build, None)?.environment)
     }
 
+    /// Whether the replicas' data lay in a folder that a host, a server or a program shares.
+    #[doc(hidden)]
+    pub fn has_shared_folder(&self) -> bool {
+        (SHARED_FILE_SYSTEMS.iter()).any(|(_, name)| *name == self.file_system)
+    }
+
     /// Lists how the machine and the build of `other` differ: `kernel: Linux 6.1 → Linux 6.12`.
     pub fn differences(&self, other: &Environment) -> Vec<String> {
-        type Value = fn(&Environment) -> String;
-        const VALUES: [(&str, Value); 8] = [
-            ("processor", |e| e.cpu.clone()),
-            ("processors", |e| e.cpus.to_string()),
-            ("kernel", |e| e.kernel.clone()),
-            ("file system", |e| e.file_system.clone()),
-            ("telegraft", |e| e.version.clone()),
-            ("git revision", |e| {
-                e.git_revision.clone().unwrap_or_else(unknown)
-            }),
-            ("compiler", |e| e.rustc.clone()),
-            ("profile", |e| e.profile.clone()),
-        ];
-        let mut differences = Vec::new();
-        let mut compare = |what: &str, one: String, another: String| {
-            if one != another {
-                differences.push(format!("{what}: {one} → {another}"));
-            }
-        };
-        // Containers of one machine have different host names.
-        if self.boot_id.is_none() || self.boot_id != other.boot_id {
-            compare("host", self.host.clone(), other.host.clone());
-        }
-        // The memory that the kernel leaves changes a little from boot to boot.
         let mib = |environment: &Environment| environment.memory_bytes >> 20;
-        if mib(self).abs_diff(mib(other)) > mib(self) / 100 {
-            let text = |environment| format!("{} MiB", mib(environment));
-            compare("memory", text(self), text(other));
-        }
-        for (what, value) in VALUES {
-            compare(what, value(self), value(other));
-        }
-        differences
+        let counts = |what: &str| match what {
+            // Containers of one machine have different host names.
+            "host" => self.boot_id.is_none() || self.boot_id != other.boot_id,
+            // The memory that the kernel leaves changes a little from boot to boot.
+            "memory" => mib(self).abs_diff(mib(other)) > mib(self) / 100,
+            _ => true,
+        };
+        let all = [HOST].into_iter().chain(MACHINE).chain(BUILD);
+        all.filter(|(what, value)| counts(what) && value(self) != value(other))
+            .map(|(what, value)| format!("{what}: {} → {}", value(self), value(other)))
+            .collect()
     }
 }
 
@@ -222,37 +251,40 @@ pub(super) fn host() -> String {
 
 /// Reads a value from `/proc/sys/kernel`.
 fn kernel(name: &str) -> Option<String> {
-    first_line(&format!("/proc/sys/kernel/{name}"))
+    let text = fs::read_to_string(format!("/proc/sys/kernel/{name}")).ok()?;
+    text.lines().next().map(|line| line.trim().to_owned())
 }
 
 fn unknown() -> String {
     "unknown".to_owned()
 }
 
-fn first_line(path: &str) -> Option<String> {
-    let text = fs::read_to_string(path).ok()?;
-    text.lines().next().map(|line| line.trim().to_owned())
-}
-
-/// Reads the first `key : value` line with one of these keys from a file in `/proc`.
-fn proc_value(path: &str, keys: &[&str]) -> Option<String> {
-    let text = fs::read_to_string(path).ok()?;
-    text.lines()
-        .filter_map(|line| line.split_once(':'))
-        .find(|(key, _)| keys.contains(&key.trim()))
-        .map(|(_, value)| value.trim().to_owned())
-}
-
-fn cpu_name() -> Option<String> {
-    // ARM and RISC-V kernels use other keys, or none.
-    proc_value(
-        "/proc/cpuinfo",
-        &["model name", "Model", "Hardware", "uarch"],
-    )
+/// Names the processor that a text of `/proc/cpuinfo` describes, for a program of this architecture.
+fn cpu_name(cpuinfo: &str, architecture: &str) -> String {
+    let value = |keys: &[&str]| {
+        let mut lines = cpuinfo.lines().filter_map(|line| line.split_once(':'));
+        let found = lines.find(|(key, _)| keys.contains(&key.trim()));
+        found.map(|(_, value)| value.trim())
+    };
+    // ARM and RISC-V kernels use other keys. For most 64-bit ARM processors they have only numbers.
+    let model = value(&["model name", "Model", "Hardware", "uarch"]);
+    let name = match (model, value(&["CPU implementer"]).zip(value(&["CPU part"]))) {
+        (Some(model), _) => model.to_owned(),
+        (None, Some(("0x41", part))) => format!("Arm, part {part}"),
+        (None, Some(("0x51", part))) => format!("Qualcomm, part {part}"),
+        (None, Some(("0x61", part))) => format!("Apple, part {part}"),
+        (None, Some((maker, part))) => format!("ARM of maker {maker}, part {part}"),
+        (None, None) => unknown(),
+    };
+    // The name must stay as earlier versions wrote it, or their results would be of another machine.
+    if architecture == "x86_64" {
+        return name;
+    }
+    format!("{name} ({architecture})")
 }
 
 /// File systems by their number in statfs(2).
-const FILE_SYSTEMS: [(u32, &str); 14] = [
+const FILE_SYSTEMS: [(u32, &str); 9] = [
     (0xef53, "ext4"),
     (0x5846_5342, "xfs"),
     (0x9123_683e, "btrfs"),
@@ -262,6 +294,12 @@ const FILE_SYSTEMS: [(u32, &str); 14] = [
     (0x0102_1994, "tmpfs"),
     (0x8584_58f6, "ramfs"),
     (0x794c_7630, "overlay"),
+];
+
+/// Those that pass a sync on to another machine or program. virtiofs has the number of FUSE.
+const SHARED_FILE_SYSTEMS: [(u32, &str); 7] = [
+    (0x786f_4256, "vboxsf"),
+    (0x7c7c_6673, "prl_fs"),
     (0x6969, "nfs"),
     (0x6573_5546, "fuse"),
     (0x0102_1997, "9p"),
@@ -274,9 +312,35 @@ fn file_system_name(kind: impl TryInto<i64>) -> String {
     let kind = kind.try_into().unwrap_or_default() & 0xffff_ffff;
     FILE_SYSTEMS
         .iter()
+        .chain(&SHARED_FILE_SYSTEMS)
         .find(|(magic, _)| i64::from(*magic) == kind)
         .map_or_else(
             || format!("unknown ({kind:#x})"),
             |(_, name)| (*name).to_owned(),
         )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_processor_without_a_model_name_is_named_by_its_maker() {
+        let numbers =
+            |maker| format!("processor\t: 0\nCPU implementer\t: {maker}\nCPU part\t: 0x022\n");
+        let model = "model\t\t: 1\nmodel name\t: Example CPU\n".to_owned();
+        for (cpuinfo, architecture, name) in [
+            (numbers("0x61"), "aarch64", "Apple, part 0x022 (aarch64)"),
+            (
+                numbers("0x48"),
+                "aarch64",
+                "ARM of maker 0x48, part 0x022 (aarch64)",
+            ),
+            (String::new(), "riscv64", "unknown (riscv64)"),
+            (model.clone(), "aarch64", "Example CPU (aarch64)"),
+            (model, "x86_64", "Example CPU"),
+        ] {
+            assert_eq!(cpu_name(&cpuinfo, architecture), name);
+        }
+    }
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use super::SCHEMA_VERSION;
-use crate::csv_reader::{Cause, Wrong};
+use crate::csv_reader::{Cause, USE_ORIGINAL, Wrong};
 
 /// Why a result file could not be written, or not be read at all.
 #[derive(Debug, thiserror::Error)]
@@ -113,6 +113,22 @@ impl From<Wrong> for Reason {
 }
 
 impl Problem {
+    /// Returns a problem of a whole file.
+    #[doc(hidden)]
+    pub fn of_file(file: impl fmt::Display, reason: impl Into<Reason>) -> Problem {
+        Problem {
+            file: file.to_string(),
+            line: None,
+            reason: reason.into(),
+        }
+    }
+
+    /// Whether a spreadsheet has probably changed the file.
+    #[doc(hidden)]
+    pub fn is_of_spreadsheet(&self) -> bool {
+        matches!(&self.reason, Reason::Other(text) if text.ends_with(USE_ORIGINAL))
+    }
+
     /// Whether the reason is [`Reason::HalfWrittenLine`].
     pub fn is_half_written_line(&self) -> bool {
         self.reason == Reason::HalfWrittenLine
@@ -121,11 +137,6 @@ impl Problem {
 
 impl From<ResultsError> for Problem {
     fn from(error: ResultsError) -> Self {
-        let whole = |file: String, reason: String| Problem {
-            file,
-            line: None,
-            reason: reason.into(),
-        };
         match error {
             ResultsError::Unreadable(problem) => problem,
             ResultsError::Newer { file, line, found } => Problem {
@@ -139,12 +150,11 @@ impl From<ResultsError> for Problem {
                 source,
             } => {
                 let file = path.file_name().unwrap_or_default().to_string_lossy();
-                whole(file.into_owned(), format!("cannot {action} it: {source}"))
+                Problem::of_file(file, format!("cannot {action} it: {source}"))
             }
-            ResultsError::Name(name) => whole(
-                "latency".to_owned(),
-                format!("{name:?} is no name of a run"),
-            ),
+            ResultsError::Name(name) => {
+                Problem::of_file("latency", format!("{name:?} is no name of a run"))
+            }
         }
     }
 }

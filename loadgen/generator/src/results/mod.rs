@@ -8,6 +8,7 @@
 //! | `rows/`, `keywords.rs` | the rows of the CSV files, and the words in their columns |
 //! | `wording.rs` | the settings of a recorded run, in the words of reports |
 //! | `table.rs`, `read.rs` | writing and reading the CSV files |
+//! | `ceiling.rs`, `companion.rs` | the damage that spreadsheets do, and the files that Macs add |
 //! | `hlog/` | the histogram logs |
 //! | `latencies.rs` | histograms in little memory |
 //! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs` | the machine and the build |
@@ -16,6 +17,8 @@
 //! | `error.rs` | errors |
 //! | `utc.rs` | times as text |
 
+mod ceiling;
+mod companion;
 mod directory;
 mod disk;
 mod environment;
@@ -34,12 +37,16 @@ mod table;
 pub mod utc;
 mod wording;
 
+#[doc(hidden)]
+pub use ceiling::Ceiling;
+#[doc(hidden)]
+pub use companion::is_mac_companion;
 pub use directory::ResultDir;
 #[doc(hidden)]
 pub use disk::PROBE_FILE;
 pub use disk::SyncStalls;
 #[doc(hidden)]
-pub use environment::Probed;
+pub use environment::{BUILD, HOST, MACHINE, OfEnvironment, Probed};
 pub use environment::{BuildInfo, Environment, SyncTimes};
 pub use error::{Problem, Reason, ResultsError};
 pub use hlog::{

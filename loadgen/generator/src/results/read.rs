@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::error::{Problem, Reason, ResultsError, newer};
 use super::table::{Row, Rows};
-use super::{RunRow, SCHEMA_VERSION};
+use super::{RunRow, SCHEMA_VERSION, ceiling};
 use crate::csv_reader::{self, Cause, Failure, Wrong};
 
 /// The largest `runs.csv`, in bytes. Reports keep all its rows in memory. The largest suite writes
@@ -89,11 +89,10 @@ pub(super) fn for_each<T: Row>(
         Ok(())
     })?;
     if more > 0 {
-        problems.push(Problem {
-            file: T::FILE.to_owned(),
-            line: None,
-            reason: format!("{more} more lines like these").into(),
-        });
+        problems.push(Problem::of_file(
+            T::FILE,
+            format!("{more} more lines like these"),
+        ));
     }
     Ok(problems)
 }
@@ -143,10 +142,11 @@ fn parse<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, RowDefect> {
     if row.has_control_characters() {
         return Err(Wrong::from(Cause::ControlCharacter).into());
     }
-    let row: T = row.read()?;
-    row.check()
+    let read: T = row.read()?;
+    read.check()
         .map_err(|error| Wrong::from(Cause::Other(error.to_string())))?;
-    Ok(row)
+    ceiling::check(&read, row)?;
+    Ok(read)
 }
 
 /// Opens a regular file of an allowed size. Reading a pipe or a device could block forever.

@@ -7,6 +7,7 @@ use std::path::Path;
 use serde::de::{self, DeserializeOwned, Deserializer, Visitor};
 use serde::{Serialize, forward_to_deserialize_any};
 
+use super::ceiling::Ceiling;
 use super::error::{Problem, ResultsError};
 
 /// A row of a CSV file. Its fields are the file's columns.
@@ -34,6 +35,12 @@ pub trait Row: Serialize + DeserializeOwned {
     /// # Errors
     /// The first such value.
     fn check(&self) -> Result<(), BadValue>;
+
+    /// Returns the largest values that columns can have, as the rest of the row shows.
+    #[doc(hidden)]
+    fn ceilings(&self) -> Vec<Ceiling> {
+        Vec::new()
+    }
 }
 
 /// A value that this program never writes.

@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use crate::jobs::{DATA, ResumeError};
-use crate::results::{PROBE_FILE, ResultDir, ResultsError};
+use crate::results::{PROBE_FILE, ResultDir, ResultsError, is_mac_companion};
 
 /// What killed runs have left in the data directory of a suite that is resumed.
 #[derive(Debug)]
@@ -76,7 +76,8 @@ impl Leftovers {
 fn check_run(path: &Path) -> Result<(), ResumeError> {
     for entry in fs::read_dir(path).map_err(ResultsError::io("read", path))? {
         let entry = entry.map_err(ResultsError::io("read", path))?;
-        if !is_of_cluster(&entry).map_err(ResultsError::io("look at", &entry.path()))? {
+        let is_ours = is_of_cluster(&entry).map_err(ResultsError::io("look at", &entry.path()))?;
+        if !is_ours && !is_mac_companion(&entry.file_name()) {
             return Err(ResumeError::NotOurs(entry.path()));
         }
     }

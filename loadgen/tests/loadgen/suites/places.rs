@@ -5,7 +5,7 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 use telegraft_loadgen::places::{Even, Places};
 use telegraft_loadgen::results::{RunLine, RunRow};
-use telegraft_loadgen::settings::{Added, Setting};
+use telegraft_loadgen::settings::{Added, Setting, Value};
 use telegraft_loadgen::suite::{self, Overrides, Suite, Targets};
 
 use super::{WORKLOAD, directory, load_in, replaced};
@@ -177,6 +177,38 @@ us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2
 }
 
 #[test]
+fn numbers_and_shapes_with_one_reading_are_read() {
+    let times = |matrix: &str| {
+        let places =
+            pasted("placement = 'a-b-c'", matrix).unwrap_or_else(|it| panic!("{matrix}: {it}"));
+        let mut times: Vec<_> = places
+            .pairs()
+            .map(|([x, y], time)| (x.min(y), x.max(y), time.as_micros()))
+            .collect();
+        times.sort_unstable();
+        times
+    };
+    for matrix in [
+        ",a,b,c\na,NaN,85.33333333333333,75\nb,85.33333333333333,NaN,2e1\nc,7.5E+01,20,nan\n",
+        ";a;b;c\na;0;85,333;75,0\nb;;0;20\nc;;;0\n",
+        ",a,b,c\na,0,\"85,333\",\"75,0 ms\"\nb,,0,20\nc,,,0\n",
+        ",a,b,c\na\nb,85.333\nc,75,20\n",
+        ",a,b,c\na,0\nb,85.333,0\nc,75,20,0\n",
+        "\ta\tb\tc\na\t\t85.333\t75\nb\t85.333\t\t20\nc\t75\t20\n",
+        "Pings in May, 2024\n\n| | a | b | c |\n|-|-|-|-|\n| a | | 85.333 | 75 |\n| b | | | 20 |\n",
+        "Between a, b, c\nMicrosoft's US regions,a,b,c\na,,85.333,75\nb,,,20\n",
+        "Mean of 60 seconds from us-east (ms),,,\n,a,b,c\na,,85.333,75\nb,,,20\n",
+        "Latency (Microseconds),a,b,c\na,,85333,75ms\nb,,,20000\n",
+        "rtt_us,a,b,c\na,,85333,75000\nb,,,20000\n",
+        "RTT in µs:\n,a,b,c\na,,85333,75000\nb,,,20000\n",
+        "Sekunden;a;b;c\na;;0,085333;0,075\nb;;;0,02\n",
+    ] {
+        let expected = [("a", "b", 85_333), ("a", "c", 75_000), ("b", "c", 20_000)];
+        assert_eq!(times(matrix), expected, "{matrix}");
+    }
+}
+
+#[test]
 fn a_matrix_that_could_be_misread_is_refused() {
     for (matrix, error) in [
         ("a,b,c\na,1,2\nb,1,3\n", "begin it with an empty cell"),
@@ -184,13 +216,78 @@ fn a_matrix_that_could_be_misread_is_refused() {
             ",a,b,c\na,1,2\n",
             "the row \"a\" has 3 cells, and the first line has 4",
         ),
-        (";a;b\na;;1,5\n", "from \"a\" to \"b\""),
+        // A triangle and a trimmed table have each lost a cell.
+        (",a,b,c\na,0\nb,1,0\nc,2,0\n", "has 2 cells"),
+        (
+            "\ta\tb\tc\na\t0\t1\t2\nb\t1\t0\t3\nc\t3\t0\n",
+            "has 3 cells",
+        ),
+        ("\ta\tb\na\t\t1\nb\t1\nAll in µs\n", "the row \"All in µs\""),
+        (
+            ";a;b\na;;1,500\n",
+            "from \"a\" to \"b\": the comma in 1,500",
+        ),
+        (",a,b\na,,-1\n", "\"-1\" is no round trip"),
+        (",a,b\na,,inf\n", "\"inf\" is no round trip"),
         (",a,b\na,,1\na,,2\n", "from a to b is given twice"),
         ("RTT (s),a,b\na,,0.4\n", "names the unit s, but 0.4"),
+        ("RTT_US,a,b\na,,250\n", "names the unit us, but 250"),
+        ("In µs\nms,a,b\na,,250\n", "names the unit ms or us"),
+        (
+            ",a,b\na,,1\nb,1,\np99\n,a,b\na,,2\n",
+            "a second table begins with the line \",a,b\"",
+        ),
+        ("From,a,b\na,,1\nFrom,c,d\nc,,2\n", "a second table begins"),
         ("a b\na 0 1\n", "must name the sites"),
     ] {
         let found = pasted("", matrix).unwrap_err();
-        assert!(found.contains(error), "{found}");
+        assert!(found.contains(error), "{matrix}: {found}");
+    }
+}
+
+#[test]
+fn the_outline_shows_the_round_trips_in_use() {
+    let table = "round_trips = \'\'\'\nusec,a,b,c,d\na,,250,1500,9\nb,,,200,9\n\'\'\'";
+    let outline = suite::outline(&load(&format!("workloads = ['small']\n{table}")).unwrap());
+    let outline = outline.unwrap();
+    let expected = "Round trips in use\n  a – b: 0.25 ms\n  a – c: 1.5 ms\n  b – c: 0.2 ms\n\n";
+    assert!(outline.contains(expected), "{outline}");
+}
+
+#[test]
+fn a_line_has_only_the_round_trips_in_use_and_keeps_the_name_of_their_table() {
+    let table = "own-b-1ms-c-x-2ms-own-y-3ms-b-y-4ms-c-y-5ms-c-own-6ms-c-b-7ms-x-y-8ms-x-b-9ms";
+    let name = Setting::RoundTrips
+        .definition()
+        .kind
+        .short(Value::Word(table));
+    for (replicas, setting, pairs) in [
+        (1, None, "own-b-1ms"),
+        (2, None, "own-b-1ms"),
+        // Without its first pair, c would come after y.
+        (
+            3,
+            Some((Setting::ClientSite, "y")),
+            "own-b-1ms-c-x-2ms-own-y-3ms-b-y-4ms-c-y-5ms-c-own-6ms-c-b-7ms",
+        ),
+        (3, Some((Setting::Placement, "y-x-y")), "x-y-8ms"),
+        (3, Some((Setting::Placement, "x-x-x")), "c-x-2ms"),
+    ] {
+        let mut added = Added::default();
+        for (setting, text) in setting.into_iter().chain([(Setting::RoundTrips, table)]) {
+            added.set(setting, text.to_owned());
+        }
+        let row = RunRow {
+            replicas,
+            ..RunRow::default()
+        };
+        let whole = Places::of(&added, replicas).unwrap().unwrap();
+        let line = RunLine::new(row, added);
+        let (_, cell) = line.added_cells().find(|it| it.0 == "round_trips").unwrap();
+        assert_eq!(cell.unwrap(), format!("{name}-{pairs}"));
+        assert_eq!(Setting::RoundTrips.amount(&line), name);
+        let excerpt = line.places().unwrap();
+        assert!(excerpt.is_like(&whole) && excerpt.sites() == whole.sites());
     }
 }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::results::ceiling::{Ceiling, MANY_CORES};
 use crate::results::keywords::{OrOther, ReplicaRole};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 
@@ -82,5 +83,9 @@ impl Row for ClusterRow {
         finite("batch_mean", self.batch_mean)?;
         finite("refusals_per_s", self.refusals_per_s)?;
         finite("fdatasyncs_per_s", self.fdatasyncs_per_s)
+    }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        vec![Ceiling::Likely("cpu_cores", MANY_CORES)]
     }
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::results::ceiling::{Ceiling, THREE_DIGITS};
 use crate::results::keywords::{EventKind, OrOther};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 
@@ -40,5 +41,9 @@ impl Row for EventRow {
         plain_name("run_id", &self.run_id)?;
         plain_name("event", self.event.as_str())?;
         finite("at_s", Some(self.at_s))
+    }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        vec![Ceiling::Likely("at_s", THREE_DIGITS)]
     }
 }

@@ -5,17 +5,22 @@ use std::ops::{Deref, DerefMut};
 use std::sync::LazyLock;
 
 use serde::de::value::SeqAccessDeserializer;
-use serde::de::{SeqAccess, Visitor};
+use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::RunRow;
+use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
+use crate::results::ceiling::Ceiling;
 use crate::results::table::{BadValue, Row, plain_name};
 use crate::settings::{Added, Setting};
 
 /// Ends the `system_version` of a baseline that is the program which measured it.
 #[doc(hidden)]
 pub const SAME_BUILD: &str = ".same";
+
+/// The most characters that Excel keeps of a cell. Earlier versions wrote longer tables of round trips.
+const CELL_CHARS: usize = 32_767;
 
 /// A [`RunRow`] with the columns that it has no fields for.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -25,8 +30,12 @@ pub struct RunLine {
 }
 
 impl RunLine {
-    /// Returns the line of a run with these added settings.
-    pub fn new(row: RunRow, added: Added) -> RunLine {
+    /// Returns the line of a run with these added settings. It keeps only the round trips that the run uses, because a published
+    /// table is longer than a cell of a spreadsheet may be.
+    pub fn new(row: RunRow, mut added: Added) -> RunLine {
+        if let Some(excerpt) = Places::round_trips_in_use(&added, row.replicas) {
+            added.set(Setting::RoundTrips, excerpt);
+        }
         RunLine { row, added }
     }
 
@@ -86,6 +95,10 @@ impl Row for RunLine {
         }
         self.row.check()
     }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        self.row.ceilings()
+    }
 }
 
 impl Serialize for RunLine {
@@ -114,7 +127,13 @@ impl<'de> Visitor<'de> for Cells {
     fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<RunLine, A::Error> {
         let mut line = RunLine::from(RunRow::deserialize(SeqAccessDeserializer::new(&mut cells))?);
         for setting in Added::settings() {
-            if let Some(Some(text)) = cells.next_element()? {
+            if let Some(Some(text)) = cells.next_element::<Option<String>>()? {
+                if text.len() >= CELL_CHARS && setting.definition().kind.parse(&text).is_err() {
+                    return Err(A::Error::custom(format!(
+                        "column {}: the text is cut off, as spreadsheets do with long cells: {USE_ORIGINAL}",
+                        setting.key()
+                    )));
+                }
                 line.added.set(setting, text);
             }
         }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::latency::LatencyUs;
+use crate::results::ceiling::{Ceiling, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, finite};
 
 /// One row of `find-max.csv`: one probe of a search for the highest rate.
@@ -36,5 +37,10 @@ impl Row for ProbeRow {
     fn check(&self) -> Result<(), BadValue> {
         finite("rate_per_s", Some(self.rate_per_s))?;
         finite("achieved_per_s", Some(self.achieved_per_s))
+    }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        let most = WIDE_SLACK * (self.rate_per_s + 1.0);
+        vec![Ceiling::Likely("achieved_per_s", most)]
     }
 }

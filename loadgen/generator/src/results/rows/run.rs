@@ -5,12 +5,13 @@ use serde::{Deserialize, Serialize};
 use super::latency::LatencyUs;
 use super::shard::Shard;
 use crate::driver::{Promise, Promises, System};
+use crate::results::ceiling::{Ceiling, MANY_CORES, SLACK, THREE_DIGITS, WIDE_SLACK};
 use crate::results::keywords::{
     ArrivalModel, AuditResult, DelayBy, LogStorage, Operation, OrOther, ReadConsistency,
     ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
 };
 use crate::results::table::{BadValue, Row, finite, plain_name};
-use crate::workload::{Targets, Tls, Transport};
+use crate::workload::{SEEN, Targets, Tls, Transport};
 
 /// One row of `runs.csv`: one operation of a run, or all its operations together.
 ///
@@ -229,5 +230,50 @@ impl Row for RunRow {
         finite("machine_stolen", self.machine_stolen)?;
         finite("clock_offset_ms", self.clock_offset_ms.map(f64::abs))?;
         finite("flushes_per_write", self.flushes_per_write)
+    }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        use Ceiling::{Certain, Likely};
+        let ok = self.ok as f64;
+        let rate_of = |operations: f64| operations / self.duration_s;
+        let mut all = vec![
+            Certain("generator_busy", SLACK),
+            Certain("machine_stolen", SLACK),
+            Certain("machine_busy", SLACK),
+            Likely("generator_cpu_cores", MANY_CORES),
+            Likely("cluster_cpu_cores", MANY_CORES),
+            Likely("clock_offset_ms", THREE_DIGITS),
+        ];
+        if self.op.as_str() == SEEN {
+            // Its rate leaves out the end of the run, in which nobody polls any more.
+            all.push(Likely("ok_per_s", WIDE_SLACK * rate_of(ok + 1.0)));
+        } else if self.ok_per_s > 0.0 {
+            all.push(Certain("ok_per_s", SLACK * rate_of(ok + 1.0)));
+            all.push(Certain(
+                "ok",
+                SLACK * (self.ok_per_s * self.duration_s + 1.0),
+            ));
+        }
+        for (column, higher, factor) in [
+            ("response_p50_us", self.response_p90_us, 1.0),
+            ("response_p90_us", self.response_p95_us, 1.0),
+            ("response_p95_us", self.response_p99_us, 1.0),
+            ("response_p99_us", self.response_p999_us, 1.0),
+            ("response_p999_us", self.response_max_us, 1.0),
+            ("response_mean_us", self.response_max_us, SLACK),
+            ("service_p50_us", self.service_p99_us, 1.0),
+            ("service_p99_us", self.service_p999_us, 1.0),
+        ] {
+            if let LatencyUs::Known(us) = higher {
+                all.push(Certain(column, factor * us as f64));
+            }
+        }
+        if self.op == Operation::All && self.counts() {
+            let missed = [self.failed, self.unknown, self.unfinished].map(|count| count as f64);
+            let shards = self.shard.share().map_or(1.0, |share| share.of.into());
+            let due = (ok + missed.iter().sum::<f64>() + 1.0) * shards;
+            all.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(due)));
+        }
+        all
     }
 }

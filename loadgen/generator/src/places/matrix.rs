@@ -1,0 +1,202 @@
+//! Reads a table of round trips as pages, spreadsheets and programs write it: perhaps a caption, then a line of sites, and
+//! then a line for each site with its name and its round trips.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use super::unit::{self, BareUnit};
+use crate::csv_reader::number::{self, DecimalMark};
+use crate::csv_reader::{Cause, shown};
+use crate::workload::units::parse_duration;
+
+/// What may stand between cells. The first one that the line of sites has counts.
+const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
+
+/// What tables have in the place of a round trip that they lack.
+const GAPS: [&str; 8] = ["", "-", "–", "—", "n/a", "#n/a", "na", "nan"];
+
+/// The most lines above the line of sites, such as a title, a date and a source.
+const MAX_CAPTION_LINES: usize = 5;
+
+/// Why a text is no table of round trips.
+#[derive(Debug, thiserror::Error)]
+pub enum MatrixError {
+    /// No line has sites with a separator between them.
+    #[error("the first line must name the sites, with |, tabs, semicolons or commas between them")]
+    NoSites,
+    /// The line of sites lacks the cell above the rows' names.
+    #[error(
+        "the first line begins with {0:?}, and so does a row: begin it with an empty cell above the rows' names"
+    )]
+    NoCorner(String),
+    /// A later line names sites too.
+    #[error("a second table begins with the line {0:?}: keep one table, or join them into one")]
+    SecondTable(String),
+    /// A row's name, its number of cells, and that of the line of sites.
+    #[error("the row {0:?} has {1} cells, and the first line has {2}")]
+    Width(String, usize, usize),
+    /// The words that may name a unit, and a number without one.
+    #[error(
+        "the first cell or the caption perhaps names the unit {0}, but {1} has none: name only one unit there, as ms, microseconds or seconds"
+    )]
+    Unit(String, String),
+    /// The two sites of a cell, and its text.
+    #[error("from {0:?} to {1:?}: {2:?} is no round trip: write it as 85.3 or 85.3ms")]
+    NoTime(String, String, String),
+    /// The same for a number whose comma may separate thousands.
+    #[error(
+        "from {0:?} to {1:?}: the comma in {2} may mark a fraction or thousands: write it as 1.234 or 1234"
+    )]
+    Ambiguous(String, String, String),
+}
+
+/// Returns the round trips of a table in its order, with the names of their sites as they are written.
+///
+/// # Errors
+/// The text is no such table, or can be read in two ways.
+pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError> {
+    // Markdown has a rule below the line of sites.
+    let has_content = |line: &&str| line.contains(char::is_alphanumeric);
+    let lines: Vec<&str> = text.lines().filter(has_content).collect();
+    // A caption may name sites too, but then so does the line below it.
+    let is_top = |at: &usize| {
+        let matrix = lines.get(*at..).and_then(Matrix::split);
+        matrix.is_some_and(|it| it.names_sites(&it.head) && !it.names_sites(&it.rows[0]))
+    };
+    let (caption, lines) = lines.split_at((0..=MAX_CAPTION_LINES).find(is_top).unwrap_or(0));
+    let matrix = Matrix::split(lines).ok_or(MatrixError::NoSites)?;
+    if let Some(at) = matrix.rows.iter().position(|row| matrix.names_sites(row)) {
+        return Err(MatrixError::SecondTable(shown(lines[at + 1].trim())));
+    }
+    matrix.check_rows()?;
+    let unit = unit::named_in(caption.iter().copied().chain([matrix.head[0]]));
+    let mark = matrix.decimal_mark();
+    let read = |(sites, text)| Ok((sites, time(sites, text, &unit, mark)?));
+    matrix.values().map(read).collect()
+}
+
+/// The cells of a table.
+struct Matrix<'a> {
+    separator: char,
+    /// The cell above the rows' names, and then the sites.
+    head: Vec<&'a str>,
+    rows: Vec<Vec<&'a str>>,
+    /// The rows' names, except those that a round trip or a gap could be taken for.
+    names: HashSet<&'a str>,
+}
+
+impl<'a> Matrix<'a> {
+    /// Splits the lines at the separator of the first one; none if that has no separator.
+    fn split(lines: &[&'a str]) -> Option<Matrix<'a>> {
+        let (head, rows) = lines.split_first()?;
+        let separator = SEPARATORS.into_iter().find(|it| head.contains(*it))?;
+        let rows: Vec<_> = rows.iter().map(|row| cells(row, separator)).collect();
+        let is_word = |name: &&str| name.starts_with(char::is_alphabetic) && !is_gap(name);
+        Some(Matrix {
+            separator,
+            head: cells(head, separator),
+            names: rows.iter().map(|row| row[0]).filter(is_word).collect(),
+            rows,
+        })
+    }
+
+    fn names_sites(&self, cells: &[&str]) -> bool {
+        cells[1..].iter().any(|cell| self.names.contains(cell))
+    }
+
+    /// Checks that each cell is below its site. A row may end early only if the whole table explains it, because a cell
+    /// that is lost in the middle would move the others.
+    fn check_rows(&self) -> Result<(), MatrixError> {
+        let columns: HashMap<&str, usize> = self.head.iter().copied().zip(0..).skip(1).collect();
+        let diagonal = |row: &Vec<&str>| columns.get(row[0]).copied();
+        let diagonals = || (self.rows.iter()).filter_map(|row| Some((row, diagonal(row)?)));
+        // All rows of a lower triangle end before the diagonal, or all end on it.
+        let is_triangle = (0..=1).any(|more| diagonals().all(|(row, at)| row.len() == at + more));
+        // Editors trim tabs at the end of a line. The empty diagonal shows that the cells are still in their places.
+        let may_be_trimmed = self.separator == '\t'
+            && diagonals().all(|(row, at)| row.get(at).is_none_or(|cell| cell.is_empty()));
+        for row in &self.rows {
+            if row[0] == self.head[0] && !row[0].is_empty() {
+                return Err(MatrixError::NoCorner(shown(row[0])));
+            }
+            let fewest = match diagonal(row) {
+                Some(at) if is_triangle || may_be_trimmed => at,
+                None if may_be_trimmed => 2,
+                _ => self.head.len(),
+            };
+            if !(fewest..=self.head.len()).contains(&row.len()) {
+                let name = shown(row[0]);
+                return Err(MatrixError::Width(name, row.len(), self.head.len()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the cells that have a round trip, each with its two sites.
+    fn values(&self) -> impl Iterator<Item = ([&'a str; 2], &'a str)> {
+        let all = self.rows.iter().flat_map(|row| {
+            let cells = self.head.iter().zip(row).skip(1);
+            cells.map(|(to, text)| ([row[0], *to], *text))
+        });
+        all.filter(|(_, text)| !is_gap(text))
+    }
+
+    /// Returns the decimal mark, if some numbers show it and all of these agree.
+    fn decimal_mark(&self) -> DecimalMark {
+        let numbers = self.values().map(|(_, text)| without_unit(text));
+        let mut marks = numbers.filter_map(number::shown_mark);
+        let first = marks.next()?;
+        marks.all(|mark| mark == first).then_some(first)
+    }
+}
+
+/// Splits a line, except within quotation marks. The cells lose their padding and Markdown's emphasis.
+fn cells(line: &str, separator: char) -> Vec<&str> {
+    let inner = line.trim().strip_prefix('|');
+    let line = inner.and_then(|it| it.strip_suffix('|')).unwrap_or(line);
+    let mut is_quoted = false;
+    let cells = line.split(|c| {
+        is_quoted ^= c == '"';
+        c == separator && !is_quoted
+    });
+    let is_padding = |c: char| c.is_whitespace() || "*\"`".contains(c);
+    cells.map(|it| it.trim_matches(is_padding)).collect()
+}
+
+fn is_gap(cell: &str) -> bool {
+    GAPS.iter().any(|gap| gap.eq_ignore_ascii_case(cell))
+}
+
+fn without_unit(cell: &str) -> &str {
+    cell.trim_end_matches(char::is_alphabetic)
+}
+
+/// Reads a cell, rounded to nanoseconds.
+fn time(
+    [from, to]: [&str; 2],
+    text: &str,
+    bare_unit: &BareUnit,
+    mark: DecimalMark,
+) -> Result<Duration, MatrixError> {
+    let no_time = || MatrixError::NoTime(shown(from), shown(to), shown(text));
+    let digits = without_unit(text);
+    // A point marks a fraction, unless the other numbers have a comma for that.
+    let mark = mark.or((!digits.contains(',')).then_some('.'));
+    let number = match number::real(digits, mark) {
+        Ok(number) if number.is_finite() && number >= 0.0 => number,
+        Err(Cause::Ambiguous(text)) => {
+            return Err(MatrixError::Ambiguous(shown(from), shown(to), text));
+        }
+        _ => return Err(no_time()),
+    };
+    let unit = match (&text[digits.len()..], bare_unit) {
+        ("", BareUnit::Doubtful(words)) => {
+            return Err(MatrixError::Unit(words.clone(), shown(text)));
+        }
+        ("", BareUnit::Known(unit)) => unit,
+        (own, _) => unit::symbol(own).unwrap_or(own),
+    };
+    let unit = parse_duration(&format!("1{unit}")).map_err(|_| no_time())?;
+    let nanos = (number * unit.as_nanos() as f64).round();
+    Ok(Duration::from_nanos(nanos as u64))
+}

@@ -1,0 +1,48 @@
+//! Checks a row against itself.
+//!
+//! A spreadsheet with a decimal comma takes the point in `52.875` for a separator of thousands, and saves `52875`. Such a number
+//! is at least ten times too large, and the other columns of its row usually show that.
+
+use super::table::Row;
+use crate::csv_reader::{Cause, RawRow, Wrong};
+
+/// By this factor a number may exceed what its row implies. That allows for any rounding, but not for a lost decimal point.
+pub(super) const SLACK: f64 = 8.0;
+
+/// The same factor for what a row only suggests.
+pub(super) const WIDE_SLACK: f64 = 100.0;
+
+/// A number with three decimals has at least four digits once it has lost its point.
+pub(super) const THREE_DIGITS: f64 = 999.0;
+
+/// The most cores that are believed of a number without decimals.
+pub(super) const MANY_CORES: f64 = 99.0;
+
+/// A column, and the largest value that it can have in a row.
+#[derive(Clone, Copy, Debug)]
+pub enum Ceiling {
+    /// No true row has more.
+    Certain(&'static str, f64),
+    /// Few true rows have more. So this applies only to a number without decimals, which this program never writes into a
+    /// column of fractions.
+    Likely(&'static str, f64),
+}
+
+/// Checks the cells of a row against the ceilings that follow from its values.
+pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), Wrong> {
+    for ceiling in row.ceilings() {
+        let (Ceiling::Certain(column, most) | Ceiling::Likely(column, most)) = ceiling;
+        let text = cells.column(column);
+        let is_excess = |value: f64| {
+            let lacks_decimals = value.fract() == 0.0 && !text.ends_with(".0");
+            value.abs() > most && (lacks_decimals || matches!(ceiling, Ceiling::Certain(..)))
+        };
+        if cells.real_in(text).is_ok_and(is_excess) {
+            return Err(Wrong {
+                column: Some(column),
+                cause: Cause::Contradiction,
+            });
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,162 @@
+//! Result files that a spreadsheet has saved.
+
+use std::path::{Path, PathBuf};
+
+use telegraft_loadgen::results::{
+    ClusterRow, ElectionRow, EventRow, ResultDir, Row, RunLine, StageRow,
+};
+
+fn committed(run: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../results")
+        .join(run)
+}
+
+const ELECTIONS: &str = "20261228T085536Z-elections";
+
+/// Returns the names and the rows of a file.
+fn table(path: &Path) -> (Vec<String>, Vec<Vec<String>>) {
+    let mut reader = csv::Reader::from_path(path).unwrap();
+    let cells = |record: &csv::StringRecord| record.iter().map(str::to_owned).collect();
+    let names = cells(reader.headers().unwrap());
+    (
+        names,
+        reader.records().map(|it| cells(&it.unwrap())).collect(),
+    )
+}
+
+/// Saves rows as the file of `T`, and returns the number of good rows and the problems.
+fn read<T: Row>(names: &[String], rows: &[Vec<String>]) -> (usize, Vec<String>) {
+    let dir = tempfile::tempdir().unwrap();
+    let mut writer = csv::Writer::from_path(dir.path().join(T::FILE)).unwrap();
+    writer.write_record(names).unwrap();
+    for row in rows {
+        writer.write_record(row).unwrap();
+    }
+    writer.flush().unwrap();
+    let mut good = 0;
+    let problems = ResultDir::open(dir.path())
+        .unwrap()
+        .for_each(|_, _: T| good += 1);
+    (
+        good,
+        problems.unwrap().iter().map(ToString::to_string).collect(),
+    )
+}
+
+/// Saves each cell of a committed file as `saved` returns it. Returns the number of changed rows, and that of refused ones.
+fn changed_and_refused<T: Row>(run: &str, saved: fn(&str) -> String) -> (usize, usize) {
+    let (names, rows) = table(&committed(run).join(T::FILE));
+    let save = |row: &Vec<String>| {
+        let new: Vec<String> = row.iter().map(|cell| saved(cell)).collect();
+        (new != *row).then_some(new)
+    };
+    let changed: Vec<_> = rows.iter().filter_map(save).collect();
+    (changed.len(), changed.len() - read::<T>(&names, &changed).0)
+}
+
+/// Checks each file of the committed runs that has fractions.
+fn for_each_file(saved: fn(&str) -> String, check: fn(usize, usize) -> bool) {
+    let counts = [
+        changed_and_refused::<RunLine>(ELECTIONS, saved),
+        changed_and_refused::<ElectionRow>(ELECTIONS, saved),
+        changed_and_refused::<StageRow>(ELECTIONS, saved),
+        changed_and_refused::<EventRow>("20261228T084201Z-peers", saved),
+        changed_and_refused::<ClusterRow>(ELECTIONS, saved),
+    ];
+    assert!(
+        counts.iter().any(|(changed, _)| *changed > 100),
+        "{counts:?}"
+    );
+    assert!(counts.iter().all(|it| check(it.0, it.1)), "{counts:?}");
+}
+
+#[test]
+fn rows_that_have_lost_a_decimal_point_are_refused() {
+    let with_decimal_comma = |cell: &str| match cell.split_once('.') {
+        Some((whole, fraction))
+            if whole.parse().is_ok_and(|it: u16| (1..1000).contains(&it))
+                && fraction.len() == 3 =>
+        {
+            cell.replace('.', "")
+        }
+        _ => cell.to_owned(),
+    };
+    for_each_file(with_decimal_comma, |changed, refused| refused == changed);
+}
+
+#[test]
+fn rows_that_have_only_lost_their_zeros_are_read() {
+    let with_decimal_point = |cell: &str| cell.strip_suffix(".0").unwrap_or(cell).to_owned();
+    for_each_file(with_decimal_point, |_, refused| refused == 0);
+}
+
+/// Returns the problems of a run's row for all operations, with these cells in it.
+fn problems_with(cells: &[(&str, &str)]) -> Vec<String> {
+    let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
+    let at = |column: &str| names.iter().position(|name| name == column).unwrap();
+    let mut row = rows.into_iter().find(|row| row[at("op")] == "all").unwrap();
+    let usual = [("ok", "423"), ("duration_s", "8.0"), ("ok_per_s", "52.875")];
+    for (column, text) in usual.iter().chain(cells) {
+        row[at(column)] = (*text).to_owned();
+    }
+    read::<RunLine>(&names, &[row]).1
+}
+
+#[test]
+fn a_run_that_contradicts_itself_names_the_column_and_the_likely_cause() {
+    let cut = "a-b-1ms-".repeat(4096);
+    for (column, text, reason) in [
+        (
+            "ok_per_s",
+            "52875",
+            "column ok_per_s: the number contradicts its row",
+        ),
+        ("ok_per_s", "52875.0", "A spreadsheet with a decimal comma"),
+        ("duration_s", "8125", "column ok_per_s:"),
+        ("ok", "423000", "column ok:"),
+        ("machine_busy", "875", "column machine_busy:"),
+        ("response_mean_us", "812125000", "column response_mean_us:"),
+        ("cluster_cpu_cores", "1125", "column cluster_cpu_cores:"),
+        ("target_rate_per_s", "52875", "column target_rate_per_s:"),
+        ("clock_offset_ms", "-12345", "column clock_offset_ms:"),
+        ("response_p99_us", "2.000", "column response_p95_us:"),
+        ("service_p50_us", "999999999", "column service_p50_us:"),
+        (
+            "round_trips",
+            &cut,
+            "column round_trips: the text is cut off",
+        ),
+    ] {
+        let problems = problems_with(&[(column, text)]);
+        let [problem] = &problems[..] else {
+            panic!("{column}: {problems:?}");
+        };
+        assert!(
+            problem.starts_with("runs.csv:2: ") && problem.contains(reason),
+            "{problem}"
+        );
+    }
+}
+
+#[test]
+fn unusual_runs_that_are_true_are_read() {
+    let interrupted = [
+        ("verdict", "invalid:interrupted"),
+        ("ok", "0"),
+        ("ok_per_s", "0.0"),
+        ("duration_s", "0.001"),
+        ("cluster_cpu_cores", "1230.0"),
+        ("target_rate_per_s", "500000"),
+    ];
+    for cells in [
+        &interrupted[..],
+        &[("ok_per_s", "53")],
+        &[("op", "election"), ("ok_per_s", "0.0")],
+        &[("op", "seen"), ("ok_per_s", "423000.0")],
+        &[("shard", "2 of 1000"), ("target_rate_per_s", "52875")],
+        &[("clock_offset_ms", "-5000.0")],
+    ] {
+        assert_eq!(problems_with(cells), [""; 0], "{cells:?}");
+    }
+}
