@@ -97,7 +97,7 @@ async fn the_scarce_resource_is_named() {
     // Without syncs, a slow disk does not matter.
     let found = limit(&["--durability", "none"]).await;
     drop(spinning);
-    assert!(found.starts_with("processor ("), "{found}");
+    assert!(found.starts_with("other programs ("), "{found}");
 }
 
 /// How often the generator is tried. Other programs may need its only processor, too.

@@ -4,6 +4,7 @@
 mod baseline;
 mod batches;
 mod bench;
+mod causes;
 mod chat;
 mod check;
 mod cli;

@@ -3,15 +3,16 @@
 use telegraft_loadgen::results::{Problem, RunLine, RunVerdict};
 use telegraft_loadgen::settings::Setting;
 
-use super::differs;
 use super::judgement::Regressions;
 use super::pairs::{Pair, Trials};
 use super::rows::{self, MetricRow};
 use super::side::Side;
 use super::trend_rows::Trend;
+use crate::groups::causes::summarise;
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
 use crate::report::lists::distinct;
+use telegraft_loadgen::workload::counted;
 
 /// What the two sides of a comparison are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -179,13 +180,19 @@ impl Comparison {
 
     /// Notes what is wrong with the runs and files of all sides. Each side comes with its letter.
     pub(super) fn take_notes(&mut self, sides: impl IntoIterator<Item = (&'static str, Side)>) {
-        let mut disturbed = Vec::new();
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
-                    let runs = data.runs.iter();
-                    let count = runs.filter(|run| run.valid() && run.is_disturbed()).count();
-                    disturbed.push((count, Some(letter).filter(|_| !self.what.is_inside())));
+                    let side = if self.what.is_inside() {
+                        String::new()
+                    } else {
+                        format!(" of {letter}")
+                    };
+                    for (count, text) in summarise(data.runs.iter()) {
+                        let text = text.trim_end_matches('.');
+                        self.warnings
+                            .push(format!("in {}{side}, {text}", counted(count, "run")));
+                    }
                     self.gaps.extend(data.unfinished());
                     self.take_problems(letter, data);
                 }
@@ -195,7 +202,6 @@ impl Comparison {
                 }
             }
         }
-        self.warnings.extend(differs::disturbed(&disturbed));
     }
 
     fn take_problems(&mut self, side: &'static str, data: Data) {

@@ -7,7 +7,7 @@ use telegraft_loadgen::results::utc;
 
 use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
-use crate::input::run::{MUCH_STOLEN, Run};
+use crate::input::run::Run;
 use crate::input::shards::nonce;
 
 /// The warning if values of a setting were measured in different directories.
@@ -177,24 +177,6 @@ pub(super) fn of_side(data: &Data, letter: &str) -> Vec<String> {
         ));
     }
     warnings
-}
-
-/// Warns about runs that the host disturbed. Takes their number for each side, with its letter if it needs one.
-pub(super) fn disturbed(sides: &[(usize, Option<&str>)]) -> Option<String> {
-    let of_side = |(count, letter): &(usize, Option<&str>)| {
-        let runs = if *count == 1 { "run" } else { "runs" };
-        let side = letter.map_or(String::new(), |letter| format!(" of {letter}"));
-        (*count > 0).then(|| format!("{count} {runs}{side}"))
-    };
-    let counts: Vec<String> = sides.iter().filter_map(of_side).collect();
-    (!counts.is_empty()).then(|| {
-        format!(
-            "the host of the virtual machine took more than {} % of the processors' time from {}; such \
-             runs count like all others",
-            crate::number::plain(MUCH_STOLEN * 100.0),
-            counts.join(", ")
-        )
-    })
 }
 
 /// Returns when the first and the last run of a side started.

@@ -2,12 +2,12 @@
 
 use super::trial::{self, Trial};
 
-use crate::groups::settings::{Aspect, Settings, settings};
+use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::run::{Run, Turn};
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
 use crate::number::plain;
-use telegraft_loadgen::results::RunLine;
+use telegraft_loadgen::results::{NOTHING, RunLine};
 use telegraft_loadgen::settings::Setting;
 
 /// A configuration and its valid trials. Without any, it remains, so that the comparison can name it.
@@ -183,20 +183,39 @@ impl Configuration {
             && (a.places().zip(b.places())).is_some_and(|(a, b)| a.is_like(&b))
     }
 
-    /// Whether `runs.csv` shows no difference but the length of the trials, the mechanism of delays, or the table of the same
-    /// places. The hash includes these, so it cannot tell whether the workloads' files are equal.
+    /// Returns the connections of two open loops or traces, if these differ.
+    fn other_connections(&self, other: &Configuration) -> Option<[String; 2]> {
+        let rows = [self.row.as_ref()?, other.row.as_ref()?];
+        let differ = rows[0].arrival != CLOSED && rows[0].connections != rows[1].connections;
+        differ.then(|| {
+            rows.map(|row| {
+                Aspect::Connections
+                    .value(row)
+                    .replace(NOTHING, "as many as needed")
+            })
+        })
+    }
+
+    /// Whether `runs.csv` shows no difference but the length of the trials, the mechanism of delays, the table of the same
+    /// places, or an open loop's connections. The hash includes these, so it cannot tell whether the workloads' files are equal.
     fn differs_only_in_method(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
         };
         let other_table = self.has_same_places_from_other_table(other);
+        let other_connections = self.other_connections(other).is_some();
         let same = |(one, other): (_, (Aspect, String))| {
             one == other
                 || other.0 == Aspect::WarmUp
                 || (other.0 == Aspect::Of(Setting::RoundTrips) && other_table)
+                || (matches!(other.0, Aspect::Connections | Aspect::Of(Setting::Clients))
+                    && other_connections)
         };
         (&a.workload, system(a)) == (&b.workload, system(b))
-            && (self.length() != other.length() || delays_differ(a, b) || other_table)
+            && (self.length() != other.length()
+                || delays_differ(a, b)
+                || other_table
+                || other_connections)
             && settings(a).into_iter().zip(settings(b)).all(same)
     }
 
@@ -229,7 +248,7 @@ fn selected<'a>(
     trials.map(|(_, trial)| trial.clone()).collect()
 }
 
-/// Warns about twins whose trials differ in length, whose delays differ in their mechanism, or whose tables of sites differ.
+/// Warns about twins whose trials differ in length, or whose mechanisms of delays, tables of sites or connections differ.
 /// Each configuration comes with its side's letter.
 pub(super) fn twin_warnings<'a>(
     twins: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
@@ -247,7 +266,13 @@ pub(super) fn twin_warnings<'a>(
             "the tables of round trips differ, but not for the sites in use; a changed file of a workload goes unnoticed then"
                 .to_owned()
         });
-        for warning in [lengths, one.delay_warning(other), tables]
+        let connections = one.other_connections(other).map(|[of_a, of_b]| {
+            format!(
+                "open loops with different connections are compared, which may explain a difference: {of_a} ({a}), {of_b} \
+                 ({b}); a changed file of a workload goes unnoticed then"
+            )
+        });
+        for warning in [lengths, one.delay_warning(other), tables, connections]
             .into_iter()
             .flatten()
         {

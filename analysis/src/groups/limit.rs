@@ -1,7 +1,8 @@
-//! What limited a run.
+//! What limited a run. The result files judge the generator and the machine (`results::cause`); this adds the cluster's resources.
 
 use std::collections::BTreeMap;
 
+use telegraft_loadgen::results::cause::{Cause, SCARCE, processors_used};
 use telegraft_loadgen::results::{Promise, RunVerdict};
 
 use crate::groups::settings::CLOSED;
@@ -9,6 +10,12 @@ use crate::input::hosts;
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::input::system::is_baseline;
+
+/// The share of a send's time from which on the network limits a run.
+const MUCH_NETWORK: f64 = 0.5;
+/// The same for the disk. It is high, because syncs wait for processors, too: if these are busy, a fast disk seems to be used for
+/// half of the time.
+const MUCH_DISK: f64 = 0.8;
 
 /// A resource that can limit a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,23 +28,15 @@ pub(crate) enum Resource {
     Disk,
     /// The machine's processors, together with what the host takes of them.
     Processor,
+    /// The same, if other programs took much of them.
+    OtherPrograms,
 }
 
 impl Resource {
-    /// Returns the share of the time from which on the resource limits a run. The disk's is high, because syncs wait for
-    /// processors, too: if these are busy, a fast disk seems to be used for half of the time.
-    fn much(self) -> f64 {
-        match self {
-            Resource::Generator => 0.95,
-            Resource::Network => 0.5,
-            Resource::Disk => 0.8,
-            Resource::Processor => 0.7,
-        }
-    }
-
     pub(crate) fn name(self) -> &'static str {
         match self {
             Resource::Generator => "generator",
+            Resource::OtherPrograms => "other programs",
             Resource::Processor => "processor",
             Resource::Disk => "disk",
             Resource::Network => "network",
@@ -50,6 +49,8 @@ impl Resource {
 pub(crate) enum Limit {
     /// The resource, and the share of the time for which it was used, from 0 to 1.
     By(Resource, f64),
+    /// Operations waited for the generator's connections.
+    Connections,
     /// No resource was used much, or the run did all that it was offered.
     Nothing,
 }
@@ -58,25 +59,32 @@ pub(crate) enum Limit {
 /// or because the system has no metrics of its disk.
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.any();
-    let generator = row.generator_busy?;
-    let processor = processor(run)?;
+    let mut processor = (Resource::Processor, processors_used(row)?);
+    let is_scarce = processor.1 >= SCARCE;
+    let mut is_behind = false;
+    for cause in run.causes() {
+        match cause {
+            Cause::Generator(share) => return Some(Limit::By(Resource::Generator, share.min(1.0))),
+            Cause::Connections(..) => return Some(Limit::Connections),
+            Cause::OtherPrograms(share) => processor = (Resource::OtherPrograms, share),
+            Cause::Backlog(..) => is_behind = true,
+            _ => {}
+        }
+    }
     let all_done = run.total(|row| row.unfinished) == 0
         && row.verdict == RunVerdict::Valid
         && !run.is_unsteady();
-    if row.arrival != CLOSED && all_done {
+    if row.arrival != CLOSED && all_done && !is_behind {
         return Some(Limit::Nothing);
     }
-    let used = [
-        (Resource::Generator, generator),
-        (Resource::Network, network(run)),
-        (Resource::Disk, disk(run).map_or(0.0, |(_, share)| share)),
-        (Resource::Processor, processor),
+    let (network, disk) = (network(run), disk(run).map_or(0.0, |(_, share)| share));
+    let much = [
+        (network >= MUCH_NETWORK).then_some((Resource::Network, network)),
+        (disk >= MUCH_DISK).then_some((Resource::Disk, disk)),
+        is_scarce.then_some(processor),
     ];
-    let mut much = used
-        .into_iter()
-        .filter(|(resource, share)| *share >= resource.much());
     let knows_disk = is_baseline(row) || row.promises().has(Promise::Metrics);
-    match much.next() {
+    match much.into_iter().flatten().next() {
         Some((resource, share)) => Some(Limit::By(resource, share.min(1.0))),
         None => knows_disk.then_some(Limit::Nothing),
     }
@@ -84,14 +92,8 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
 
 /// Whether the processors were scarce in at least half of these runs.
 pub(crate) fn has_busy_processors(runs: &[&Run]) -> bool {
-    let is_busy = |run: &&&Run| processor(run).is_some_and(|it| it >= Resource::Processor.much());
+    let is_busy = |run: &&&Run| processors_used(run.any()) >= Some(SCARCE);
     runs.iter().filter(is_busy).count() * 2 >= runs.len()
-}
-
-/// Returns the share of the processors' time that the machine used or the host took.
-fn processor(run: &Run) -> Option<f64> {
-    let row = run.any();
-    Some(row.machine_busy? + row.machine_stolen.unwrap_or(0.0))
 }
 
 /// Returns the host whose `resource` limited a run; `None` if the run had no hosts, or the network limited it.
@@ -104,7 +106,7 @@ pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
             let nth = usize::try_from(disk(run)?.0.checked_sub(1)?).ok()?;
             hosts::names(row).get(nth).copied()
         }
-        Resource::Generator | Resource::Network => None,
+        _ => None,
     }
 }
 
@@ -182,7 +184,7 @@ mod tests {
     #[test]
     fn results_of_earlier_versions_do_not_tell_it() {
         let mut old = run(0.9, 0.9);
-        old.rows[0].generator_busy = None;
+        old.rows[0].machine_busy = None;
         assert_eq!(limit(&old), None);
     }
 }

@@ -6,8 +6,9 @@
 //! | `group.rs` | the trials of one configuration |
 //! | `differences.rs` | the settings in which two configurations differ |
 //! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations surely differ in it |
-//! | `limit.rs` | what limited a run |
+//! | `limit.rs`, `causes.rs` | what limited a run, and what disturbed several |
 
+pub(crate) mod causes;
 pub(crate) mod differences;
 pub(crate) mod group;
 pub(crate) mod limit;

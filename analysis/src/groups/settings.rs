@@ -2,8 +2,9 @@
 
 use std::fmt;
 
-use telegraft_loadgen::results::{ArrivalModel, RunLine};
+use telegraft_loadgen::results::{ArrivalModel, NOTHING, RunLine};
 use telegraft_loadgen::settings::Setting;
+use telegraft_loadgen::workload::AS_NEEDED;
 
 use crate::number::plain;
 
@@ -58,6 +59,7 @@ impl Aspect {
     pub(crate) fn value(self, row: &RunLine) -> String {
         match self {
             Aspect::Of(setting) => setting.text(row),
+            Aspect::Connections if row.connections == AS_NEEDED => NOTHING.to_owned(),
             Aspect::Connections => row.connections.to_string(),
             Aspect::WarmUp => plain(row.warmup_s),
         }

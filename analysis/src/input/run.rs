@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use telegraft_loadgen::results::cause::{Cause, causes};
 use telegraft_loadgen::results::{
     AuditResult, ElectionRow, EventKind, EventRow, LAST_WRITE, Latencies, LogStorage, OrOther,
     RefusalRow, RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
@@ -18,8 +19,6 @@ use crate::stats::Responses;
 
 /// Precedes the missing rows and shards in a verdict.
 pub(crate) const INCOMPLETE: &str = "incomplete: ";
-
-pub(crate) use telegraft_loadgen::jobs::run::MUCH_STOLEN;
 
 /// How long after a fault a write that was on its way may still succeed, in milliseconds.
 const IN_FLIGHT_MS: f64 = 100.0;
@@ -212,10 +211,15 @@ impl Run {
         (self.source, self.any().trial)
     }
 
-    /// Whether the host of the virtual machine gave much of the processors' time to others.
-    pub(crate) fn is_disturbed(&self) -> bool {
-        let stolen = self.any().machine_stolen;
-        stolen.is_some_and(|share| share > MUCH_STOLEN)
+    /// Returns the line for all operations, or any other if it is missing.
+    pub(crate) fn line(&self) -> &RunLine {
+        let all = self.rows.iter().find(|row| row.op == *ALL);
+        all.unwrap_or(self.any())
+    }
+
+    /// Returns what limited or disturbed the run.
+    pub(crate) fn causes(&self) -> Vec<Cause> {
+        causes(self.line())
     }
 
     /// Whether the throughput or the response times drifted during the run.

@@ -200,6 +200,9 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
             let rows: Vec<&RunRow> = runs.iter().filter_map(|run| run.row(op)).collect();
             let mut line = run.any().clone();
             *line = merged_row(&rows, &run, window_s)?;
+            for other in &runs[1..] {
+                line.measures.add_shard(&other.any().measures);
+            }
             Some(line)
         })
         .collect();

@@ -7,6 +7,7 @@ use telegraft_loadgen::results::{LatencyUs, RunLine, RunRow, SERVICE_SUFFIX};
 use telegraft_loadgen::settings::Setting;
 
 use crate::groups::group::{Group, PER_MILLE, groups};
+use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::op::Op;
 use crate::input::run::Run;
@@ -159,6 +160,9 @@ fn line(line: &RunLine) -> Value {
     for (column, text) in line.added_cells() {
         object[column] = text.into();
     }
+    for (column, value) in line.measures.cells() {
+        object[column] = value.into();
+    }
     object
 }
 
@@ -193,7 +197,12 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
         config_hash: &row.config_hash,
         settings: Named(
             settings
-                .map(|(name, value)| (name.to_string(), value.clone()))
+                .map(|(name, value)| match name {
+                    // Programs read these as numbers, also where a table has a dash.
+                    Aspect::Connections => (name.to_string(), row.connections.to_string()),
+                    Aspect::Of(Setting::Clients) => (name.to_string(), row.clients.to_string()),
+                    _ => (name.to_string(), value.clone()),
+                })
                 .collect(),
         ),
         runs: group.runs.iter().map(|run| run.name.as_str()).collect(),

@@ -1,9 +1,11 @@
 //! The runs that do not count: what they measured, and how to get a valid run.
 
 use telegraft_loadgen::results::RunVerdict;
+use telegraft_loadgen::results::cause::{verdict_advice, why_invalid};
 
 use super::cells::{latency, why_not};
 use super::context::Context;
+use super::phrases::sentence;
 use super::table::{Cell, Column, Table};
 use super::text::Text;
 use crate::groups::settings::CLOSED;
@@ -54,26 +56,16 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 }
 
 /// Returns what to change so that the next run counts.
-fn advice(run: &Run) -> &'static str {
-    let mut verdicts = run.rows.iter().map(|row| &row.verdict);
-    let verdict = verdicts.find(|verdict| **verdict != RunVerdict::Valid);
-    let says = |reason: RunVerdict| verdict.is_some_and(|verdict| *verdict == reason);
-    let closed = run.any().arrival == CLOSED;
-    if !run.audit_fine() || says(RunVerdict::AuditFailed) {
-        "keep the cluster's data and logs, which show what happened"
-    } else if says(RunVerdict::Interrupted) {
-        "measure again, as with telegraft bench --resume"
-    } else if says(RunVerdict::GeneratorSaturated) || says(RunVerdict::ScheduleMissed) {
-        if closed {
-            "fewer clients, or more of the machine for the generator"
-        } else {
-            "a lower rate, or more of the machine for the generator"
+fn advice(run: &Run) -> String {
+    let line = run.line();
+    let arrival = line.arrival.known().unwrap_or(CLOSED);
+    let verdict = line.verdict.known().unwrap_or(RunVerdict::Valid);
+    match why_invalid(line) {
+        _ if !run.audit_fine() => verdict_advice(RunVerdict::AuditFailed, arrival).to_owned(),
+        Some(cause) => sentence(&format!("{cause}. {}", cause.advice(arrival))),
+        None if line.counts() && !run.whole() => {
+            "Bring the missing rows or shards, or measure again.".to_owned()
         }
-    } else if says(RunVerdict::Errors) {
-        "see the failures in intervals.csv; a lower load, or a higher max_errors"
-    } else if !run.whole() {
-        "bring the missing rows or shards, or measure again"
-    } else {
-        "measure again"
+        None => verdict_advice(verdict, arrival).to_owned(),
     }
 }

@@ -1,6 +1,7 @@
 //! Tables with a row for each run or directory.
 
 use telegraft_loadgen::results::RunRow;
+use telegraft_loadgen::results::cause::Cause;
 
 use super::cells::{marked, ms};
 use super::context::Context;
@@ -97,7 +98,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         let [busy, stolen] = shares.map(|share| Cell::number(share.map(|share| share * 100.0)));
         cells.extend([
             busy,
-            if run.is_disturbed() {
+            if run.causes().iter().any(|it| matches!(it, Cause::Host(_))) {
                 stolen.marked()
             } else {
                 stolen
@@ -113,6 +114,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
                     share * 100.0
                 ))
             }
+            Some(Limit::Connections) => Cell::text("connections"),
             Some(Limit::Nothing) => Cell::text("nothing"),
             None => Cell::Unknown,
         });

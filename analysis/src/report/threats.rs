@@ -9,6 +9,7 @@ use super::phrases;
 use super::results::{delivery, slos};
 use super::text::Text;
 use super::trials;
+use crate::groups::causes::summarise;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
 use crate::input::system::is_baseline;
@@ -68,6 +69,9 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
             "{missed} of {all} configurations missed an SLO."
         )));
     }
+    let causes = summarise(runs.iter()).into_iter();
+    found
+        .extend(causes.map(|(count, text)| warning(format!("In {count} of {total} runs, {text}"))));
     let builds = context
         .data
         .sources

@@ -1,4 +1,4 @@
-//! How the trials went: their number and length, and those that stalled, drifted or were disturbed.
+//! How the trials went: their number and length, and those that stalled or drifted.
 //!
 //! All of these count. The report only says that they occurred.
 
@@ -100,17 +100,6 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
         ));
     }
 
-    let disturbed = counted.iter().filter(|run| run.is_disturbed());
-    let stolen: Vec<f64> = disturbed
-        .filter_map(|run| run.any().machine_stolen)
-        .collect();
-    if let Some(most) = stolen.iter().copied().reduce(f64::max) {
-        found.push(format!(
-            "In {}, the virtual machine's host took up to {:.0} % of the time.",
-            of_all(stolen.len()),
-            most * 100.0
-        ));
-    }
     found.into_iter().map(warning).collect()
 }
 

@@ -184,11 +184,11 @@ fn disturbed_trials_count_and_get_one_warning() {
     };
     let later = directory(&dir, "later", &AFTER, std::slice::from_ref(&disturbed));
     let suite = directory(&dir, "suite", &BEFORE, &[disturbed, calm]);
-    let both = "from 1 run of A, 1 run of B; such runs count";
+    let both: &[&str] = &["in 1 run of A,", "in 1 run of B,"];
     for (comparison, expected) in [
         (
             compare::by(&suite, Setting::Mailbox, NOISE),
-            "from 1 run; such runs count",
+            &["in 1 run,"][..],
         ),
         (compare::sides(&suite, &later, NOISE), both),
         (compare::trend(&[suite, later], NOISE), both),
@@ -199,7 +199,14 @@ fn disturbed_trials_count_and_get_one_warning() {
             5
         );
         let text = words(&comparison);
-        assert!(text.contains(expected), "{text}");
-        assert_eq!(text.matches("virtual machine").count(), 1, "{text}");
+        for side in expected {
+            let warning = format!("{side} the virtual machine's host took up to 30 %");
+            assert!(text.contains(&warning), "{text}");
+        }
+        assert_eq!(
+            text.matches("virtual machine").count(),
+            expected.len(),
+            "{text}"
+        );
     }
 }

@@ -82,7 +82,7 @@ pub(crate) async fn per_write(directory: &Path, client: &mut Client, user: u32) 
     let directory = directory.to_owned();
     let found = spawn_blocking(move || Disk::under(&directory)).await;
     let disk = found.ok()?.ok()??;
-    let room_id = client.create_room(user).await.ok()?;
+    let room_id = client.spare_room(user).await.ok()?;
     // The creator is a member, so these messages will be in its inbox.
     client.world().state(user).joined.push(room_id);
     let (mut busy, mut idle) = (0, 0);

@@ -3,9 +3,28 @@
 use telegraft_cluster::descriptors;
 pub(super) use telegraft_cluster::descriptors::SERVER_RESERVE;
 
-/// Open files that a generator needs besides its clients' connections: for results, the threads'
-/// timers and event queues, scrapes and the audit.
+/// Open files that a generator needs besides its clients' connections: for results, scrapes, the audit and
+/// its first threads.
 pub(super) const GENERATOR_RESERVE: u64 = 128;
+/// The open files of a generator's thread: its event queue, its timers, and the sockets that its clients share.
+const PER_THREAD: usize = 12;
+
+/// Returns the most clients that can have a connection each, beside `listeners`. The replicas on this machine have the same limit. A
+/// client with an added round trip also needs a file for its timer.
+pub(super) fn most_clients(listeners: usize, have_timers: bool) -> usize {
+    let [server, generator] =
+        [SERVER_RESERVE, GENERATOR_RESERVE].map(|reserve| left(reserve).saturating_sub(listeners));
+    server.min(generator / (1 + usize::from(have_timers)))
+}
+
+/// Returns the most threads that a generator has files for, if its clients have `in_use`.
+pub(super) fn most_threads(in_use: usize) -> usize {
+    left(GENERATOR_RESERVE / 2).saturating_sub(in_use) / PER_THREAD
+}
+
+fn left(reserve: u64) -> usize {
+    usize::try_from(descriptors::raise().saturating_sub(reserve)).unwrap_or(usize::MAX)
+}
 
 /// Raises the limit of open files, and checks that it allows `clients` connections and `reserve`
 /// other files.
@@ -21,11 +40,14 @@ fn enough(clients: u64, reserve: u64, allowed: u64) -> Result<(), String> {
     if needed <= allowed {
         return Ok(());
     }
+    let fewer = match allowed.saturating_sub(reserve) {
+        0 => String::new(),
+        most => format!(", or take at most {most} clients (--clients)"),
+    };
     Err(format!(
         "{clients} clients need {needed} open files, and a process here may have {allowed}: {} are \
-         missing. Take at most {} clients (--clients), or raise the hard limit (ulimit -Hn)",
+         missing. Raise the hard limit (ulimit -Hn){fewer}",
         needed - allowed,
-        allowed.saturating_sub(reserve)
     ))
 }
 

@@ -8,9 +8,6 @@ use std::time::Instant;
 
 use quota::Quota;
 
-/// The share of the time from which on the host disturbs a run. Such a run counts, and reports warn about it.
-pub const MUCH_STOLEN: f64 = 0.1;
-
 /// The share of the processors' time that something took, from 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct MachineUse {
@@ -51,6 +48,19 @@ impl Reading {
             ..used
         })
     }
+}
+
+/// Returns how often a listen queue in this network namespace has had no place for a new connection.
+pub(crate) fn listen_overflows() -> Option<u64> {
+    let text = fs::read_to_string("/proc/net/netstat").ok()?;
+    // A line of names is followed by one of values.
+    let mut lines = text.lines().filter(|line| line.starts_with("TcpExt:"));
+    let mut counters = lines.next()?.split(' ').zip(lines.next()?.split(' '));
+    counters
+        .find(|(name, _)| *name == "ListenOverflows")?
+        .1
+        .parse()
+        .ok()
 }
 
 /// Whether a process with this `/proc/PID/status` may run on a processor. It has a line like `Cpus_allowed_list: 0-3,8`.

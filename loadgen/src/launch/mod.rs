@@ -3,6 +3,7 @@
 mod keep;
 pub(crate) mod local;
 pub(crate) mod machine;
+pub(crate) mod pauses;
 mod spec;
 
 use std::io;

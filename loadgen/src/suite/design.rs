@@ -207,10 +207,12 @@ impl Part {
         &self,
         suite: &Suite,
     ) -> Result<Vec<(Configuration, Added)>, SuiteError> {
+        let mut sweep = self.sweep.clone();
+        sweep.keep_clients(self.clients);
         let product = Product {
             suite,
             part: Some(&self.name),
-            sweep: &self.sweep,
+            sweep: &sweep,
             systems: &self.systems,
             replicas: &self.replicas,
             trials: self.trials,

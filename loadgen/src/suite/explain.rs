@@ -8,8 +8,8 @@ use telegraft_cluster::http::Consistency;
 use super::forecast::{Rates, members, shares};
 use crate::workload::units::duration_text;
 use crate::workload::{
-    Arrival, Fault, FaultAction, FaultTarget, Popularity, Population, ReadPage, Sizes, Slo,
-    Spacing, Think, Transport, Workload, counted, printable,
+    AS_NEEDED, Arrival, Fault, FaultAction, FaultTarget, Popularity, Population, ReadPage, Sizes,
+    Slo, Spacing, Think, Transport, Workload, counted, printable,
 };
 
 /// Describes the population, the operations and their rates, the goals and the faults of a workload, for
@@ -196,9 +196,8 @@ impl Explanation {
                     Spacing::Constant => "evenly spaced",
                 };
                 self.line(format_args!(
-                    "  Open loop: operations are due {spacing}, however long others take; at most \
-                     {} are open at a time.",
-                    connections
+                    "  Open loop: operations are due {spacing}, however long others take; {}.",
+                    open_at_a_time(*connections)
                 ));
                 let rates = Rates(stages);
                 let mut rows = vec![
@@ -234,13 +233,14 @@ impl Explanation {
                 speed,
                 connections,
             } => self.line(format_args!(
-                "  As in {}{}; at most {connections} operations are open at a time.",
+                "  As in {}{}; {}.",
                 printable(&file.to_string_lossy()),
                 if *speed == 1.0 {
                     String::new()
                 } else {
                     format!(", {} times as fast", number(*speed))
-                }
+                },
+                open_at_a_time(*connections)
             )),
         }
         if let Some(polling) = &workload.polling {
@@ -459,4 +459,11 @@ pub(crate) fn goals(slo: &Slo) -> Vec<String> {
         goals.push(format!("at least {} succeed a second", number(rate)));
     }
     goals
+}
+
+fn open_at_a_time(connections: usize) -> String {
+    match connections {
+        AS_NEEDED => "the generator takes as many connections as it needs".to_owned(),
+        most => format!("at most {most} operations are open at a time"),
+    }
 }

@@ -82,7 +82,8 @@ pub struct Overrides {
     /// Clients of every closed loop, and connections of every other workload.
     pub clients: Option<usize>,
     /// Arrivals per second. Makes every workload an open loop with this rate. One that is open already
-    /// keeps its spacing and connections. A closed loop gets as many connections as it had clients.
+    /// keeps its spacing and connections. A closed loop gets as many connections as it had clients,
+    /// or as many as it needs if it had the usual 64 and `clients` is not given.
     pub rate: Option<f64>,
     /// The size of every message, in bytes.
     pub message_bytes: Option<usize>,

@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 
-use super::read::{DEFAULT_CONNECTIONS, MAX_ERRORS, RECORDED_BYTES};
+use super::read::{MAX_ERRORS, RECORDED_BYTES};
 use super::{Overrides, Suite, SuiteError, Targets, Transport};
-use crate::settings::{self, Setting};
+use crate::settings::{self, Setting, Value};
 use crate::workload::bounds::{
     BUSIEST, MAX_DURATION, MAX_SEED, MIN_DURATION, REPLICAS, SPEED, TRIALS,
 };
 use crate::workload::names::check_plain;
 use crate::workload::trace::{Columns, Selection};
 use crate::workload::units::duration_text;
-use crate::workload::{Arrival, Operations, Sizes, Spacing, Stage, Workload, names};
+use crate::workload::{AS_NEEDED, Arrival, Operations, Sizes, Spacing, Stage, Workload, names};
 
 /// Checks the values, and that they do not contradict each other.
 pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
@@ -113,6 +113,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     set(&mut suite.mailbox, &overrides.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
+    suite.sweep.keep_clients(overrides.clients);
     // Lengths from the user are those of all runs.
     if overrides.duration.is_some() || overrides.warmup.is_some() {
         suite.short = None;
@@ -136,8 +137,12 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         // The part's workloads have these overrides now. Its own settings must not replace them again.
         clear_if(&mut part.consistency, overrides.consistency.is_some());
         clear_if(&mut part.targets, overrides.targets.is_some());
-        clear_if(&mut part.clients, overrides.clients.is_some());
         clear_if(&mut part.rate, overrides.rate.is_some());
+        if overrides.clients.is_some() {
+            // A rate would drop the number from a closed workload.
+            let has_rate = part.rate.is_some() || part.sweep.has(Setting::Rate);
+            part.clients = overrides.clients.filter(|_| has_rate);
+        }
     }
     Ok(())
 }
@@ -229,9 +234,19 @@ fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), Suite
 /// Makes the workload an open loop with a constant rate.
 fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     let name = &workload.name;
-    let spacing = match &workload.arrival {
-        Arrival::Closed { .. } => Spacing::default(),
-        Arrival::Open { spacing, .. } => *spacing,
+    let (connections, spacing) = match workload.arrival {
+        // The usual number of clients is nobody's choice of a pool.
+        Arrival::Closed { clients, .. }
+            if Setting::Clients.definition().usual == Some(Value::Count(clients)) =>
+        {
+            (AS_NEEDED, Spacing::default())
+        }
+        Arrival::Closed { clients, .. } => (clients, Spacing::default()),
+        Arrival::Open {
+            connections,
+            spacing,
+            ..
+        } => (connections, spacing),
         Arrival::Trace { .. } => {
             return Err(SuiteError::Override(format!(
                 "workload {name}: {TRACE_HAS_NO_RATE}"
@@ -244,7 +259,7 @@ fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
         )));
     }
     workload.arrival = Arrival::Open {
-        connections: workload.connections(),
+        connections,
         spacing,
         stages: vec![Stage {
             rate,
@@ -279,7 +294,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
         arrival: Arrival::Trace {
             file: path,
             speed: 1.0,
-            connections: DEFAULT_CONNECTIONS,
+            connections: AS_NEEDED,
         },
         selection: Selection::default(),
         operations: Operations::default(),

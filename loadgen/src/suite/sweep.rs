@@ -125,6 +125,13 @@ impl Sweep {
         })
     }
 
+    /// Makes a given number of clients the connections at each swept rate.
+    pub(super) fn keep_clients(&mut self, clients: Option<usize>) {
+        if self.has(Setting::Rate) && !self.has(Setting::Clients) {
+            self.add(clients.map(Assignment::Clients));
+        }
+    }
+
     /// Replaces the lists of the settings that the overrides name.
     pub(super) fn apply(&mut self, overrides: &Overrides) {
         let has_network = overrides.conditions.network.is_some();

@@ -10,8 +10,8 @@ use crate::workload::plan::Kind;
 use crate::workload::trace::Selection;
 use crate::workload::units::{duration_text, size_text};
 use crate::workload::{
-    Arrival, ArrivalModel, Fault, FaultAction, Operations, Polling, Popularity, Population, Sizes,
-    Slo, Stage, Think, Transport, Workload,
+    AS_NEEDED, Arrival, ArrivalModel, Fault, FaultAction, Operations, Polling, Popularity,
+    Population, Sizes, Slo, Stage, Think, Transport, Workload,
 };
 
 /// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
@@ -249,7 +249,7 @@ impl TomlText {
                 spacing,
                 stages,
             } => {
-                self.key("connections", connections);
+                self.connections(*connections);
                 self.key("spacing", quoted(spacing));
                 if let [
                     Stage {
@@ -281,8 +281,14 @@ impl TomlText {
                 // The path is UTF-8: loading refuses others.
                 self.key("file", quoted(file.to_string_lossy()));
                 self.key("speed", speed);
-                self.key("connections", connections);
+                self.connections(*connections);
             }
+        }
+    }
+
+    fn connections(&mut self, connections: usize) {
+        if connections != AS_NEEDED {
+            self.key("connections", connections);
         }
     }
 

@@ -277,7 +277,8 @@ fn the_columns_are_the_documented_ones() {
          machine_stolen,rtt_us,jitter_us,bandwidth_bytes_per_s,sync_time_us,client_rtt_us,\
          flushes_per_write,system_version,promises,delay_by,election_min_ms,election_max_ms,\
          attempt_limit_ms,transport,tls,hosts,busiest_host,clock_offset_ms,build,ids,batch,mailbox_size,\
-         election_timeout,heartbeat,elections,round_trips,placement,leader_site,client_site,slow_sync_time,slow_replica"
+         election_timeout,heartbeat,elections,round_trips,placement,leader_site,client_site,slow_sync_time,slow_replica,\
+         connections_used,connections_lacking,machine_others,paused_ms,listen_overflows"
     );
     assert_eq!(
         head("intervals.csv"),
@@ -401,9 +402,9 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         ),
         (
             // Empty fields at the end of a row would not count.
-            "slow_replica",
+            "listen_overflows",
             "2,1,2,3",
-            "it has 87 fields, and the head of the file has 84",
+            "it has 92 fields, and the head of the file has 89",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
@@ -607,8 +608,16 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         "{error}"
     );
 
+    // The last release wrote no measures, and a program may still append to its file.
+    fs::write(&path, without_last_columns(&text, 5)).unwrap();
+    dir.append_run(&[plain.clone()]).unwrap();
+    assert_eq!(
+        read(&dir),
+        (vec![(2, plain.clone()), (3, plain.clone())], vec![])
+    );
+
     // An early version did not write the last columns.
-    fs::write(&path, without_last_columns(&text, 40)).unwrap();
+    fs::write(&path, without_last_columns(&text, 45)).unwrap();
     let without = RunRow {
         failover_ms: None,
         shard: Shard::default(),

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use telegraft_loadgen::results::cause::Cause;
 use telegraft_loadgen::results::{LatencyUs, SERVICE_SUFFIX};
 use telegraft_loadgen::settings::Setting;
 
@@ -38,6 +39,8 @@ Percentiles over all trials together.";
 /// Begins the note on a late load generator.
 pub(crate) const GENERATOR_DELAY: &str =
     "Over a quarter of the p99 may be the load generator's own delay";
+
+const WAITED: &str = " These times include waits for the generator's connections.";
 
 /// The percentiles in the tables, in thousandths.
 const SHOWN: [u64; 5] = [500, 900, 990, 999, 1000];
@@ -246,7 +249,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         return Some(seen);
     }
     let text = within(context, group)?;
-    Some(phrases::ended(context, &text, group, &said(context, group)))
+    let text = phrases::ended(context, &text, group, &said(context, group));
+    let mut causes = group.counted.iter().flat_map(|run| run.causes());
+    let has_waited = causes.any(|it| matches!(it, Cause::Connections(..)));
+    Some(text + if has_waited { WAITED } else { "" })
 }
 
 /// Returns the settings that a sentence need not name once it has given the rate of an open loop, or the clients of a closed one.

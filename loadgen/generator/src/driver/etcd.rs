@@ -44,8 +44,11 @@ const PACKAGE: Package = Package {
     warning: |_, _| None,
 };
 
-/// The default of etcd. A replica waits between one and two times as long.
-const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+/// The defaults of etcd.
+const DEFAULT_TIMING: EtcdTiming = EtcdTiming {
+    timeout: Duration::from_secs(1),
+    heartbeat: Duration::from_millis(100),
+};
 /// The longest election timeout that etcd accepts.
 const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
 /// etcd wants at least so many heartbeats in an election timeout.
@@ -167,14 +170,11 @@ impl Driver for Etcd {
     }
 
     fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
-        Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)
+        Some(DEFAULT_TIMING.real_range())
     }
 
     fn election_timeout_with(&self, added: &Added) -> Option<RangeInclusive<Duration>> {
-        let shortest = timing(added)
-            .ok()?
-            .map_or(ELECTION_TIMEOUT, EtcdTiming::real_timeout);
-        Some(shortest..=shortest * 2)
+        Some(timing(added).ok()?.unwrap_or(DEFAULT_TIMING).real_range())
     }
 
     fn has_timing(&self) -> bool {
@@ -295,6 +295,11 @@ impl EtcdTiming {
         ))
     }
 
+    /// Returns the range of a replica's random timeout. It draws whole heartbeats, fewer than twice those of the shortest.
+    fn real_range(self) -> RangeInclusive<Duration> {
+        self.real_timeout()..=self.real_timeout() * 2 - self.heartbeat
+    }
+
     /// Whether the real timeout is close to the given one.
     fn is_close(self) -> bool {
         self.real_timeout() + self.timeout / ROUNDING_PARTS >= self.timeout
@@ -313,7 +318,7 @@ fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
     let whole = |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
     let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {
         (None, None) => return Ok(None),
-        (None, Some(heartbeat)) => (ELECTION_TIMEOUT, heartbeat),
+        (None, Some(heartbeat)) => (DEFAULT_TIMING.timeout, heartbeat),
         (Some(range), _) if range.longest() != range.shortest() * 2 => {
             return Err(UnfitTiming::NotDouble(range));
         }

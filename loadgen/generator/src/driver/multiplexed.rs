@@ -20,7 +20,7 @@ use tokio::time::{sleep, timeout};
 use super::retry::{Retry, travel};
 use super::{
     Endpoint, Failed, Limits, MessageSink, NewMessage, Page, Pool, Populated, Scene, Sent, Session,
-    Tries, Trouble,
+    SetUpError, Tries, Trouble,
 };
 use crate::workload::Targets;
 
@@ -140,15 +140,7 @@ pub(super) fn populate<C: Connection>(scene: &Scene, endpoints: &[Endpoint]) -> 
         rooms: (0..=rooms).map(|_| RoomSeqs::default()).collect(),
     });
     let slots = Slots::<C>::default();
-    let session = |client| {
-        Box::new(MultiplexedSession {
-            cluster: Arc::clone(&cluster),
-            slots: slots.clone(),
-            handles: BTreeMap::new(),
-            next: client,
-            delay: Duration::ZERO,
-        }) as Box<dyn Session>
-    };
+    let session = |client| MultiplexedSession::boxed(&cluster, &slots, client);
     Populated {
         users: (1..=users as u64).collect(),
         rooms: (1..=rooms as u64).collect(),
@@ -282,6 +274,16 @@ struct MultiplexedSession<C> {
 }
 
 impl<C: Connection> MultiplexedSession<C> {
+    fn boxed(cluster: &Arc<Cluster>, slots: &Slots<C>, client: usize) -> Box<dyn Session> {
+        Box::new(MultiplexedSession {
+            cluster: Arc::clone(cluster),
+            slots: slots.clone(),
+            handles: BTreeMap::new(),
+            next: client,
+            delay: Duration::ZERO,
+        })
+    }
+
     /// Returns where the next attempt goes.
     fn destination(&mut self) -> Destination {
         let server = Destination::Server(self.next % self.cluster.urls.len());
@@ -355,6 +357,11 @@ impl<C: Connection> Session for MultiplexedSession<C> {
 
     fn set_delay(&mut self, delay: Duration) {
         self.delay = delay;
+    }
+
+    fn another(&self, client: usize) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
+        let session = Self::boxed(&self.cluster, &self.slots, client);
+        Box::pin(async { Ok(session) })
     }
 
     fn send<'a>(

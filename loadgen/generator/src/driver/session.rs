@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use telegraft_cluster::env::BoxFuture;
 
-use super::{Failed, Tries};
+use super::{Failed, SetUpError, Tries};
 use crate::workload::body::MessageId;
 
 /// A message to send.
@@ -89,6 +89,12 @@ pub trait Session: Debug + Send + Sync {
     /// Returns the address of a leader that the session should have used but did not know.
     fn outsider(&self) -> Option<&str> {
         None
+    }
+
+    /// Opens a session like this one for the client with this number. Only an open loop without a fixed number of connections
+    /// needs it.
+    fn another(&self, _client: usize) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
+        unreachable!("this system has a fixed number of sessions")
     }
 
     /// Sends a message.

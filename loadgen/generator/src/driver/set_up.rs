@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hyper::Method;
 use telegraft_cluster::env::BoxFuture;
@@ -16,6 +17,12 @@ use crate::workload::{Targets, Transport};
 
 /// The most clients that create the population at the same time. More would not be quicker.
 const MAX_WORKERS: usize = 64;
+/// The most sessions that are opened at the same time, if the load may need no connection for each.
+pub(crate) const MAX_OPENED_TOGETHER: usize = 256;
+/// So many sessions are opened together at first, and at least.
+const FEWEST_TOGETHER: usize = 4;
+/// How long the cluster may take for the requests that are made together. A request times out after 5 s.
+const ROUND: Duration = Duration::from_secs(2);
 
 /// A replica under both of its addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -177,10 +184,7 @@ pub enum SetUpError {
 }
 
 /// Runs `work` on all `items` at once. Returns the results in the order of the items.
-pub(super) async fn at_once<T, R, F>(
-    items: Vec<T>,
-    work: impl Fn(T) -> F,
-) -> Result<Vec<R>, SetUpError>
+async fn at_once<T, R, F>(items: Vec<T>, work: impl Fn(T) -> F) -> Result<Vec<R>, SetUpError>
 where
     F: Future<Output = Result<R, SetUpError>> + Send + 'static,
     R: Send + 'static,
@@ -197,6 +201,30 @@ where
     }
     done.sort_unstable_by_key(|(nth, _)| *nth);
     Ok(done.into_iter().map(|(_, result)| result).collect())
+}
+
+/// Runs `work` on all `items`, in rounds of at most `most` that the cluster can answer in time. Returns the results in the order
+/// of the items, and the size that suits a further round.
+pub(crate) async fn paced<T, R, F>(
+    items: Vec<T>,
+    most: usize,
+    work: impl Fn(T) -> F,
+) -> Result<(Vec<R>, usize), SetUpError>
+where
+    F: Future<Output = Result<R, SetUpError>> + Send + 'static,
+    R: Send + 'static,
+{
+    let (mut items, mut done, mut together) = (items.into_iter(), Vec::new(), FEWEST_TOGETHER);
+    while items.len() > 0 {
+        let began = Instant::now();
+        let round = at_once(items.by_ref().take(together).collect(), &work).await?;
+        if round.len() == together {
+            let fitting = together as f64 * ROUND.div_duration_f64(began.elapsed());
+            together = (fitting as usize).clamp(FEWEST_TOGETHER, most);
+        }
+        done.extend(round);
+    }
+    Ok((done, together))
 }
 
 /// Runs `work` for each number below `count`, distributed over at most [`MAX_WORKERS`] of the
@@ -236,4 +264,36 @@ where
     workers.extend(idle);
     all.sort_unstable_by_key(|(number, _)| *number);
     Ok(all.into_iter().map(|(_, result)| result).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::Semaphore;
+    use tokio::time::sleep;
+
+    use super::*;
+
+    /// Opens 512 sessions at a cluster that takes 20 ms for a `batch` of them. Returns the longest wait, and the whole time.
+    async fn waits(batch: usize) -> (Duration, Duration) {
+        let (cluster, began) = (Arc::new(Semaphore::new(batch)), Instant::now());
+        let open = |()| {
+            let (cluster, sent) = (Arc::clone(&cluster), Instant::now());
+            async move {
+                let _turn = cluster.acquire().await;
+                sleep(Duration::from_millis(20)).await;
+                Ok(sent.elapsed())
+            }
+        };
+        let (waits, _) = paced(vec![(); 512], usize::MAX, open).await.unwrap();
+        assert_eq!(waits.len(), 512);
+        (waits.into_iter().max().unwrap(), began.elapsed())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn sessions_open_as_fast_as_the_cluster_takes_them() {
+        let (longest, _) = waits(1).await;
+        assert!(longest <= ROUND, "{longest:?}");
+        let (_, all) = waits(1_024).await;
+        assert!(all <= Duration::from_millis(3 * 20), "{all:?}");
+    }
 }

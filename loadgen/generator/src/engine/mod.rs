@@ -22,7 +22,7 @@ pub mod world;
 use std::io;
 use std::time::Duration;
 
-pub use set_up::set_up;
+pub use set_up::{add_clients, set_up};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinError;
 use tokio::time::Instant;

@@ -242,6 +242,8 @@ pub struct Timing {
     pub delay: Histogram<u64>,
     /// The share of the time in which the busiest thread had a processor.
     pub busy: f64,
+    /// The most operations of an open loop that were open at a time. It is the sum over the threads.
+    pub most_open: usize,
 }
 
 impl Default for Timing {
@@ -251,6 +253,7 @@ impl Default for Timing {
             queue: histogram(),
             delay: histogram(),
             busy: 0.0,
+            most_open: 0,
         }
     }
 }
@@ -262,6 +265,7 @@ impl Timing {
         results::add(&mut self.queue, &other.queue);
         results::add(&mut self.delay, &other.delay);
         self.busy = self.busy.max(other.busy);
+        self.most_open += other.most_open;
     }
 }
 
@@ -325,6 +329,8 @@ pub struct Recorder {
     counts: Box<ByKind>,
     /// Operations that were due and waited for a connection at the last report.
     queued: u64,
+    /// The operations of an open loop that have started and have no outcome yet.
+    started: usize,
     /// Seconds that are over and not passed on yet.
     over: VecDeque<Second>,
     /// When writes succeeded.
@@ -343,6 +349,7 @@ impl Recorder {
             second: 0,
             counts: Box::default(),
             queued: 0,
+            started: 0,
             over: VecDeque::new(),
             writes: Writes::default(),
             timing: Timing::default(),
@@ -414,6 +421,7 @@ impl Recorder {
 
     /// Records the outcome of an operation.
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Outcome, tries: &Tries) {
+        self.started = self.started.saturating_sub(1);
         self.note_write(kind, times.done, outcome);
         if self.window().contains(times.due) {
             self.count(kind, times, outcome, tries);
@@ -487,7 +495,9 @@ impl Recorder {
     /// operation was due at `due`, and `queued` others wait.
     pub fn taken(&mut self, due: Instant, free: Instant, taken: Instant, queued: u64) {
         self.queued = queued;
+        self.started += 1;
         if self.window().contains(due) {
+            self.timing.most_open = self.timing.most_open.max(self.started);
             put(
                 &mut self.timing.lag,
                 taken.saturating_duration_since(due.max(free)),

@@ -157,13 +157,34 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn append_run(&self, rows: &[RunRow]) -> Result<(), ResultsError> {
-        match self.append_run_with(rows, &Added::default()) {
-            // An earlier version may have begun the file, without the columns of added settings.
-            Err(error @ ResultsError::Unreadable(_)) => {
-                table::append(&self.path, rows).map_err(|_| error)
+        let (columns, fields) = (RunLine::columns(), RunRow::columns().len());
+        let append = |width: usize| {
+            let lines = rows.iter().map(|row| (row, vec![""; width - fields]));
+            table::append_to(
+                &self.path,
+                RunRow::FILE,
+                &columns[..width],
+                &Vec::from_iter(lines),
+            )
+        };
+        match append(columns.len()) {
+            // An earlier version may have begun the file, without the last columns.
+            Err(ResultsError::Unreadable(_))
+                if (fields..columns.len()).any(|it| append(it).is_ok()) =>
+            {
+                Ok(())
             }
             appended => appended,
         }
+    }
+
+    /// Does the same as [`append_run`](ResultDir::append_run), with all columns.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    #[doc(hidden)]
+    pub fn append_lines(&self, lines: &[RunLine]) -> Result<(), ResultsError> {
+        table::append(&self.path, lines)
     }
 
     /// Does the same as [`append_run`](ResultDir::append_run) for a run that names added settings.

@@ -7,6 +7,7 @@
 //! | `directory.rs` | a result directory |
 //! | `rows/`, `keywords.rs` | the rows of the CSV files, and the words in their columns |
 //! | `wording.rs` | the settings of a recorded run, in the words of reports |
+//! | `cause.rs` | what limited or disturbed a recorded run, and what to change |
 //! | `table.rs`, `read.rs` | writing and reading the CSV files |
 //! | `ceiling.rs`, `companion.rs` | the damage that spreadsheets do, and the files that Macs add |
 //! | `hlog/` | the histogram logs |
@@ -17,6 +18,8 @@
 //! | `error.rs` | errors |
 //! | `utc.rs` | times as text |
 
+#[doc(hidden)]
+pub mod cause;
 mod ceiling;
 mod companion;
 mod directory;
@@ -66,7 +69,9 @@ pub use rows::{
     Tenths,
 };
 #[doc(hidden)]
-pub use rows::{ELECTION, ElectionRow, FIRST_WRITE, LAST_WRITE, RunLine, SAME_BUILD};
+pub use rows::{
+    ELECTION, ElectionRow, FIRST_WRITE, LAST_WRITE, Measure, Measures, RunLine, SAME_BUILD,
+};
 pub use table::{BadValue, Row, Rows};
 #[doc(hidden)]
 pub use wording::{NOTHING, SettingValue};

@@ -140,7 +140,17 @@ pub(super) fn finite(column: &'static str, value: Option<f64>) -> Result<(), Bad
 
 /// Appends rows to their file and syncs it. The rows before them stay as they are.
 pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), ResultsError> {
-    let path = directory.join(T::FILE);
+    append_to(directory, T::FILE, T::columns(), rows)
+}
+
+/// Does the same as [`append`], for a file with these columns.
+pub(super) fn append_to(
+    directory: &Path,
+    name: &'static str,
+    columns: &[&str],
+    rows: &[impl Serialize],
+) -> Result<(), ResultsError> {
+    let path = directory.join(name);
     let failed = |action| ResultsError::io(action, &path);
     let mut options = OpenOptions::new();
     let options = options.read(true).append(true).create(true);
@@ -152,16 +162,16 @@ pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), Results
         .from_writer(Vec::new());
     if length == 0 {
         writer
-            .write_record(T::columns())
+            .write_record(columns)
             .expect("a vector takes every byte");
     } else if let Some((line, reason)) =
-        why_not_ours(&mut file, length, T::columns()).map_err(failed("read"))?
+        why_not_ours(&mut file, length, columns).map_err(failed("read"))?
     {
-        return Err(ResultsError::unreadable(T::FILE, line, reason));
+        return Err(ResultsError::unreadable(name, line, reason));
     }
     for row in rows {
         writer.serialize(row).map_err(|error| {
-            ResultsError::unreadable(T::FILE, None, format!("a row cannot be written: {error}"))
+            ResultsError::unreadable(name, None, format!("a row cannot be written: {error}"))
         })?;
     }
     let bytes = writer.into_inner().expect("a vector takes every byte");

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{ArrivalModel, Promise, RunLine};
 use crate::settings::{Kind, NO_CONDITION, Setting, Value};
-use crate::workload::with_commas;
+use crate::workload::{AS_NEEDED, with_commas};
 
 /// The value of a setting that the system does not have, such as the mailbox of `null`.
 pub const NOTHING: &str = "-";
@@ -67,6 +67,7 @@ impl Setting {
             Setting::Part => word(row.configuration_name()),
             Setting::System => word(row.system.as_str()),
             Setting::Replicas => count(row.replicas),
+            Setting::Clients if row.clients == AS_NEEDED => None,
             Setting::Clients => count(row.clients),
             Setting::Rate => row.target_rate_per_s.map(SettingValue::Number),
             Setting::MessageBytes => count(row.message_bytes),

@@ -115,7 +115,7 @@ impl Setting {
                     "Number of clients.\n\n\
                      In a closed loop, each client waits for an answer before it sends its next request. \
                      In an open loop, requests are due at times that do not depend on the answers, and \
-                     this is the number of connections.",
+                     this is a fixed number of connections. Without it, an open loop takes as many as it needs.",
                 )),
                 about: "The number of clients",
                 names: names("clients", "number of clients", "clients", "clients"),

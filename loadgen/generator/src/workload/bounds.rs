@@ -9,6 +9,8 @@ use crate::workload::body;
 
 /// Clients of a closed loop, or connections of an open one. One process can open about ten thousand.
 pub const CONNECTIONS: RangeInclusive<usize> = 1..=10_000;
+/// The connections of an open loop without a fixed number. More would bury a cluster that cannot keep up.
+pub const NEEDED_CONNECTIONS: RangeInclusive<usize> = 64..=4_096;
 /// Bytes of a message. It must hold its id, and a request, which may have 64 KiB, must hold the message
 /// and the JSON around it.
 pub const MESSAGE_BYTES: RangeInclusive<usize> = body::MIN_BYTES..=60 << 10;

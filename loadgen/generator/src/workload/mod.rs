@@ -22,9 +22,9 @@ pub mod trace;
 pub mod units;
 
 pub use model::{
-    Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, ListenOn, Listening, Operations,
-    Polling, Popularity, Population, Read, ReadPage, SEEN, Sizes, Slo, Spacing, Stage, Targets,
-    Think, Tls, Transport, Weight, Workload,
+    AS_NEEDED, Arrival, ArrivalModel, Fault, FaultAction, FaultTarget, Inbox, ListenOn, Listening,
+    Operations, Polling, Popularity, Population, Read, ReadPage, SEEN, Sizes, Slo, Spacing, Stage,
+    Targets, Think, Tls, Transport, Weight, Workload,
 };
 pub use names::UnknownName;
 pub(crate) use names::nearest;

@@ -9,8 +9,12 @@ use strum::{Display, EnumString, IntoStaticStr, VariantArray, VariantNames};
 use telegraft_cluster::http::Consistency;
 
 use super::UnknownName;
+use crate::workload::bounds::NEEDED_CONNECTIONS;
 use crate::workload::plan::Kind;
 use crate::workload::trace::Selection;
+
+/// The `connections` of an open loop or a trace that takes as many as it needs.
+pub const AS_NEEDED: usize = 0;
 
 /// A workload.
 ///
@@ -62,12 +66,21 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// Returns the largest number of connections that are open at a time. A closed loop has one for
-    /// each client.
+    /// Returns the number of connections that a run begins with. A closed loop has one for each client. An open loop without a
+    /// fixed number adds those that it needs.
     pub fn connections(&self) -> usize {
-        match &self.arrival {
-            Arrival::Closed { clients, .. } => *clients,
-            Arrival::Open { connections, .. } | Arrival::Trace { connections, .. } => *connections,
+        self.fixed_connections()
+            .unwrap_or(*NEEDED_CONNECTIONS.start())
+    }
+
+    /// Returns the number of connections, unless the run takes as many as it needs.
+    #[doc(hidden)]
+    pub fn fixed_connections(&self) -> Option<usize> {
+        match self.arrival {
+            Arrival::Closed { clients, .. } => Some(clients),
+            Arrival::Open { connections, .. } | Arrival::Trace { connections, .. } => {
+                (connections != AS_NEEDED).then_some(connections)
+            }
         }
     }
 
@@ -352,7 +365,8 @@ pub enum Arrival {
     },
     /// An open loop: operations are due at set times, however long the others take.
     Open {
-        /// The largest number of open operations. More that are due wait for a connection.
+        /// The largest number of open operations. More that are due wait for a connection. With 0, a run takes as many
+        /// as its rate and the response time need.
         connections: usize,
         /// The times between arrivals.
         spacing: Spacing,

@@ -288,6 +288,27 @@ impl Scenario {
         Ok(ClientPlan::new(seed, client, of, think, mix))
     }
 
+    /// Returns the most operations that are due within any stretch of this length. For drawn arrivals, it is the expected number
+    /// at the highest rate.
+    #[doc(hidden)]
+    pub fn most_due_within(&self, stretch: Duration) -> usize {
+        let workload = &self.workload;
+        if let (Arrival::Trace { speed, .. }, Some(trace)) = (&workload.arrival, &self.trace) {
+            let (steps, stretch_ns) = (&trace.steps, stretch.mul_f64(*speed).as_nanos());
+            let (mut first, mut most) = (0, 0);
+            for (last, step) in steps.iter().enumerate() {
+                while u128::from(step.due_ns - steps[first].due_ns) > stretch_ns {
+                    first += 1;
+                }
+                most = most.max(last - first + 1);
+            }
+            return most;
+        }
+        let polls = workload.polling.map(|it| it.rate(&workload.population));
+        let per_s = workload.arrival.peak().unwrap_or(0.0) + polls.unwrap_or(0.0);
+        (per_s * stretch.as_secs_f64()).ceil() as usize
+    }
+
     /// Returns the expected number of operations per second that are due; none in a closed loop.
     pub fn offered_per_s(&self, warmup: Duration, duration: Duration) -> Option<f64> {
         let seconds = duration.as_secs_f64();

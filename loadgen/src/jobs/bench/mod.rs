@@ -322,6 +322,9 @@ async fn run_all(
         };
         return Ok(judge::all(outcome, &results, &suite, &runs, &finished)?);
     };
+    if resumed > 0 {
+        resume::keep_connections(&results, &mut runs)?;
+    }
     let all_runs = runs.clone();
     runs.retain(|run| !finished.contains(&run.id));
     stress.take_if(|work| finished.contains(&work.run_id));

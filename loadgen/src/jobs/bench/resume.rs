@@ -1,16 +1,17 @@
 //! Resumes an interrupted suite in its result directory.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use telegraft_cluster::say;
 
+use super::fresh::Planned;
 use super::leftovers::Leftovers;
 use super::{Prepared, SUITE_FILE};
 use crate::jobs::{ResumeError, system_files};
-use crate::results::{LaterEnvironment, Probed, Recorded, ResultDir, ResultsError};
+use crate::results::{LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine};
 use crate::suite::{Overrides, System};
-use crate::workload::printable;
+use crate::workload::{AS_NEEDED, Arrival, printable};
 
 /// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load it. `given` are the
 /// systems of the user's system files.
@@ -76,6 +77,26 @@ pub(super) fn prepare(
         finished,
         data_dir,
     })
+}
+
+/// Gives each missing run the connections of its finished trials. Earlier versions fixed their number also where the suite's file
+/// names none: in a closed workload of 64 clients to which the suite gives a rate.
+pub(super) fn keep_connections(
+    results: &ResultDir,
+    runs: &mut [Planned],
+) -> Result<(), ResultsError> {
+    let mut fixed = BTreeMap::new();
+    results.for_each(|_, line: RunLine| {
+        fixed.insert(line.configuration_name().to_owned(), line.connections);
+    })?;
+    for run in runs {
+        if let Arrival::Open { connections, .. } = &mut run.workload.arrival
+            && *connections == AS_NEEDED
+        {
+            *connections = fixed.get(&run.configuration).copied().unwrap_or(AS_NEEDED);
+        }
+    }
+    Ok(())
 }
 
 /// Records the machine and the build that measure the `missing` runs. Warns the user if they differ

@@ -296,6 +296,7 @@ impl Work {
             probes: Vec::new(),
             not_audited: 0,
             notes: Vec::new(),
+            causes: Vec::new(),
         };
         let searched = search(
             self.options,
@@ -305,7 +306,10 @@ impl Work {
         .await;
         prober.progress.finish();
         let (found, violated, interrupted) = match searched {
-            Ok(found) => (Some(found), false, false),
+            Ok(mut found) => {
+                prober.explain(&mut found);
+                (Some(found), false, false)
+            }
             Err(End::Violated) => (None, true, prober.stop.is_stopped()),
             Err(End::Interrupted) => (None, false, true),
             Err(End::Failed(error)) => return Err(error),

@@ -137,6 +137,8 @@ pub enum Limit {
     Slo,
     /// The generator could not keep up at a higher rate. The system may do more.
     Generator,
+    /// At a higher rate, operations missed the SLO because they waited for the generator's connections. The system may do more.
+    Connections,
     /// The rate is [`Options::max_per_s`]. The system may do more.
     MaxRate,
     /// The system missed the SLO at every rate down to [`MIN_RATE_PER_S`].
@@ -148,7 +150,7 @@ pub enum Limit {
 impl Limit {
     /// Whether the system may reach a higher rate than the answer.
     pub fn is_at_least(self) -> bool {
-        matches!(self, Limit::Generator | Limit::MaxRate | Limit::Probes)
+        !matches!(self, Limit::Slo | Limit::MinRate)
     }
 }
 

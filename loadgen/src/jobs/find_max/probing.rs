@@ -1,7 +1,7 @@
 //! Makes the probes of a search.
 
-use super::Probe;
 use super::job::DRAIN;
+use super::{FoundMax, Limit, Probe};
 use crate::check::audit;
 use crate::check::slo::Miss;
 use crate::driver::Promise;
@@ -11,7 +11,8 @@ use crate::jobs::bench::fresh::{Bench, Planned};
 use crate::jobs::load::{measure, run_on, site_on};
 use crate::jobs::run::{Done, Flaw, Run, Scenario, Steps, all};
 use crate::jobs::{JobError, Lengths, Progress};
-use crate::results::{LatencyUs, ResultDir};
+use crate::results::cause::{Cause, causes, why_invalid};
+use crate::results::{ArrivalModel, LatencyUs, ResultDir};
 use crate::suite::{Arrival, Suite, System, Workload, configuration_name};
 use crate::workload::plan::Kind;
 
@@ -59,9 +60,40 @@ pub(super) struct Prober {
     pub(super) not_audited: usize,
     /// Lines for the terminal.
     pub(super) notes: Vec<String>,
+    /// What limited or disturbed the probes, each with its rate.
+    pub(super) causes: Vec<(f64, Cause)>,
 }
 
 impl Prober {
+    /// Names the connections as the limit if the next higher rate lacked some, and notes all other causes outside the cluster.
+    pub(super) fn explain(&mut self, found: &mut FoundMax) {
+        let missed = self
+            .probes
+            .iter()
+            .filter(|it| !it.meets && it.rate > found.max_rate);
+        let next = missed.map(|it| it.rate).reduce(f64::min);
+        let mut told: Vec<Cause> = Vec::new();
+        for &(rate, cause) in &self.causes {
+            let is_limit = matches!(cause, Cause::Connections(..))
+                && Some(rate) == next
+                && found.limited_by == Limit::Slo;
+            if is_limit {
+                found.limited_by = Limit::Connections;
+            }
+            // Far above the highest rate, every probe is overloaded.
+            let is_overload = matches!(
+                cause,
+                Cause::Connections(..) | Cause::Backlog(..) | Cause::Generator(_)
+            );
+            if is_limit || !is_overload && !told.iter().any(|it| it.is_like(cause)) {
+                let advice = cause.advice(ArrivalModel::Open);
+                self.notes
+                    .push(format!("warning: at {rate}/s, {cause}. {advice}"));
+                told.push(cause);
+            }
+        }
+    }
+
     /// Makes the `nth` probe, from 1: one run at `rate`.
     pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<Probe, End> {
         if self.stop.is_stopped() {
@@ -118,6 +150,8 @@ impl Prober {
         self.results.append_probe(&row).map_err(JobError::from)?;
         self.progress.done(&decision_text(&probe));
         self.probes.push(probe.clone());
+        self.causes
+            .extend(causes(&done.line).into_iter().map(|cause| (rate, cause)));
         self.not_audited += usize::from(impossible);
         if violated || impossible {
             self.notes.extend(done.notes);
@@ -189,6 +223,9 @@ fn judge(rate: f64, done: &Done) -> Probe {
     if wrong || !kept_up {
         why.insert(0, judgement.reason.clone());
     }
+    let cause = why_invalid(&done.line).or(causes(&done.line).first().copied());
+    let cause = cause.filter(|cause| !meets && !matches!(cause, Cause::Generator(_)));
+    why.extend(cause.map(|cause| cause.to_string()));
     Probe {
         rate,
         achieved_per_s: counts.ok as f64 / seconds,
@@ -198,7 +235,7 @@ fn judge(rate: f64, done: &Done) -> Probe {
         meets,
         // Response times include the generator's own delay. If they meet the SLO with it, the system
         // meets it, too.
-        valid: kept_up || meets,
+        valid: meets || kept_up && !matches!(cause, Some(Cause::Pause(_))),
         why: why.join("; "),
     }
 }
@@ -209,7 +246,7 @@ fn decision_text(probe: &Probe) -> String {
     match (probe.valid, probe.meets) {
         (true, true) => format!("  {rate}/s meets the SLO"),
         (true, false) => format!("  {rate}/s misses the SLO: {why}"),
-        (false, _) => format!("  {rate}/s says nothing: {why}"),
+        (false, _) => format!("  {rate}/s could not be judged: {why}"),
     }
 }
 
@@ -224,7 +261,7 @@ mod tests {
     use crate::engine::recorder::{ByKind, Counts, Timing, Writes};
     use crate::engine::world::Checks;
     use crate::jobs::run::{Audited, ClusterFacts, Measured, Site};
-    use crate::results::{LogStorage, ReplicaMailbox};
+    use crate::results::{LogStorage, Measures, ReplicaMailbox};
     use crate::scrape::Scraped;
     use crate::settings::Added;
     use crate::suite::{Overrides, Tls, load_workload};
@@ -282,6 +319,7 @@ mod tests {
             scraped: Scraped::default(),
             flushes_per_write: None,
             system_version: None,
+            measures: Measures::default(),
             notes: Vec::new(),
         };
         let facts = ClusterFacts {

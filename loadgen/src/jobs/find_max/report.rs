@@ -26,6 +26,10 @@ impl fmt::Display for FoundMax {
                 "at least {rate} operations a second meet the SLO: above it the generator could \
                  not keep up. {MORE_GENERATOR}"
             )?,
+            Limit::Connections => write!(
+                f,
+                "at least {rate} operations a second meet the SLO: above it the generator had too few connections"
+            )?,
             Limit::MaxRate => write!(
                 f,
                 "at least {rate} operations a second meet the SLO: nothing is searched above it"

@@ -15,7 +15,9 @@ use crate::engine::recorder::Counts;
 use crate::faults::FaultError;
 use crate::jobs::Progress;
 use crate::launch::Launcher;
+use crate::launch::pauses::Pauses;
 use crate::results::{ELECTION, ElectionRow, FIRST_WRITE, LatencyUs, SCHEMA_VERSION};
+use crate::workload::counted;
 use crate::workload::draw::Draws;
 
 /// How often the replicas are asked who leads, during an election.
@@ -62,7 +64,7 @@ impl Run {
         (cluster, members): (&mut dyn Launcher, &[Replica]),
         measured: &mut Measured,
         stop: &Stop,
-        progress: &Progress,
+        (progress, pauses): (&Progress, &Pauses),
     ) -> Result<(), FaultError> {
         let count = self.added.elections();
         if count == 0 {
@@ -80,24 +82,38 @@ impl Run {
             draws: Draws::new(self.seed, STREAM, 0),
             writer: (client, scenario.people().creator(0)),
         };
-        for held in 0..count {
+        let mut slept_through = 0;
+        while measured.elections.len() < count && !stop.is_stopped() {
+            let (held, began) = (measured.elections.len(), Instant::now());
             progress.stage(&format!("election {} of {count}", held + 1));
             let calm = timeout(CATCH_UP + series.limit, series.random_calm_moment());
-            let old = match stop.unless_stopped(calm).await {
-                Some(Ok(reign)) => reign,
-                Some(Err(_)) => {
-                    measured.notes.push(format!(
-                        "only {held} of {count} elections were held: the replicas did not catch up with a leader"
-                    ));
+            let row = match stop.unless_stopped(calm).await {
+                Some(Ok(old)) => series.replace(old, cluster, stop).await?,
+                _ => None,
+            };
+            let is_timed = pauses.since(began).is_zero();
+            match row {
+                Some(row) if is_timed => measured.elections.push(row),
+                _ if stop.is_stopped() => {}
+                _ if !is_timed && slept_through < count => slept_through += 1,
+                _ => {
+                    let why = if is_timed {
+                        "the replicas did not catch up with a leader"
+                    } else {
+                        "this command stood still again and again"
+                    };
+                    measured
+                        .notes
+                        .push(format!("only {held} of {count} elections were held: {why}"));
                     break;
                 }
-                None => break,
-            };
-            let row = series.replace(old, cluster, stop).await?;
-            measured.elections.extend(row);
-            if stop.is_stopped() {
-                break;
             }
+        }
+        if slept_through > 0 {
+            let elections = counted(slept_through, "election");
+            measured.notes.push(format!(
+                "this command stood still during {elections}; it repeated each"
+            ));
         }
         let (mut client, _) = series.writer;
         // An interruption may have left a send open.

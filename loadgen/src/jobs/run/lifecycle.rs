@@ -2,22 +2,26 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::thread::available_parallelism;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::summary::{caveat, unsteady_warning};
-use super::verdict::{delay_warning, steadiness};
+use super::summary::{caveat, delay_warning, unsteady_warning};
+use super::verdict::steadiness;
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Scenario, Site};
 use crate::check::{audit, flushes};
 use crate::driver::Endpoint;
+use crate::engine::LoadError;
 use crate::engine::listeners::Listeners;
 use crate::engine::recorder::Window;
 use crate::faults::FaultError;
 use crate::faults::planned::{Steered, steer};
 use crate::jobs::Progress;
 use crate::launch::Launcher;
-use crate::results::{ClusterRow, DelayBy, ResultsError};
+use crate::launch::machine::listen_overflows;
+use crate::launch::pauses::Pauses;
+use crate::results::{ClusterRow, DelayBy, Measure, ResultsError};
 use crate::workload::body;
 use crate::workload::plan::Kind;
 
@@ -54,10 +58,12 @@ impl Run {
         steps: Steps<'_>,
         progress: &mut Progress,
     ) -> Result<Option<Audited>, RunError> {
+        let pauses = Pauses::watch().map_err(LoadError::Thread)?;
         progress.stage("setting up users, rooms and sessions");
         let preparing = async {
             let deadline = steps.start_at.unwrap_or_else(Instant::now);
             let mut clients = self.set_up(scenario, site, deadline).await?;
+            let lacking = self.add_needed_clients(scenario, &mut clients).await?;
             let flushes = match steps.sync_check {
                 Some(directory) => {
                     let user = scenario.people().creator(0);
@@ -72,18 +78,19 @@ impl Run {
                 }
                 None => None,
             };
-            Ok::<_, RunError>((clients, flushes, listeners))
+            Ok::<_, RunError>((clients, lacking, flushes, listeners))
         };
         let Some(prepared) = site.stop.unless_stopped(preparing).await else {
             return Ok(None);
         };
-        let (clients, flushes_per_write, listeners) = prepared?;
+        let (clients, lacking, flushes_per_write, listeners) = prepared?;
         let start = match steps.start_at {
             None => Instant::now() + LEAD,
             Some(at) if Instant::now() <= at => at,
             Some(at) => return Err(RunError::SetUpTooLong(at.elapsed())),
         };
         progress.stage("warming up");
+        let overflows_before = listen_overflows();
         let steering = async {
             let Some(launcher) = launcher.as_deref_mut() else {
                 return Ok(None);
@@ -125,6 +132,22 @@ impl Run {
         if let Some(deliveries) = first.world().deliveries.get() {
             measured.seen = deliveries.counts();
         }
+        let overflows = listen_overflows().zip(overflows_before);
+        let used = (!scenario.workload().is_closed()).then_some(measured.timing.most_open);
+        for (measure, value) in [
+            (Measure::ConnectionsUsed, used.map(|it| it as f64)),
+            (Measure::ConnectionsLacking, lacking.map(|it| it as f64)),
+            (
+                Measure::PausedMs,
+                Some(pauses.since(start).as_millis() as f64),
+            ),
+            (
+                Measure::ListenOverflows,
+                overflows.map(|(now, before)| now.saturating_sub(before) as f64),
+            ),
+        ] {
+            measured.measures.set(measure, value);
+        }
         let facts = match launcher.zip(steered) {
             Some((launcher, steered)) => {
                 self.check_proxies(launcher, &measured)?;
@@ -134,10 +157,15 @@ impl Run {
                         (launcher, &steered),
                         site,
                         &mut measured,
-                        progress,
+                        (progress, &pauses),
                     )
                     .await?;
                 measured.notes.extend(steered.notes);
+                // Only here is the time of all replicas known, and are they on this machine.
+                if self.hosts.is_empty() {
+                    let others = share_of_others(&measured, steered.used.cpu_s);
+                    measured.measures.set(Measure::MachineOthers, others);
+                }
                 for (name, used) in steered.used.hosts {
                     measured.add_host(name, used);
                 }
@@ -153,8 +181,7 @@ impl Run {
                 events: Vec::new(),
                 faults: Vec::new(),
                 audit: if steps.audited {
-                    progress.stage("auditing");
-                    self.audit(&measured, site).await
+                    self.audit_awake(&measured, site, (progress, &pauses)).await
                 } else {
                     self.without_audit(&measured, audit::Verdict::Skipped)
                 },
@@ -187,7 +214,7 @@ impl Run {
         (launcher, steered): (&mut dyn Launcher, &Steered),
         site: &Site<'_>,
         measured: &mut Measured,
-        progress: &Progress,
+        (progress, pauses): (&Progress, &Pauses),
     ) -> Result<audit::Verdict, RunError> {
         let ended = launcher.ended();
         if launcher.has_lost_host() {
@@ -205,21 +232,37 @@ impl Run {
         }
         let cluster = (launcher, &steered.members[..]);
         if !site.stop.is_stopped() {
-            self.hold_elections(scenario, cluster, measured, site.stop, progress)
+            self.hold_elections(scenario, cluster, measured, site.stop, (progress, pauses))
                 .await?;
             // The cluster may have no leader now, and the audit would wait for one.
             if site.stop.is_stopped() {
                 return Ok(self.without_audit(measured, audit::Verdict::Skipped));
             }
         }
-        progress.stage("auditing");
         let members = steered.members.iter();
         let endpoints: Vec<Endpoint> = members.map(|it| it.url.clone().into()).collect();
         let site = Site {
             endpoints: &endpoints,
             ..*site
         };
-        Ok(self.audit(measured, &site).await)
+        Ok(self.audit_awake(measured, &site, (progress, pauses)).await)
+    }
+
+    /// Audits the replicas, once more if this process has slept through the time that they had for their answers.
+    async fn audit_awake(
+        &self,
+        measured: &Measured,
+        site: &Site<'_>,
+        (progress, pauses): (&Progress, &Pauses),
+    ) -> audit::Verdict {
+        progress.stage("auditing");
+        let began = Instant::now();
+        match self.audit(measured, site).await {
+            audit::Verdict::Impossible(_) if !pauses.since(began).is_zero() => {
+                self.audit(measured, site).await
+            }
+            found => found,
+        }
     }
 
     /// Judges the run, and writes its results. The notes say if it does not count, was not steady, or had a late generator.
@@ -229,22 +272,30 @@ impl Run {
         site: &Site<'_>,
         Audited { measured, facts }: Audited,
     ) -> Result<Done, ResultsError> {
-        let judgement = self.write(scenario, site, &measured, &facts)?;
+        let (judgement, line) = self.write(scenario, site, &measured, &facts)?;
         let (_, unsteady) = steadiness(scenario.workload(), &facts, &measured);
-        let note = caveat(self, scenario, &measured, &judgement)
+        let note = caveat(scenario, &measured, &judgement, &line)
             .or_else(|| Some(unsteady_warning(self, scenario, &judgement, unsteady?)));
         let workload = scenario.workload();
         let is_news = judgement.flaw.is_none() && workload.is_closed() && !workload.overload;
-        let late = delay_warning(self, &measured).filter(|_| is_news);
+        let late = delay_warning(&line).filter(|_| is_news);
         Ok(Done {
             notes: note.into_iter().chain(late).collect(),
             unsteady,
             measured,
             facts,
             judgement,
+            line,
             stopped: true,
         })
     }
+}
+
+/// Returns the share of the processors' time that neither the generator nor the replicas used. `cluster_cpu_s` is the replicas' time.
+fn share_of_others(measured: &Measured, cluster_cpu_s: f64) -> Option<f64> {
+    let all_s = measured.window.length().as_secs_f64() * available_parallelism().ok()?.get() as f64;
+    let own = (measured.generator_cpu_s + cluster_cpu_s) / all_s;
+    Some((measured.machine?.busy - own).max(0.0))
 }
 
 /// Returns the cluster's processor time within the window, in seconds, from the scrapes.

@@ -5,12 +5,14 @@
 //! | file | subject |
 //! |---|---|
 //! | `lifecycle.rs` | the steps in their order |
+//! | `connections.rs` | how many connections an open loop gets |
 //! | `elections.rs` | the elections after the load |
 //! | `verdict.rs` | whether the run counts |
 //! | `outage.rs` | the time without writes after a fault |
 //! | `rows.rs` | the result files |
 //! | `summary.rs` | the summary for the terminal |
 
+mod connections;
 mod elections;
 mod error;
 mod lifecycle;
@@ -50,11 +52,13 @@ use crate::engine::ledger::Ledger;
 use crate::engine::recorder::{Counts, Timing, Window, Writes};
 use crate::engine::world::Checks;
 use crate::engine::{Load, SECONDS_CAPACITY, Stop, Work, set_up};
+use crate::jobs::descriptors;
+pub use crate::launch::machine::MachineUse;
 use crate::launch::machine::Reading;
-pub use crate::launch::machine::{MUCH_STOLEN, MachineUse};
 use crate::places::Places;
 use crate::results::{
-    DelayBy, ElectionRow, EventRow, LogStorage, ReplicaMailbox, ResultDir, ResultsError,
+    DelayBy, ElectionRow, EventRow, LogStorage, Measures, ReplicaMailbox, ResultDir, ResultsError,
+    RunLine,
 };
 use crate::scrape::{Scraped, Scraper};
 use crate::settings::{Added, Setting, Value};
@@ -145,6 +149,8 @@ pub struct Measured {
     pub flushes_per_write: Option<f64>,
     /// The version of another system than Telegraft.
     pub system_version: Option<String>,
+    /// The further columns of `runs.csv`.
+    pub measures: Measures,
     /// Notes for the user.
     pub notes: Vec<String>,
 }
@@ -190,6 +196,8 @@ pub struct Done {
     pub facts: ClusterFacts,
     /// Whether the run counts.
     pub judgement: Judgement,
+    /// The line of `runs.csv` for all operations.
+    pub line: RunLine,
     /// How the run was not steady, if it was not. It counts all the same.
     pub unsteady: Option<Flaw>,
     /// Whether all replicas stopped as requested. Always true for a cluster that this run did not start.
@@ -262,6 +270,11 @@ impl Run {
         self.places()?.entry(targets)
     }
 
+    /// Returns the delay between clients and replicas, there and back.
+    fn client_round_trip(&self, targets: Targets) -> Duration {
+        self.client_rtt + self.entry(targets).unwrap_or_default().1
+    }
+
     /// Whether its sends have ids.
     fn has_ids(&self) -> bool {
         self.added.value(Setting::Ids) != Some(Value::Word("off"))
@@ -310,9 +323,8 @@ impl Run {
         mut look: impl FnMut(Tick, Option<u64>),
     ) -> Result<Measured, RunError> {
         let (workload, window) = (scenario.workload(), self.window(start));
-        let (_, way) = self.entry(workload.targets).unwrap_or_default();
         for client in &mut clients {
-            client.set_round_trip(self.client_rtt + way);
+            client.set_round_trip(self.client_round_trip(workload.targets));
             client.catches_up = workload.polling.is_some_and(|polling| polling.catch_up);
         }
         if let Some(client) = clients.first().filter(|_| workload.measures_seen()) {
@@ -322,7 +334,16 @@ impl Run {
         let until_start = start.saturating_duration_since(Instant::now());
         let began = SystemTime::now() + until_start + self.warmup;
         let threads = thread::available_parallelism().map_or(1, usize::from);
-        let threads = threads.min(clients.len()).max(1);
+        let own = if self.shares_sockets(workload) {
+            0
+        } else {
+            clients.len()
+        };
+        let files = workload.listeners() + own;
+        let threads = threads
+            .min(descriptors::most_threads(files))
+            .min(clients.len())
+            .max(1);
         let (recording, parts) = match record {
             Some(path) => {
                 let begun = Recording::begin(path, threads)?;
@@ -398,6 +419,7 @@ impl Run {
             scraped,
             flushes_per_write: None,
             system_version: None,
+            measures: Measures::default(),
             notes: Vec::new(),
         };
         if let Some(leader) = measured.outsider() {
@@ -466,7 +488,7 @@ impl Run {
         }
     }
 
-    /// Judges the run and writes its results.
+    /// Judges the run and writes its results. Also returns the line of `runs.csv` for all operations.
     ///
     /// # Errors
     /// The results cannot be written.
@@ -476,14 +498,14 @@ impl Run {
         site: &Site<'_>,
         measured: &Measured,
         facts: &ClusterFacts,
-    ) -> Result<Judgement, ResultsError> {
+    ) -> Result<(Judgement, RunLine), ResultsError> {
         let judgement = judge(scenario, self, measured, facts, site.stop);
         let mut scenario = Cow::Borrowed(scenario);
         if measured.outsider().is_some() {
             scenario.to_mut().talk_to(Targets::Any);
         }
-        rows::write(self, &scenario, site.results, measured, facts, &judgement)?;
-        Ok(judgement)
+        let line = rows::write(self, &scenario, site.results, measured, facts, &judgement)?;
+        Ok((judgement, line))
     }
 }
 

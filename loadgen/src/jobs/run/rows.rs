@@ -17,10 +17,10 @@ use crate::engine::collect;
 use crate::engine::recorder::Counts;
 use crate::results::{
     ArrivalModel, DelayBy, EventRow, LAST_WRITE, Operation, ReadConsistency, ResultDir,
-    ResultsError, RunRow, SCHEMA_VERSION, Word as _, utc,
+    ResultsError, RunLine, RunRow, SCHEMA_VERSION, Word as _, utc,
 };
 use crate::settings::Added;
-use crate::workload::{SEEN, Tls, Workload};
+use crate::workload::{AS_NEEDED, SEEN, Tls, Workload};
 
 /// Everything that must be equal in trials of one configuration.
 #[derive(Serialize)]
@@ -53,7 +53,7 @@ struct HashedSettings<'a> {
     added: Option<Added>,
 }
 
-/// Writes the histograms and the rows of a run.
+/// Writes the histograms and the rows of a run. Returns the line for all operations.
 pub(super) fn write(
     run: &Run,
     scenario: &Scenario,
@@ -61,7 +61,7 @@ pub(super) fn write(
     measured: &Measured,
     facts: &ClusterFacts,
     judgement: &Judgement,
-) -> Result<(), ResultsError> {
+) -> Result<RunLine, ResultsError> {
     let mut log = results.create_total_hlog(&run.id, measured.began)?;
     for kind in scenario.kinds() {
         let counts = &measured.collected.total[kind.index()];
@@ -107,8 +107,11 @@ pub(super) fn write(
         facts,
         judgement,
     };
+    let line = |row| RunLine::new(row, run.added.clone()).with(measured.measures.clone());
+    let mut lines: Vec<RunLine> = rows.all().into_iter().map(line).collect();
     // These rows come last: if a run has them, it has all other results too.
-    results.append_run_with(&rows.all(), &run.added)
+    results.append_lines(&lines)?;
+    Ok(lines.pop().expect("the last one is for all operations"))
 }
 
 struct RunFacts<'a> {
@@ -163,6 +166,7 @@ impl RunFacts<'_> {
             run.system.driver().election_timeout_with(&run.added),
         );
         let speaks_http = run.system.driver().package().is_none();
+        let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
         let timing = &measured.timing;
         let cluster = &run.cluster_conditions;
         let seconds = measured.window.length().as_secs_f64().max(1e-3);
@@ -181,8 +185,8 @@ impl RunFacts<'_> {
             mailbox: run.mailbox.into(),
             targets: workload.targets.into(),
             arrival: ArrivalModel::from(&workload.arrival).into(),
-            clients: workload.connections(),
-            connections: workload.connections(),
+            clients: connections,
+            connections,
             message_bytes: self.scenario.message_bytes(),
             target_rate_per_s: self.scenario.offered_per_s(run.warmup, run.duration),
             trial: run.trial,

@@ -4,7 +4,12 @@ use super::outage::Outage;
 use super::verdict::all;
 use super::{ClusterFacts, Flaw, Judgement, Measured, Run, Scenario, elections};
 use crate::check::audit;
-use crate::results::{LatencyUs, Word as _};
+use crate::results::cause::{why_invalid, why_late};
+use crate::results::{LatencyUs, RunLine, Word as _};
+
+/// The largest 99th percentile of how late the generator's timers fire without a warning, in microseconds. Answers
+/// are noticed just as late.
+const MAX_DELAY_US: u64 = 20_000;
 
 /// Returns the results of a run in one line.
 pub(crate) fn summary(
@@ -56,10 +61,10 @@ pub(crate) fn summary(
 /// For a run that does not count, returns the reason, its numbers, and what to change. The report
 /// does not show these numbers.
 pub(super) fn caveat(
-    run: &Run,
     scenario: &Scenario,
     measured: &Measured,
     judgement: &Judgement,
+    line: &RunLine,
 ) -> Option<String> {
     let flaw = judgement.flaw?;
     let (what, measured) = match flaw {
@@ -69,12 +74,37 @@ pub(super) fn caveat(
             format!(" It measured {}.", numbers(measured)),
         ),
     };
+    let workload = scenario.workload();
+    let (because, advice) = match why_invalid(line) {
+        Some(cause) => (
+            format!("; {cause}"),
+            cause.advice((&workload.arrival).into()),
+        ),
+        None => (String::new(), flaw.advice(workload)),
+    };
     Some(format!(
-        "⚠ {} {what} ({}): {}.{measured} {}",
-        run.id,
+        "⚠ {} {what} ({}): {}{because}.{measured} {advice}",
+        line.run_id,
         flaw.verdict().reason().unwrap_or_default(),
         judgement.reason,
-        flaw.advice(scenario.workload())
+    ))
+}
+
+/// Warns that the generator of a closed loop was late. Such a run counts: a generator that is not busy is late when the machine stops, and
+/// leaving out these slow trials would raise the results.
+pub(super) fn delay_warning(line: &RunLine) -> Option<String> {
+    // A system may answer hundreds of clients at once. A thread then needs a part of their usual response time for them,
+    // although it is idle most of the time.
+    let LatencyUs::Known(usual) = line.response_p50_us else {
+        return None;
+    };
+    let delay = line
+        .generator_delay_p99_us
+        .filter(|us| *us > MAX_DELAY_US.max(usual))?;
+    let because = why_late(line).map_or(String::new(), |cause| format!("; {cause}"));
+    let (id, ms) = (&line.run_id, delay as f64 / 1e3);
+    Some(format!(
+        "warning: {id} counts, but the generator was {ms:.1} ms late (99th percentile){because}."
     ))
 }
 

@@ -9,6 +9,7 @@ use crate::check::steady::{self, Steadiness};
 use crate::driver::OPERATION_DEADLINE;
 use crate::engine::Stop;
 use crate::engine::recorder::{ByKind, Counts, Timing};
+use crate::results::cause::{Cause, MAX_BUSY, verdict_advice};
 use crate::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult};
 use crate::suite::{Arrival, Workload};
 use crate::workload::SEEN;
@@ -22,13 +23,6 @@ const MAX_ERRORS: f64 = 0.01;
 const MAX_LAG_US: u64 = 5_000;
 /// A larger delay is fine if it is at most this share of the 99th percentile of response times.
 const LAG_SHARE: f64 = 0.05;
-/// A generator thread that has a processor for a larger share of the time is the bottleneck.
-const MAX_BUSY: f64 = 0.95;
-/// The largest 99th percentile of how late the generator's timers fire without a warning, in microseconds. Answers
-/// are noticed just as late.
-const MAX_DELAY_US: u64 = 20_000;
-/// From this share of the processors' time on, what the host takes may be why the generator is late.
-const MUCH_STOLEN: f64 = 0.02;
 /// If the median response time of an open loop grows by at least this share, a queue grows: the
 /// offered rate is higher than the system's throughput, and latencies depend on the length of the
 /// run.
@@ -73,38 +67,13 @@ impl Flaw {
 
     /// Says what to change so that the next run of the workload does not have this flaw.
     pub fn advice(self, workload: &Workload) -> &'static str {
-        match (self, &workload.arrival) {
-            (Flaw::AuditFailed, _) => {
-                "The cluster broke a promise: keep its data, which shows what happened."
-            }
-            (Flaw::NotAudited, _) => "All replicas must run and answer until the audit is over.",
-            // The cause may be the user or a lost host.
-            (Flaw::Interrupted, _) => "Measure it again.",
-            (Flaw::NothingDue, Arrival::Open { .. }) => {
-                "Ask for a higher --rate or a longer --duration."
-            }
-            (Flaw::NothingDue, _) => "Ask for a longer --duration or a shorter --warmup.",
-            (Flaw::GeneratorSaturated | Flaw::ScheduleMissed, Arrival::Closed { .. }) => {
-                "Take fewer --clients, leave the generator more of the machine, or share the load \
-                 among several machines (telegraft load --shard)."
-            }
-            (Flaw::GeneratorSaturated | Flaw::ScheduleMissed, Arrival::Open { .. }) => {
-                "Take a lower --rate, leave the generator more of the machine, or share the load \
-                 among several machines (telegraft load --shard)."
-            }
-            (Flaw::GeneratorSaturated | Flaw::ScheduleMissed, Arrival::Trace { .. }) => {
-                "Take a lower --speed, leave the generator more of the machine, or share the load \
-                 among several machines (telegraft load --shard)."
-            }
-            (Flaw::Errors, _) => {
-                "intervals.csv says what failed, and when. If the cluster had too much to do, take \
-                 fewer --clients or a lower --rate; if it is meant to fail, raise max_errors in the \
-                 workload's file."
-            }
-            (Flaw::NotSteady, _) => "Take a longer --warmup and a longer --duration.",
-            (Flaw::QueueGrew, _) => {
+        match self {
+            Flaw::NotAudited => "All replicas must run and answer until the audit is over.",
+            Flaw::QueueGrew => {
                 "Take a lower --rate: telegraft find-max searches the highest that the cluster bears."
             }
+            Flaw::NotSteady => verdict_advice(RunVerdict::NotSteady, (&workload.arrival).into()),
+            _ => verdict_advice(self.verdict(), (&workload.arrival).into()),
         }
     }
 }
@@ -163,12 +132,12 @@ pub fn judge(
     } else {
         // A saturated generator causes the other flaws too, so it comes first.
         saturated(&measured.timing)
-            .map(|reason| (Flaw::GeneratorSaturated, reason + &stolen(measured)))
+            .map(|reason| (Flaw::GeneratorSaturated, reason))
             .or_else(|| too_many_errors(workload, &all).map(|reason| (Flaw::Errors, reason)))
             .or_else(|| {
                 let has_schedule = !workload.is_closed() && !workload.overload;
                 let reason = late(&measured.timing, &all).filter(|_| has_schedule)?;
-                Some((Flaw::ScheduleMissed, reason + &stolen(measured)))
+                Some((Flaw::ScheduleMissed, reason))
             })
     };
     // SLOs are only for whole runs.
@@ -355,43 +324,7 @@ pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<Strin
 /// Otherwise only the others would lose their slow trials on a busy machine, and would look better
 /// in comparison.
 fn saturated(timing: &Timing) -> Option<String> {
-    (timing.busy > MAX_BUSY).then(|| {
-        format!(
-            "a thread of the generator was busy for {:.0} % of the time",
-            timing.busy * 100.0
-        )
-    })
-}
-
-/// Warns that the generator of a closed loop was late. Such a run counts: a generator that is not busy is late when the machine stops, and
-/// leaving out these slow trials would raise the results.
-pub(super) fn delay_warning(run: &Run, measured: &Measured) -> Option<String> {
-    let delay = measured.timing.delay.value_at_quantile(0.99);
-    // A system may answer hundreds of clients at once. A thread then needs a part of their usual response time for them,
-    // although it is idle most of the time.
-    let usual = all(&measured.collected.total)
-        .response
-        .value_at_quantile(0.5);
-    (delay > MAX_DELAY_US.max(usual)).then(|| {
-        format!(
-            "warning: {} counts, but the generator was {:.1} ms late (99th percentile){}.",
-            run.id,
-            delay as f64 / 1e3,
-            stolen(measured)
-        )
-    })
-}
-
-/// Says how much processor time the host took, if that may be why the generator was late.
-fn stolen(measured: &Measured) -> String {
-    let share = measured.machine.map_or(0.0, |machine| machine.stolen);
-    if share < MUCH_STOLEN {
-        return String::new();
-    }
-    format!(
-        ", while the host of this virtual machine gave {:.0} % of the processors' time to others",
-        share * 100.0
-    )
+    (timing.busy > MAX_BUSY).then(|| Cause::Generator(timing.busy).to_string())
 }
 
 /// Says that an open loop missed its schedule by a noticeable part of its response times. Operations that did not succeed
@@ -406,7 +339,7 @@ fn late(timing: &Timing, all: &Counts) -> Option<String> {
     let much = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
     much.then(|| {
         format!(
-            "operations were taken up {:.1} ms late (99th percentile) though connections were free",
+            "operations started {:.1} ms late (99th percentile) although connections were free",
             lag as f64 / 1e3
         )
     })

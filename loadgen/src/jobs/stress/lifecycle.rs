@@ -17,7 +17,10 @@ use super::rows::{self, Known};
 use super::summary::Kept;
 use super::verdict::{self, Facts};
 use super::{Job, MoreOptions, Outcome, StressError, summary};
+use crate::engine::LoadError;
 use crate::jobs::{JobError, Workplace, generator};
+use crate::launch::pauses::Pauses;
+use crate::results::cause::Cause;
 use crate::results::{LogStorage, ResultsError};
 use crate::settings::Added;
 use crate::workload::counted;
@@ -130,6 +133,8 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError
         return Err(StressError::Interrupted);
     };
     let mut cluster = started?;
+    let pauses = Pauses::watch()
+        .map_err(|error| JobError::in_run(&files.run_id)(LoadError::Thread(error)))?;
     let running = Running {
         plan: &plan,
         files: &files,
@@ -188,6 +193,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     files.results.append_events(&events)?;
     files.results.append_cluster(&loaded.seconds)?;
+    let paused = pauses.between(loaded.window.from, loaded.window.to);
     let known = Known {
         plan: &plan,
         run_id: &files.run_id,
@@ -198,6 +204,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError
         began: loaded.began,
         generator_cpu_s: loaded.generator_cpu_s,
         cluster_cpu_s: loaded.cluster_cpu_s,
+        paused,
         audit: verdict.audit(),
         verdict: verdict.run_verdict(),
     };
@@ -209,6 +216,8 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError
         let _ = fs::remove_dir_all(&place.data_dir);
     }
     let elections = loaded.leaders.len();
+    let pause = Cause::Pause(paused.as_secs_f64());
+    let warning = (!paused.is_zero()).then(|| format!("\n⚠ During the load, {pause}."));
     Ok(Outcome {
         directory: files.results.path().to_owned(),
         summary: summary::text(
@@ -218,7 +227,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError
             &loaded.live.refused_reads(),
             files.results.path(),
             kept.as_ref(),
-        ),
+        ) + &warning.unwrap_or_default(),
         verdict,
         lost_host: None,
     })

@@ -17,8 +17,8 @@ use crate::engine::collect::{self, Collected};
 use crate::engine::recorder::{Counts, Recorder, Second, Window};
 use crate::jobs::run::all;
 use crate::results::{
-    ArrivalModel, AuditResult, LogStorage, Operation, OrOther, ReadConsistency, ReplicaMailbox,
-    ResultDir, ResultsError, RunRow, RunVerdict, Word as _, utc,
+    ArrivalModel, AuditResult, LogStorage, Measure, Measures, Operation, OrOther, ReadConsistency,
+    ReplicaMailbox, ResultDir, ResultsError, RunLine, RunRow, RunVerdict, Word as _, utc,
 };
 use crate::settings::Added;
 use crate::workload::plan::Kind;
@@ -78,6 +78,8 @@ pub(super) struct Known<'a> {
     /// The processor time of the replicas in the window, in seconds. Of a killed replica, the time since
     /// the last poll is missing, which is at most 0.2 s.
     pub(super) cluster_cpu_s: f64,
+    /// For how long this process stood still in the window.
+    pub(super) paused: Duration,
     pub(super) audit: OrOther<AuditResult>,
     pub(super) verdict: RunVerdict,
 }
@@ -121,7 +123,10 @@ pub(super) fn write(results: &ResultDir, known: &Known<'_>) -> Result<(), Result
         .into_iter()
         .map(|kind| known.row(Operation::Kind(kind), &total[kind.index()]))
         .chain([known.row(Operation::All, &all(total))]);
-    results.append_run_with(&rows.collect::<Vec<_>>(), &known.plan.added)
+    let mut measures = Measures::default();
+    measures.set(Measure::PausedMs, Some(known.paused.as_millis() as f64));
+    let line = |row| RunLine::new(row, known.plan.added.clone()).with(measures.clone());
+    results.append_lines(&Vec::from_iter(rows.map(line)))
 }
 
 impl Known<'_> {

@@ -11,10 +11,7 @@ use crate::workload::bounds::{
     BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_STAGES, MIN_DURATION, MIN_RATE, SPEED,
 };
 use crate::workload::trace::{Columns, Meaning, Selection};
-use crate::workload::{Arrival, ArrivalModel, Stage, Think};
-
-/// The default number of connections of an open loop or a trace.
-pub(in crate::suite) const DEFAULT_CONNECTIONS: usize = 64;
+use crate::workload::{AS_NEEDED, Arrival, ArrivalModel, Stage, Think};
 
 /// Returns the keys of a model, apart from `model` itself.
 fn keys(model: ArrivalModel) -> &'static [&'static str] {
@@ -118,7 +115,7 @@ fn connections(table: &Table<'_>) -> Result<usize, Invalid> {
     let connections = table.read("connections", |item| {
         item.count(CONNECTIONS, " connections")
     })?;
-    Ok(connections.unwrap_or(DEFAULT_CONNECTIONS))
+    Ok(connections.unwrap_or(AS_NEEDED))
 }
 
 fn open(table: &Table<'_>) -> Result<Arrival, Invalid> {

@@ -9,8 +9,6 @@ mod slo;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-pub(super) use arrival::DEFAULT_CONNECTIONS;
-
 use super::document::{Invalid, Item, Table};
 use crate::workload::bounds::{MAX_SIZES, MAX_WEIGHT, MESSAGE_BYTES, SIGMA};
 use crate::workload::trace::DEFAULT_SEND_BYTES;

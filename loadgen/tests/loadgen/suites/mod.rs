@@ -317,7 +317,7 @@ fn missing_values_have_the_documented_defaults() {
         .workloads
         .remove(0);
     let open = Arrival::Open {
-        connections: 64,
+        connections: 0,
         spacing: Spacing::Poisson,
         stages: vec![Stage {
             rate: 2000.0,
@@ -404,7 +404,7 @@ fn the_path_of_a_recording_is_relative_to_its_workload() {
     let arrival = Arrival::Trace {
         file: dir.path().join("day.csv"),
         speed: 2.0,
-        connections: 64,
+        connections: 0,
     };
     assert_eq!(workload.arrival, arrival);
     assert_eq!(

@@ -94,9 +94,9 @@ fn a_rate_makes_every_workload_an_open_loop() {
             length: None,
         }],
     };
-    assert_eq!(arrival("write-heavy", None), open(64, Spacing::Poisson));
-    assert_eq!(arrival("write-heavy", Some(9)), open(9, Spacing::Poisson));
-    assert_eq!(arrival("burst", None), open(64, Spacing::Poisson));
+    assert_eq!(arrival("write-heavy", None), open(0, Spacing::Poisson));
+    assert_eq!(arrival("write-heavy", Some(64)), open(64, Spacing::Poisson));
+    assert_eq!(arrival("burst", None), open(0, Spacing::Poisson));
     let overrides = Overrides {
         rate: Some(750.0),
         ..Overrides::default()

@@ -149,3 +149,30 @@ fn a_huge_product_is_refused_before_it_is_built() {
     let error = suite.configurations().unwrap_err().to_string();
     assert!(error.contains("729000000 runs"), "{error}");
 }
+
+#[test]
+fn a_given_number_of_clients_stays_fixed_at_every_rate() {
+    let connections = |text: &str, clients| {
+        let text = format!("workloads = [\"send-only\"]\n{text}");
+        let overrides = Overrides {
+            clients,
+            ..Overrides::default()
+        };
+        let all = load(&text, &overrides).unwrap().configurations().unwrap();
+        all.last().unwrap().workload.fixed_connections()
+    };
+    let part = "[[also]]\nname = \"open\"\n";
+    for text in [
+        "rate = [5, 6]".to_owned(),
+        format!("{part}rate = 5"),
+        format!("{part}rate = [5, 6]"),
+    ] {
+        assert_eq!(connections(&text, None), None, "{text}");
+        assert_eq!(connections(&text, Some(64)), Some(64), "{text}");
+        assert_eq!(
+            connections(&format!("{text}\nclients = 64"), None),
+            Some(64),
+            "{text}"
+        );
+    }
+}

@@ -4,26 +4,17 @@
 //! among them. It looks up the others that it needs by name until another machine has created them.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use telegraft_cluster::http::api::{RoomFound, UserFound};
-use tokio::time::Instant;
 
 use super::builder::Builder;
 use super::call::Caller;
 use super::connections::Connections;
 use super::routes::Routes;
 use super::session::HttpSession;
-use crate::driver::set_up::{at_once, distribute, to_u32};
+use crate::driver::set_up::{MAX_OPENED_TOGETHER, distribute, paced, to_u32};
 use crate::driver::{Endpoint, Populated, Promise, Promises, Scene, Session, SetUpError};
 use crate::workload::Transport;
-
-/// The most sessions of a shared socket that are opened at the same time.
-const MAX_OPENED_TOGETHER: usize = 256;
-/// So many sessions are opened together at first, and at least.
-const FEWEST_TOGETHER: usize = 4;
-/// How long the cluster may take for the requests that are made together. A request times out after 5 s.
-const ROUND: Duration = Duration::from_secs(2);
 
 pub(in crate::driver) async fn populate(
     scene: &Scene,
@@ -68,30 +59,6 @@ pub(in crate::driver) async fn populate(
         rooms,
         sessions: sessions.collect(),
     })
-}
-
-/// Runs `work` on all `items`, in rounds of at most `most` that the cluster can answer in time. Returns the results in the order
-/// of the items, and the size that suits a further round.
-async fn paced<T, R, F>(
-    items: Vec<T>,
-    most: usize,
-    work: impl Fn(T) -> F,
-) -> Result<(Vec<R>, usize), SetUpError>
-where
-    F: Future<Output = Result<R, SetUpError>> + Send + 'static,
-    R: Send + 'static,
-{
-    let (mut items, mut done, mut together) = (items.into_iter(), Vec::new(), FEWEST_TOGETHER);
-    while items.len() > 0 {
-        let began = Instant::now();
-        let round = at_once(items.by_ref().take(together).collect(), &work).await?;
-        if round.len() == together {
-            let fitting = together as f64 * ROUND.div_duration_f64(began.elapsed());
-            together = (fitting as usize).clamp(FEWEST_TOGETHER, most);
-        }
-        done.extend(round);
-    }
-    Ok((done, together))
 }
 
 /// Creates this machine's users, and looks up the others if its clients act for them. Returns the
@@ -173,36 +140,4 @@ async fn join_rooms(
         })
     });
     joined.await.map(drop)
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::sync::Semaphore;
-    use tokio::time::sleep;
-
-    use super::*;
-
-    /// Opens 512 sessions at a cluster that takes 20 ms for a `batch` of them. Returns the longest wait, and the whole time.
-    async fn waits(batch: usize) -> (Duration, Duration) {
-        let (cluster, began) = (Arc::new(Semaphore::new(batch)), Instant::now());
-        let open = |()| {
-            let (cluster, sent) = (Arc::clone(&cluster), Instant::now());
-            async move {
-                let _turn = cluster.acquire().await;
-                sleep(Duration::from_millis(20)).await;
-                Ok(sent.elapsed())
-            }
-        };
-        let (waits, _) = paced(vec![(); 512], usize::MAX, open).await.unwrap();
-        assert_eq!(waits.len(), 512);
-        (waits.into_iter().max().unwrap(), began.elapsed())
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn sessions_open_as_fast_as_the_cluster_takes_them() {
-        let (longest, _) = waits(1).await;
-        assert!(longest <= ROUND, "{longest:?}");
-        let (_, all) = waits(1_024).await;
-        assert!(all <= Duration::from_millis(3 * 20), "{all:?}");
-    }
 }

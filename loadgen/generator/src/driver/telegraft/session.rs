@@ -8,14 +8,16 @@ use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewRoom, RoomCreated};
 
+use super::builder::Builder;
 use super::call::{Caller, Keys, Request};
 use crate::driver::{
-    Delivered, Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, Tries, Trouble,
+    Delivered, Failed, InboxRead, NewMessage, Page, Pool, Promise, Promises, Sent, Session,
+    SetUpError, Tries, Trouble,
 };
 use crate::workload::body;
 
 /// A session with replicas that speak Telegraft's HTTP interface.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct HttpSession {
     caller: Caller,
     keys: Option<Keys>,
@@ -62,6 +64,18 @@ impl Session for HttpSession {
 
     fn outsider(&self) -> Option<&str> {
         self.caller.routes.outsider()
+    }
+
+    fn another(&self, client: usize) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
+        let mut session = self.clone();
+        (session.caller.client, session.caller.operations) = (client, 0);
+        Box::pin(async move {
+            if session.keys.is_some() {
+                let once = Promises::of(&[Promise::Once]);
+                session.keys = Builder::open(session.caller.clone(), once).await?.keys;
+            }
+            Ok(Box::new(session) as Box<dyn Session>)
+        })
     }
 
     fn send<'a>(

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use telegraft_cluster::env::BoxFuture;
 use tokio::time::Instant;
 
 use super::findings::Findings;
 use super::inbox::InboxSoFar;
 use super::ledger::{Ledger, Receipt};
 use super::world::World;
-use crate::driver::{Failed, NewMessage, Page, Pool, Sent, Session, Tries};
+use crate::driver::{Failed, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries};
 use crate::workload::body::{self, MessageId};
 use crate::workload::plan::{Kind, Step};
 
@@ -74,6 +75,13 @@ impl Client {
             open: None,
             buffer: Vec::new(),
         }
+    }
+
+    /// Opens a session for a further client of the same run.
+    pub(super) fn another(&self, number: usize) -> BoxFuture<'static, Result<Client, SetUpError>> {
+        let (world, opening) = (Arc::clone(&self.world), self.session.another(number));
+        let number = u32::try_from(number).expect("clients are bounded");
+        Box::pin(async move { Ok(Client::new(number, world, opening.await?)) })
     }
 
     /// Moves the client to the connection pool of another thread.
@@ -300,6 +308,14 @@ impl Client {
             }
         }
         self.session.join(room_id, user_id, &mut self.tries).await
+    }
+
+    /// Returns a room for writes before the load, which no other client uses.
+    pub async fn spare_room(&mut self, user: u32) -> Result<u64, Failed> {
+        match self.created.first() {
+            Some(room_id) => Ok(*room_id),
+            None => self.create_room(user).await,
+        }
     }
 
     /// Creates a room that no other client uses, and returns its id.

@@ -1,4 +1,4 @@
-//! A whole line of `runs.csv`: a [`RunRow`], and then a column for each added setting.
+//! A whole line of `runs.csv`: a [`RunRow`], a column for each added setting, and one for each [`Measure`].
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -7,12 +7,13 @@ use std::sync::LazyLock;
 use serde::de::value::SeqAccessDeserializer;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use strum::VariantArray as _;
 
-use super::RunRow;
+use super::{Measure, Measures, RunRow};
 use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
-use crate::results::ceiling::Ceiling;
-use crate::results::table::{BadValue, Row, plain_name};
+use crate::results::ceiling::{Ceiling, SLACK};
+use crate::results::table::{BadValue, Row, finite, plain_name};
 use crate::settings::{Added, Setting};
 
 /// Ends the `system_version` of a baseline that is the program which measured it.
@@ -27,6 +28,8 @@ const CELL_CHARS: usize = 32_767;
 pub struct RunLine {
     row: RunRow,
     pub(in crate::results) added: Added,
+    /// The measured values that the row has no fields for.
+    pub measures: Measures,
 }
 
 impl RunLine {
@@ -36,10 +39,19 @@ impl RunLine {
         if let Some(excerpt) = Places::round_trips_in_use(&added, row.replicas) {
             added.set(Setting::RoundTrips, excerpt);
         }
-        RunLine { row, added }
+        RunLine {
+            row,
+            added,
+            measures: Measures::default(),
+        }
     }
 
-    /// Returns the further columns with their texts; none for an empty cell.
+    /// Gives the line these measured values.
+    pub fn with(self, measures: Measures) -> RunLine {
+        RunLine { measures, ..self }
+    }
+
+    /// Returns the columns of the added settings with their texts; none for an empty cell.
     pub fn added_cells(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
         Added::settings().map(|setting| (setting.key(), self.added.text(setting)))
     }
@@ -84,7 +96,10 @@ impl Row for RunLine {
     fn columns() -> &'static [&'static str] {
         static COLUMNS: LazyLock<Vec<&str>> = LazyLock::new(|| {
             let own = RunRow::columns().iter().copied();
-            own.chain(Added::settings().map(Setting::key)).collect()
+            let measures = Measure::VARIANTS.iter().map(|measure| measure.column());
+            own.chain(Added::settings().map(Setting::key))
+                .chain(measures)
+                .collect()
         });
         &COLUMNS
     }
@@ -93,18 +108,28 @@ impl Row for RunLine {
         for (column, text) in self.added_cells() {
             text.map_or(Ok(()), |text| plain_name(column, text))?;
         }
+        for (column, value) in self.measures.cells() {
+            finite(column, value)?;
+        }
         self.row.check()
     }
 
     fn ceilings(&self) -> Vec<Ceiling> {
-        self.row.ceilings()
+        let mut all = self.row.ceilings();
+        all.push(Ceiling::Certain(Measure::MachineOthers.column(), SLACK));
+        all
     }
 }
 
 impl Serialize for RunLine {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let cells = self.added_cells().map(|(_, text)| text);
-        (&self.row, cells.collect::<Vec<_>>()).serialize(serializer)
+        // As text, a count has no decimals.
+        let measures = self
+            .measures
+            .cells()
+            .map(|(_, value)| value.map(|it| it.to_string()));
+        (&self.row, Vec::from_iter(cells), Vec::from_iter(measures)).serialize(serializer)
     }
 }
 
@@ -136,6 +161,9 @@ impl<'de> Visitor<'de> for Cells {
                 }
                 line.added.set(setting, text);
             }
+        }
+        for measure in Measure::VARIANTS {
+            line.measures.set(*measure, cells.next_element()?.flatten());
         }
         Ok(line)
     }

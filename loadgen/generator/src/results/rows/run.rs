@@ -42,9 +42,9 @@ pub struct RunRow {
     pub targets: OrOther<Targets>,
     /// What decides when operations are due.
     pub arrival: OrOther<ArrivalModel>,
-    /// The number of closed-loop clients.
+    /// The number of closed-loop clients. Other loads have the same value as in `connections`.
     pub clients: usize,
-    /// The number of connections.
+    /// The number of connections; 0 if the run took as many as it needed.
     pub connections: usize,
     /// Bytes of a message's body.
     pub message_bytes: usize,

@@ -1,0 +1,329 @@
+//! What limited or disturbed a run, and what to change. The terminal, the reports, `find-max` and `compare` all take their words
+//! from here.
+//!
+//! A cause follows from the run's line in `runs.csv` alone, so older results have causes too. It voids no run.
+
+use std::fmt;
+use std::mem::discriminant;
+
+use super::{ArrivalModel, LatencyUs, Measure, RunLine, RunRow, RunVerdict};
+use crate::workload::AS_NEEDED;
+
+/// A generator thread that has a processor for a larger share of the time is the bottleneck.
+pub const MAX_BUSY: f64 = 0.95;
+/// From this share of their time on, the processors are scarce.
+pub const SCARCE: f64 = 0.7;
+/// The host of a virtual machine disturbs a run if it takes a larger share of the processors' time.
+const MUCH_STOLEN: f64 = 0.1;
+/// Other programs disturb a run if they take this share while the processors are scarce. The kernel's own threads take up to a tenth.
+const MUCH_OF_OTHERS: f64 = 0.2;
+/// TCP tries a connection again after this time, if the listen queue had no place for it.
+const RECONNECT_US: u64 = 1_000_000;
+/// A wait for a connection matters from this time on, if it is also a tenth of the response time.
+const LONG_WAIT_US: u64 = 5_000;
+
+/// Something that limited or disturbed a run. Shares are from 0 to 1.
+#[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
+pub enum Cause {
+    /// The generator's process stood still for so many seconds.
+    Pause(f64),
+    /// Operations waited for so many microseconds (p99), because the generator could have only so many connections.
+    Connections(u64, usize),
+    /// So many connections found no place in a listen queue.
+    ListenQueue(f64),
+    /// A thread of the generator was busy for this share of the time.
+    Generator(f64),
+    /// Other programs took this share of the processors' time.
+    OtherPrograms(f64),
+    /// The host of the virtual machine took this share.
+    Host(f64),
+    /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up.
+    Backlog(u64, usize),
+    /// The generator was late, and this share of the processors was in use.
+    FullMachine(f64),
+    /// The generator was late, although this share of the processors was idle.
+    Stall(f64),
+}
+
+/// Returns the causes that a line shows, in the order in which a reader should see them. The line is that of all operations.
+pub fn causes(line: &RunLine) -> Vec<Cause> {
+    let measured = |measure| line.measures.get(measure).filter(|value| *value > 0.0);
+    let has_reconnected =
+        !matches!(line.response_max_us, LatencyUs::Known(us) if us < RECONNECT_US);
+    let is_scarce = processors_used(line).is_some_and(|share| share >= SCARCE);
+    let found = [
+        measured(Measure::PausedMs).map(|ms| Cause::Pause(ms / 1e3)),
+        waits_for_connections(line),
+        measured(Measure::ListenOverflows)
+            .filter(|_| has_reconnected)
+            .map(Cause::ListenQueue),
+        line.generator_busy
+            .filter(|share| *share > MAX_BUSY)
+            .map(Cause::Generator),
+        measured(Measure::MachineOthers)
+            .filter(|share| is_scarce && *share >= MUCH_OF_OTHERS)
+            .map(Cause::OtherPrograms),
+        line.machine_stolen
+            .filter(|share| *share > MUCH_STOLEN)
+            .map(Cause::Host),
+    ];
+    let mut found: Vec<Cause> = found.into_iter().flatten().collect();
+    found.sort_by(|a, b| a.partial_cmp(b).expect("they are of different kinds"));
+    // A pause leaves a backlog, too. The cluster gets the blame only if nothing else explains it.
+    let (is_alone, has_paused) = (found.len() == 1, measured(Measure::PausedMs).is_some());
+    found.retain(|cause| match cause {
+        Cause::Connections(..) => !has_paused,
+        Cause::Backlog(..) => is_alone,
+        _ => true,
+    });
+    found
+}
+
+/// Returns the share of the processors' time that the machine used or its host took.
+pub fn processors_used(row: &RunRow) -> Option<f64> {
+    Some(row.machine_busy? + row.machine_stolen.unwrap_or(0.0))
+}
+
+/// Says whose fault it is if operations waited long for a connection.
+fn waits_for_connections(line: &RunLine) -> Option<Cause> {
+    let wait_us = line.queue_p99_us.filter(|us| *us >= LONG_WAIT_US)?;
+    if matches!(line.response_p99_us, LatencyUs::Known(us) if wait_us < us / 10) {
+        return None;
+    }
+    let used = line.measures.get(Measure::ConnectionsUsed);
+    let used = used.unwrap_or(line.connections as f64);
+    let has_fault = line.failover_ms.is_some();
+    // By Little's law, the rate times the service time is the number of busy connections.
+    let were_always_busy = match line.service_p50_us {
+        LatencyUs::Known(us) => line.ok_per_s * us as f64 / 1e6 >= used / 2.0,
+        _ => !has_fault && line.ok > 0 && line.failed + line.unknown == 0,
+    };
+    // Otherwise a burst has waited, unless a fault, a slow answer or a late generator explains the wait.
+    let late_us = line.generator_delay_p99_us.unwrap_or(0).saturating_mul(2);
+    let is_burst = matches!(line.service_p999_us, LatencyUs::Known(us) if wait_us > us.saturating_add(late_us));
+    if !were_always_busy && (has_fault || !is_burst) {
+        return None;
+    }
+    let count = if line.connections == AS_NEEDED {
+        used as usize
+    } else {
+        line.connections
+    };
+    let had_enough = line.measures.get(Measure::ConnectionsLacking) == Some(0.0);
+    Some(if had_enough && were_always_busy {
+        Cause::Backlog(wait_us, count)
+    } else {
+        Cause::Connections(wait_us, count)
+    })
+}
+
+/// Says why the generator was late; none if the line does not show it.
+pub fn why_late(line: &RunLine) -> Option<Cause> {
+    let mut causes = causes(line).into_iter();
+    let delays = |cause: &Cause| {
+        !matches!(
+            cause,
+            Cause::Connections(..) | Cause::ListenQueue(_) | Cause::Backlog(..)
+        )
+    };
+    causes.find(delays).or_else(|| {
+        let used = processors_used(line)?.max(line.generator_busy?);
+        Some(if used >= SCARCE {
+            Cause::FullMachine(used.min(1.0))
+        } else {
+            Cause::Stall(1.0 - used)
+        })
+    })
+}
+
+/// Returns the cause of a run's verdict, if the machine or the generator may be it.
+pub fn why_invalid(line: &RunLine) -> Option<Cause> {
+    match line.verdict.known()? {
+        RunVerdict::ScheduleMissed => why_late(line),
+        RunVerdict::Errors => causes(line)
+            .into_iter()
+            .find(|cause| matches!(cause, Cause::Pause(_) | Cause::Connections(..))),
+        _ => None,
+    }
+}
+
+/// Says what to change so that the next run does not get this verdict, if no more is known of its cause.
+pub fn verdict_advice(verdict: RunVerdict, arrival: ArrivalModel) -> &'static str {
+    match (verdict, arrival) {
+        (RunVerdict::AuditFailed, _) => {
+            "Keep the cluster's data and logs, which show what happened."
+        }
+        // The cause may be the user or a lost host.
+        (RunVerdict::Interrupted | RunVerdict::Valid, _) => "Measure it again.",
+        (RunVerdict::NothingDue, ArrivalModel::Open) => {
+            "Ask for a higher --rate or a longer --duration."
+        }
+        (RunVerdict::NothingDue, _) => "Ask for a longer --duration or a shorter --warmup.",
+        (RunVerdict::Errors, _) => {
+            "intervals.csv says what failed, and when. If the cluster had too much to do, take fewer --clients or a lower \
+             --rate; if it is meant to fail, raise max_errors in the workload's file."
+        }
+        (RunVerdict::NotSteady, _) => "Take a longer --warmup and a longer --duration.",
+        (_, ArrivalModel::Closed) => {
+            "Take fewer --clients, leave the generator more of the machine, or share the load among several machines \
+             (telegraft load --shard)."
+        }
+        (_, ArrivalModel::Open) => {
+            "Take a lower --rate, leave the generator more of the machine, or share the load among several machines \
+             (telegraft load --shard)."
+        }
+        (_, ArrivalModel::Trace) => {
+            "Take a lower --speed, leave the generator more of the machine, or share the load among several machines \
+             (telegraft load --shard)."
+        }
+    }
+}
+
+impl Cause {
+    /// Says what to change for the next run with this arrival.
+    pub fn advice(self, arrival: ArrivalModel) -> &'static str {
+        match self {
+            Cause::Pause(_) => "Measure again without suspending the command or the machine.",
+            Cause::Connections(..) => "Allow more with --clients (and ulimit -n).",
+            Cause::ListenQueue(_) => {
+                "Raise net.core.somaxconn, and the backlog of your own server."
+            }
+            Cause::OtherPrograms(_) => "Close the other programs, and measure again.",
+            Cause::Host(_) | Cause::Stall(_) => "Measure again, or on a quieter machine.",
+            Cause::Backlog(..) if arrival == ArrivalModel::Trace => "Take a lower --speed.",
+            Cause::Backlog(..) => "Take a lower --rate.",
+            Cause::Generator(_) | Cause::FullMachine(_) => {
+                verdict_advice(RunVerdict::GeneratorSaturated, arrival)
+            }
+        }
+    }
+
+    /// Whether both are the same cause, perhaps of different sizes.
+    pub fn is_like(self, other: Cause) -> bool {
+        discriminant(&self) == discriminant(&other)
+    }
+}
+
+/// A clause that can follow "because". The alternate form (`{:#}`) is for the worst of several runs, and says "up to".
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let most = if f.alternate() { "up to " } else { "" };
+        let percent = |share: f64| format!("{most}{:.0} %", share * 100.0);
+        let wait = |us: u64| format!("operations waited {most}{:.0} ms (p99)", us as f64 / 1e3);
+        f.write_str(&match *self {
+            Cause::Pause(seconds) => format!("this command stood still for {most}{seconds:.1} s, which the measured times may include"),
+            Cause::Connections(us, count) => format!("{} for the generator's connections ({count}), which the response times include", wait(us)),
+            Cause::ListenQueue(count) => format!("a full listen queue made {most}{count} connections wait a second or more"),
+            Cause::Generator(share) => format!("a thread of the generator was busy for {} of the time", percent(share)),
+            Cause::OtherPrograms(share) => format!("other programs took {} of the processors' time", percent(share)),
+            Cause::Host(share) => format!("the virtual machine's host took {} of the time", percent(share)),
+            Cause::Backlog(us, count) => format!("the cluster fell behind, and {} for one of {count} busy connections", wait(us)),
+            Cause::FullMachine(share) => format!("the generator's processors were busy for {} of the time", percent(share)),
+            Cause::Stall(share) => format!("the machine stalled, with its processors idle for {} of the time", percent(share)),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a quiet run of 400 operations a second, each of which takes 200 ms.
+    fn line(change: impl Fn(&mut RunRow), measures: &[(Measure, f64)]) -> RunLine {
+        let mut line = RunLine::from(RunRow {
+            arrival: ArrivalModel::Open.into(),
+            ok: 2_400,
+            ok_per_s: 400.0,
+            queue_p99_us: Some(0),
+            response_p99_us: LatencyUs::Known(300_000),
+            response_max_us: LatencyUs::Known(400_000),
+            service_p50_us: LatencyUs::Known(200_000),
+            service_p999_us: LatencyUs::Known(350_000),
+            generator_busy: Some(0.05),
+            machine_busy: Some(0.2),
+            machine_stolen: Some(0.03),
+            ..RunRow::default()
+        });
+        change(&mut line);
+        for (measure, value) in measures {
+            line.measures.set(*measure, Some(*value));
+        }
+        line
+    }
+
+    fn waits(row: &mut RunRow) {
+        row.queue_p99_us = Some(2_000_000);
+        row.response_p99_us = LatencyUs::Known(2_200_000);
+    }
+
+    #[test]
+    fn waits_are_the_generators_fault_only_if_it_lacked_connections() {
+        assert_eq!(causes(&line(|_| {}, &[])), []);
+        let of_an_earlier_version = |row: &mut RunRow| {
+            waits(row);
+            row.connections = 64;
+        };
+        let fixed = line(of_an_earlier_version, &[]);
+        assert_eq!(causes(&fixed), [Cause::Connections(2_000_000, 64)]);
+        let with_lacking = |lacking| {
+            let measures = [
+                (Measure::ConnectionsUsed, 100.0),
+                (Measure::ConnectionsLacking, lacking),
+            ];
+            causes(&line(waits, &measures))
+        };
+        assert_eq!(with_lacking(220.0), [Cause::Connections(2_000_000, 100)]);
+        assert_eq!(with_lacking(0.0), [Cause::Backlog(2_000_000, 100)]);
+        let paused = [
+            (Measure::ConnectionsLacking, 0.0),
+            (Measure::PausedMs, 2_000.0),
+        ];
+        assert_eq!(causes(&line(waits, &paused)), [Cause::Pause(2.0)]);
+    }
+
+    #[test]
+    fn a_burst_waits_for_connections_and_a_stall_or_a_fail_over_for_the_cluster() {
+        let with = |slowest_us, failover_ms| {
+            let change = |row: &mut RunRow| {
+                waits(row);
+                (row.connections, row.failover_ms) = (64, failover_ms);
+                row.service_p50_us = LatencyUs::Known(2_000);
+                row.service_p999_us = LatencyUs::Known(slowest_us);
+            };
+            causes(&line(change, &[]))
+        };
+        assert_eq!(with(9_000, None), [Cause::Connections(2_000_000, 64)]);
+        assert_eq!(with(2_100_000, None), []);
+        assert_eq!(with(9_000, Some(2_100.0)), []);
+    }
+
+    #[test]
+    fn a_late_generator_gets_the_cause_that_was_measured() {
+        let full = |row: &mut RunRow| row.machine_busy = Some(0.97);
+        let others = [(Measure::MachineOthers, 0.72)];
+        assert_eq!(
+            why_late(&line(full, &others)),
+            Some(Cause::OtherPrograms(0.72))
+        );
+        assert_eq!(why_late(&line(full, &[])), Some(Cause::FullMachine(1.0)));
+        let paused = line(full, &[others[0], (Measure::PausedMs, 3_000.0)]);
+        assert_eq!(why_late(&paused), Some(Cause::Pause(3.0)));
+        let idle = why_late(&line(|_| {}, &[])).unwrap();
+        assert!(matches!(idle, Cause::Stall(_)), "{idle:?}");
+        assert!(!idle.advice(ArrivalModel::Open).contains("--rate"));
+    }
+
+    #[test]
+    fn what_delayed_nothing_is_no_cause() {
+        let harmless = [
+            (Measure::MachineOthers, 0.3),
+            (Measure::ListenOverflows, 9.0),
+        ];
+        assert_eq!(
+            causes(&line(|row| row.machine_busy = Some(0.5), &harmless)),
+            []
+        );
+        let slow = |row: &mut RunRow| row.response_max_us = LatencyUs::Known(1_030_000);
+        assert_eq!(causes(&line(slow, &harmless)), [Cause::ListenQueue(9.0)]);
+    }
+}

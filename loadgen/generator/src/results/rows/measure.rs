@@ -1,0 +1,71 @@
+//! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
+//!
+//! A new column needs a variant of [`Measure`], the code that sets it, and a line in `docs/files.md`.
+
+use std::collections::BTreeMap;
+
+use strum::{IntoStaticStr, VariantArray};
+
+/// A measured column. Its name is that of the variant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "snake_case")]
+pub enum Measure {
+    /// The most connections of an open loop that were busy at a time.
+    ConnectionsUsed,
+    /// How many more it needed than a fixed number or the bound allowed.
+    ConnectionsLacking,
+    /// The share of the processors' time that other programs took, from 0 to 1.
+    MachineOthers,
+    /// For how long the generator's process stood still.
+    PausedMs,
+    /// How often a listen queue of this machine had no place for a new connection.
+    ListenOverflows,
+}
+
+impl Measure {
+    pub(super) fn column(self) -> &'static str {
+        self.into()
+    }
+
+    /// Combines the values of two generators that shared a load.
+    fn of_both(self, one: f64, other: f64) -> f64 {
+        match self {
+            Measure::ConnectionsUsed | Measure::ConnectionsLacking => one + other,
+            _ => one.max(other),
+        }
+    }
+}
+
+/// The values of a run. One that is missing was not measured.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Measures(BTreeMap<Measure, f64>);
+
+impl Measures {
+    /// Returns a value.
+    pub fn get(&self, measure: Measure) -> Option<f64> {
+        self.0.get(&measure).copied()
+    }
+
+    /// Sets a value, if it was measured.
+    pub fn set(&mut self, measure: Measure, value: Option<f64>) {
+        self.0.extend(value.map(|value| (measure, value)));
+    }
+
+    /// Adds the values of another generator of the same load.
+    pub fn add_shard(&mut self, other: &Measures) {
+        for (&measure, &value) in &other.0 {
+            let own = self.get(measure);
+            self.0.insert(
+                measure,
+                own.map_or(value, |own| measure.of_both(own, value)),
+            );
+        }
+    }
+
+    /// Returns all columns with their values.
+    pub fn cells(&self) -> impl Iterator<Item = (&'static str, Option<f64>)> {
+        Measure::VARIANTS
+            .iter()
+            .map(|it| (it.column(), self.get(*it)))
+    }
+}

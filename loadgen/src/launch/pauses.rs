@@ -1,0 +1,100 @@
+//! Notices when this process stands still: after Ctrl-Z, or in a virtual machine that is paused. Its clock goes on meanwhile, so
+//! all that it times seems slow.
+
+use std::io;
+use std::ops::Range;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// How often the watching thread reads the clock.
+const TICK: Duration = Duration::from_millis(50);
+/// The shortest pause. A busy machine delays a thread that mostly sleeps by far less.
+const SHORTEST: Duration = Duration::from_millis(500);
+
+/// Watches this process until it is dropped.
+#[derive(Debug)]
+pub(crate) struct Pauses(Arc<Mutex<Watched>>);
+
+#[derive(Debug)]
+struct Watched {
+    /// When the process was last seen running.
+    last: Instant,
+    /// There is at most one for each [`SHORTEST`] of a run, whose length is bounded.
+    pauses: Vec<Range<Instant>>,
+}
+
+impl Pauses {
+    /// # Errors
+    /// The system gives no thread.
+    pub(crate) fn watch() -> io::Result<Self> {
+        let (last, pauses) = (Instant::now(), Vec::new());
+        let shared = Arc::new(Mutex::new(Watched { last, pauses }));
+        let weak = Arc::downgrade(&shared);
+        thread::Builder::new()
+            .name("pauses".into())
+            .spawn(move || {
+                while let Some(shared) = weak.upgrade() {
+                    drop(up_to_date(&shared));
+                    thread::sleep(TICK);
+                }
+            })?;
+        Ok(Pauses(shared))
+    }
+
+    /// Returns for how long the process has stood still from `from` until now.
+    pub(crate) fn since(&self, from: tokio::time::Instant) -> Duration {
+        self.between(from, tokio::time::Instant::now())
+    }
+
+    /// Returns for how long the process stood still between two moments.
+    pub(crate) fn between(&self, from: tokio::time::Instant, to: tokio::time::Instant) -> Duration {
+        // After a pause, the caller may run before the watching thread does.
+        up_to_date(&self.0).within(from.into_std()..to.into_std())
+    }
+}
+
+fn up_to_date(shared: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
+    let mut watched = shared.lock().unwrap_or_else(PoisonError::into_inner);
+    watched.runs_at(Instant::now());
+    watched
+}
+
+impl Watched {
+    fn runs_at(&mut self, now: Instant) {
+        if now - self.last >= SHORTEST {
+            self.pauses.push(self.last..now);
+        }
+        self.last = now;
+    }
+
+    fn within(&self, time: Range<Instant>) -> Duration {
+        let overlap = |pause: &Range<Instant>| {
+            pause
+                .end
+                .min(time.end)
+                .saturating_duration_since(pause.start.max(time.start))
+        };
+        self.pauses.iter().map(overlap).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_long_gaps_count_and_only_within_the_time_that_is_asked_for() {
+        let (last, pauses) = (Instant::now(), Vec::new());
+        let at = |ms| last + Duration::from_millis(ms);
+        let mut watched = Watched { last, pauses };
+        for ms in [50, 400, 3_400, 3_450, 4_450] {
+            watched.runs_at(at(ms));
+        }
+        let within = |from, to| watched.within(at(from)..at(to)).as_millis();
+        assert_eq!(
+            [within(0, 400), within(0, 9_000), within(3_000, 3_550)],
+            [0, 4_000, 500]
+        );
+    }
+}

@@ -1,0 +1,183 @@
+//! A delay of the generator or of its machine is not given as the cluster's.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use rustix::process::Signal;
+use telegraft_loadgen::results::{Measure, ResultDir, RunLine};
+use tempfile::TempDir;
+
+use crate::harness::{slot, until};
+use crate::runs::{
+    Ended, Results, Running, due, file, known, path_in, processes_in, run, suite_of_sends,
+    telegraft,
+};
+
+/// One replica, 200 ms from its clients.
+const FAR: &str = "send-only --replicas 1 --durability none --client-rtt 200ms --warmup 300ms";
+
+fn start(options: &str, out: &str) -> Running {
+    Running::start(
+        telegraft(&[])
+            .args(options.split_whitespace())
+            .args(["--out", out]),
+    )
+}
+
+/// Returns the last line of `runs.csv`.
+fn last_line(out: &str) -> RunLine {
+    let mut last = None;
+    let results = ResultDir::open(Path::new(out)).expect("it exists");
+    results
+        .for_each(|_, line| last = Some(line))
+        .expect("it is read");
+    last.expect("there is a run")
+}
+
+/// Returns the output as one line, because the summary wraps its sentences.
+fn unwrapped(ended: &Ended) -> String {
+    let words = ended
+        .stdout
+        .split_whitespace()
+        .chain(ended.stderr.split_whitespace());
+    words.collect::<Vec<_>>().join(" ")
+}
+
+/// Stops the command for longer than the shortest pause, as Ctrl-Z and `fg` do.
+async fn suspend(command: &Running) {
+    command.signal(Signal::STOP);
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    command.signal(Signal::CONT);
+}
+
+#[tokio::test]
+async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is_fixed() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let [needed, fixed] = ["needed", "fixed"].map(|name| path_in(dir.path(), name));
+    let options = format!("bench {FAR} --rate 500 --duration 1s");
+    let ended = start(&options, &needed).ended().await.exits_by_schedule();
+    let line = last_line(&needed);
+    // 500 operations a second for 200 ms each are 100 at a time.
+    assert!(
+        line.measures.get(Measure::ConnectionsUsed) > Some(90.0),
+        "{line:?}"
+    );
+    assert_eq!((line.connections, line.audit.as_str()), (0, "ok"));
+    assert!(
+        known(line.response_p50_us) < known(line.service_p50_us) * 3 / 2,
+        "{line:?}"
+    );
+    assert!(
+        !unwrapped(&ended).contains("generator's connections"),
+        "{ended:?}"
+    );
+
+    let ended = start(&format!("{options} --clients 40"), &fixed)
+        .ended()
+        .await;
+    let warning = "for the generator's connections (40), which the response times include";
+    assert!(unwrapped(&ended).contains(warning), "{ended:?}");
+    let line = last_line(&fixed);
+    assert_eq!(
+        (
+            line.connections,
+            line.measures.get(Measure::ConnectionsUsed)
+        ),
+        (40, Some(40.0))
+    );
+
+    let compared = unwrapped(&run(&["compare", &needed, &fixed]).await);
+    for part in ["as many as needed (A), 40 (B)", warning] {
+        assert!(compared.contains(part), "{part}: {compared}");
+    }
+}
+
+#[tokio::test]
+async fn a_search_names_a_fixed_number_of_connections_as_its_limit() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    // Twenty connections carry 100 operations a second.
+    let options = format!(
+        "find-max {FAR} --duration 1s --clients 20 --slo-p99 700ms --start-rate 90 --precision 0.5 --repeats 1 --format json"
+    );
+    let ended = start(&options, &path_in(dir.path(), "out")).ended().await;
+    ended
+        .exits_with(0)
+        .says(&[r#""limited_by":"connections""#, "Allow more with --clients"]);
+}
+
+#[tokio::test]
+async fn a_resumed_suite_keeps_the_connections_of_its_finished_trials() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let out = path_in(dir.path(), "out");
+    let settings = "trials = 2\nwarmup = \"0s\"\nduration = \"200ms\"\n[[also]]\nname = \"open\"\nrate = 50\nclients = 3";
+    let suite = suite_of_sends(settings).replace("clients = 2", "clients = 64");
+    let suite = file(dir.path(), "suite.toml", &suite);
+    run(&["bench", &suite, "--out", &out]).await.exits_with(0);
+    // An earlier version fixed the number although the part did not name it.
+    let before = Results::open(&out);
+    let without = |name: &str, part: &str| {
+        let text = before.text(name);
+        assert!(text.contains(part), "{text}");
+        let kept = text.lines().filter(|line| !line.contains(part));
+        let kept: String = kept.map(|line| format!("{line}\n")).collect();
+        fs::write(Path::new(&out).join(name), kept).expect("it is written");
+    };
+    without("suite.toml", "clients = 3");
+    without("runs.csv", "open-t2,");
+    run(&["bench", "--resume", &out]).await.exits_with(0);
+    let after = Results::open(&out);
+    let [first, second] =
+        [1, 2].map(|trial| after.row(&format!("telegraft-1-sends-open-t{trial}"), "all"));
+    assert_eq!(
+        (second.connections, &second.config_hash),
+        (3, &first.config_hash)
+    );
+}
+
+#[tokio::test]
+async fn a_pause_during_the_load_is_named() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let out = path_in(dir.path(), "out");
+    let bench = start(
+        "bench send-only --replicas 1 --clients 1 --warmup 0s --duration 3s",
+        &out,
+    );
+    let latencies = Path::new(&out).join("latency/telegraft-1-send-only-t1.hlog");
+    until("the load begins", async || latencies.exists().then_some(())).await;
+    suspend(&bench).await;
+    let ended = bench.ended().await.exits_with(0);
+    let warning = "In 1 of 1 runs, this command stood still for up to";
+    assert!(unwrapped(&ended).contains(warning), "{ended:?}");
+    assert!(last_line(&out).measures.get(Measure::PausedMs) > Some(1_500.0));
+}
+
+#[tokio::test]
+async fn an_election_that_the_command_slept_through_is_held_again() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let out = path_in(dir.path(), "out");
+    let bench = start(
+        "bench send-only --clients 1 --warmup 0s --duration 200ms --election-timeout 1s --elections 1",
+        &out,
+    );
+    let data = Path::new(&out).join("data");
+    for (what, replicas) in [("all replicas run", 3), ("the leader is killed", 2)] {
+        until(what, async || {
+            (processes_in(&data).len() == replicas).then_some(())
+        })
+        .await;
+    }
+    suspend(&bench).await;
+    bench
+        .ended()
+        .await
+        .exits_with(0)
+        .says(&["stood still during 1 election; it repeated each"]);
+    let results = Results::open(&out);
+    assert_eq!(due(results.row("telegraft-3-send-only-t1", "election")), 1);
+}
