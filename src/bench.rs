@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
+use telegraft_analysis::report::precision_reached;
 use telegraft_loadgen::driver::Programs;
 use telegraft_loadgen::jobs::JobError;
 use telegraft_loadgen::jobs::bench::{self, Job, Outcome};
@@ -11,6 +12,7 @@ use telegraft_loadgen::suite::{Overrides, System};
 
 use crate::agent::HostArgs;
 use crate::args::{self, LoadArgs};
+use crate::compare::{Percent, percent};
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
 use crate::help::{self, heading};
@@ -50,7 +52,8 @@ Examples:
     telegraft bench write-heavy --replicas 3 --tls off,on
 
   Compare this build with an earlier one, and fail if it is slower:
-    telegraft bench write-heavy --trials 10 --baseline-bin old --out results/new
+    telegraft bench write-heavy --warmup 200ms --duration 1s --precision 5% \\
+      --baseline-bin old --out results/new
     telegraft compare results/new --by build --fail-on-regression 5%
 
   Compare Telegraft with etcd and NATS, if these are installed:
@@ -156,6 +159,12 @@ struct SuiteArgs {
     /// Number of times that everything is run.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     trials: Option<u32>,
+    /// Add trials until the ratios are this precise, such as 5%.
+    ///
+    /// After the planned trials, and at least 10, everything runs again and again until the 95 % intervals of the ratios
+    /// are within ± this much. These are the ratios of rates, or in open loops of medians. After 200 rounds it stops anyway.
+    #[arg(long, value_name = "PERCENT", value_parser = percent, conflicts_with = "record")]
+    precision: Option<Percent>,
 }
 
 /// The programs of other systems and builds.
@@ -186,7 +195,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let (report, quiet, explain) = (args.report, args.output.quiet, args.explain);
     let job = args.job()?;
     if explain {
-        let text = bench::explain(&job.suite, &job.overrides)?;
+        let text = bench::explain(&job)?;
         output::print(&text)?;
         return Ok(Exit::Done);
     }
@@ -311,6 +320,8 @@ impl Args {
         Ok(Job {
             suite: self.suite,
             overrides,
+            precision: self.runs.precision.map(|it| it.0),
+            measure_width: precision_reached,
             out: self.output.out,
             resume: self.resume,
             record,

@@ -21,13 +21,14 @@ Examples:
 
 The first sentence of the output is the answer. The table compares operations
 per second (ops/s), and the response times that half (p50) and 99 % (p99) of the
-operations do not exceed. \"No difference seen\" does not prove that there is
-none: the range in brackets shows how large it may be.
+operations do not exceed. A difference is seen if the range in brackets excludes
+0 and is not wholly within --noise. \"No difference seen\" does not prove that
+there is none: the range shows how large it may be.
 
 A test needs 3 trials on each side: run `telegraft bench` with --trials 3 or
-more. Differences between directories include changes of the machine between
-their runs. Settings of one suite (--by) are compared in pairs of trials that
-ran side by side.
+more, or with --precision 5%. Differences between directories include changes of
+the machine between their runs. Settings of one suite (--by) are compared in
+pairs of trials that ran side by side.
 
 Exit codes:
   0  compared, whatever the result
@@ -72,7 +73,7 @@ pub(crate) struct Args {
         help_heading = "What counts"
     )]
     noise: Percent,
-    /// Exit with code 4 if a result is surely worse than the baseline by more than this, such as 5%.
+    /// Exit with code 4 if a loss is seen and is larger than this, such as 5%.
     #[arg(
         long,
         value_name = "PERCENT",
@@ -185,7 +186,7 @@ fn split(path: &Path) -> Vec<PathBuf> {
 
 /// A fraction that is written as a percentage.
 #[derive(Clone, Copy, Debug)]
-struct Percent(f64);
+pub(crate) struct Percent(pub(crate) f64);
 
 impl std::fmt::Display for Percent {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -196,7 +197,7 @@ impl std::fmt::Display for Percent {
 
 /// Parses `5%`, `5 %` or `0.05` as 0.05. A number of 1 or more needs its percent sign, because it could
 /// mean either.
-fn percent(text: &str) -> Result<Percent, String> {
+pub(crate) fn percent(text: &str) -> Result<Percent, String> {
     let number = |text: &str| text.trim().parse::<f64>().ok();
     let (value, sign) = match text.trim().strip_suffix('%') {
         Some(percentage) => (number(percentage).map(|value| value / 100.0), true),

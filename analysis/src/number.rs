@@ -4,11 +4,14 @@ use std::fmt;
 
 pub(crate) use telegraft_loadgen::workload::with_commas as group;
 
-/// The significant digits of a measurement without an interval.
+/// The significant digits of a measurement, wherever it stands.
 const DIGITS: i32 = 3;
 
-/// From here on, a value has more than [`DIGITS`] only if its interval is narrower than the last of them.
-const LARGE: f64 = 1_000.0;
+/// The most digits that a number gets to tell it from another. The rest would be errors of the arithmetic.
+const MOST_ADDED_DIGITS: i32 = 4;
+
+/// From this ratio on, "1.5 times" is easier to understand than "50 % more".
+pub(crate) const TIMES: f64 = 1.5;
 
 /// A number with its precision.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -46,27 +49,17 @@ impl Number {
         number
     }
 
-    /// Returns a value and the ends of its interval with equal precision: the second significant
-    /// digit of half the interval's width. (JCGM 100:2008, 7.2.6: an uncertainty has at most two
-    /// significant digits, and the estimate is rounded to be consistent with it.) A [`LARGE`] value
-    /// drops that second digit if it would be its fourth, so that the rates in a column look alike. If the interval
-    /// has no width, the value has three significant digits.
-    pub(crate) fn with_interval(value: f64, low: f64, high: f64) -> [Self; 3] {
-        let half = (high - low) / 2.0;
-        let decimals = if half > 0.0 && half.is_finite() {
-            let (fine, coarse) = (
-                decimals(half, 2),
-                decimals(half, 1).max(decimals(value, DIGITS)),
-            );
-            if value.abs() < LARGE {
-                fine
-            } else {
-                fine.min(coarse)
-            }
-        } else {
-            decimals(value, DIGITS)
-        };
-        [value, low, high].map(|value| Number { value, decimals })
+    /// Adds the digits that the number needs in order not to read as `other`. So an interval that excludes "no difference"
+    /// shows it.
+    pub(crate) fn apart_from(self, other: f64) -> Self {
+        let more = self.decimals..=self.decimals + MOST_ADDED_DIGITS;
+        let mut longer = more.map(|decimals| Number { decimals, ..self });
+        longer.find(|it| it.rounded() != other).unwrap_or(self)
+    }
+
+    /// Returns the value that readers see.
+    pub(crate) fn rounded(self) -> f64 {
+        self.digits().parse().unwrap_or(self.value)
     }
 
     /// Returns the number without commas: `19200`, `0.410`.
@@ -120,6 +113,32 @@ pub(crate) fn sig3(value: f64) -> String {
 /// Returns a setting without trailing zeros: `10`, `0.5`.
 pub(crate) fn plain(value: f64) -> String {
     Number::setting(value).to_string()
+}
+
+/// Rounds to tenths, or from 10 on to a whole number.
+fn short(value: f64) -> Number {
+    let decimals = i32::from(value.abs() < 9.95);
+    Number { value, decimals }
+}
+
+/// Returns a factor: `1.5`, `12`.
+pub(crate) fn times(ratio: f64) -> String {
+    plain(short(ratio).apart_from(1.0).rounded())
+}
+
+/// Returns by how many percent a ratio differs from 1, without a sign: `4.8`, `12`. Rounding gives neither 0 nor 100.
+pub(crate) fn percent_off(ratio: f64) -> String {
+    let percent = short((ratio - 1.0).abs() * 100.0);
+    plain(percent.apart_from(0.0).apart_from(100.0).rounded())
+}
+
+/// Returns the same with its sign: `+4.8`, `−12`.
+pub(crate) fn signed_percent(ratio: f64) -> String {
+    match percent_off(ratio) {
+        zero if zero == "0" => zero,
+        percent if ratio < 1.0 => format!("−{percent}"),
+        percent => format!("+{percent}"),
+    }
 }
 
 /// Returns a count with all digits: `12,345`.
@@ -179,24 +198,20 @@ mod tests {
     }
 
     #[test]
-    fn the_interval_determines_the_precision() {
-        for (value, low, high, text) in [
-            (19_234.0, 18_310.0, 20_158.0, ["19,200", "18,300", "20,200"]),
-            (19_234.0, 19_190.0, 19_280.0, ["19,230", "19,190", "19,280"]),
-            (0.7123, 0.6801, 0.7421, ["0.712", "0.680", "0.742"]),
-            (3.3, 3.299, 3.301, ["3.3000", "3.2990", "3.3010"]),
-            (
-                1_234_567.0,
-                1_000_000.0,
-                1_500_000.0,
-                ["1,230,000", "1,000,000", "1,500,000"],
-            ),
-            (5.0, 5.0, 5.0, ["5.00", "5.00", "5.00"]),
-            (-0.004, -0.11, 0.10, ["0.00", "−0.11", "0.10"]),
+    fn rounding_erases_no_difference() {
+        for (ratio, text) in [
+            (1.123, "+12"),
+            (1.0501, "+5"),
+            (1.000_4, "+0.04"),
+            (1.0 + 1e-15, "0"),
+            (0.952, "−4.8"),
+            (0.004, "−99.6"),
+            (0.000_1, "−99.99"),
         ] {
-            let numbers = Number::with_interval(value, low, high);
-            assert_eq!(numbers.map(|n| n.to_string()), text);
+            assert_eq!(signed_percent(ratio), text);
         }
+        assert_eq!([12.34, 2.0, 1.004].map(times), ["12", "2", "1.004"]);
+        assert_eq!(Number::sig3(0.999_6).apart_from(1.0).to_string(), "0.9996");
         assert_eq!(Number::sig3(f64::INFINITY).to_string(), "inf");
         assert_eq!(Number::count(12_345).digits(), "12345");
     }

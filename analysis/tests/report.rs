@@ -19,6 +19,7 @@ mod sweeps;
 mod systems;
 
 use std::fs;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
@@ -165,6 +166,53 @@ fn the_committed_runs_have_current_reports() {
     std::thread::scope(|threads| {
         for name in names {
             threads.spawn(move || check_committed(name));
+        }
+    });
+}
+
+/// Puts the runs of `runs.csv` into an order that follows from `seed`. The rows of a run stay together.
+fn shuffle_runs(directory: &Path, seed: u64) {
+    let path = directory.join("runs.csv");
+    let text = fs::read_to_string(&path).unwrap();
+    let mut lines: Vec<&str> = text.split_inclusive('\n').collect();
+    lines[1..].sort_by_cached_key(|line| {
+        let mut hasher = DefaultHasher::new();
+        (seed, line.split(',').nth(1)).hash(&mut hasher);
+        hasher.finish()
+    });
+    fs::write(path, lines.concat()).unwrap();
+}
+
+#[test]
+fn no_figure_depends_on_the_order_of_the_runs() {
+    let check = |suite: &str, seed: u64| {
+        let copy = tempfile::tempdir().unwrap();
+        copy_into(&committed(suite), copy.path());
+        shuffle_runs(copy.path(), seed);
+        let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+        agreement::check(&draft);
+        let expected = fs::read_to_string(committed(suite).join("report.md")).unwrap();
+        // The later sections list single runs, and the plots over time show the first run in the file.
+        let (results, _) = draft
+            .report()
+            .markdown
+            .split_once("\n## How was it measured?")
+            .unwrap();
+        let figures = results
+            .lines()
+            .filter(|line| line.starts_with(['|', '-']) || line.starts_with("**"));
+        let others: Vec<&str> = figures.filter(|line| !expected.contains(line)).collect();
+        assert!(
+            others.is_empty() || updating(),
+            "{suite}, seed {seed}: {others:#?}"
+        );
+        // Both transports of Telegraft fit, and the usual one is the reference.
+        let etcd = "| order | 0.460 | 0.433–0.487 | telegraft ×3, 1024 clients |";
+        assert!(suite != "peers" || results.contains(etcd), "seed {seed}");
+    };
+    std::thread::scope(|threads| {
+        for (suite, seed) in [("exam", 1), ("peers", 2)] {
+            threads.spawn(move || check(suite, seed));
         }
     });
 }

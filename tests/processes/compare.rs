@@ -109,7 +109,7 @@ fn regressions_have_their_own_exit_code() {
             &slower,
             "0.05",
             4,
-            "Regression: YCSB, all ops/s: 10.0 % slower",
+            "Regression: YCSB, all ops/s: 10 % slower",
         ),
         (
             &single,

@@ -42,6 +42,7 @@ mod others;
 mod overload;
 mod page;
 mod peers;
+mod precision;
 mod preload;
 mod released;
 mod renewal;

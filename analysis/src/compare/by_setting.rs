@@ -6,11 +6,10 @@ use telegraft_loadgen::results::{NOTHING, RunLine};
 use telegraft_loadgen::settings::{Setting, Topic};
 
 use super::pairs::{
-    Configuration, Names, Pair, RowWithSettings, Trials, arrow, distinction, system, with_settings,
+    Configuration, Names, Pair, RowWithSettings, arrow, distinction, system, with_settings,
 };
-use super::trial;
+use crate::groups::group::as_planned;
 use crate::input::data::Data;
-use crate::input::run::Run;
 use crate::input::system::{asked_for_same_reads, is_baseline};
 use crate::number::plain;
 use crate::report::english;
@@ -54,7 +53,7 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     found.sort_by_key(|[base, _]| *base);
 
     let all = with_settings(configurations.iter().filter_map(|one| one.row.as_ref()));
-    let pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all, data);
+    let pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all);
     let alone = (0..configurations.len()).filter(|at| !found.as_flattened().contains(at));
     let mut baselines = Vec::new();
     for row in found
@@ -113,11 +112,9 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
 /// trial shows the order, unless a system could not run.
 fn place_of_system(one: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
     let row = one.row.as_ref()?;
-    let first_run = data
-        .runs
-        .iter()
-        .position(|run| run.any().system == row.system)?;
-    let listed = &data.sources[data.runs[first_run].source].systems;
+    let runs = as_planned(data);
+    let first_run = runs.iter().position(|run| run.any().system == row.system)?;
+    let listed = &data.sources[runs[first_run].source].systems;
     let place = listed.iter().position(|name| name == row.system.as_str());
     Some((is_baseline(row), place.unwrap_or(listed.len()), first_run))
 }
@@ -127,7 +124,6 @@ fn pair(
     [base, one]: [&Configuration; 2],
     setting: Setting,
     all: &[RowWithSettings<'_>],
-    data: &Data,
 ) -> Option<Pair> {
     let (from, to) = (base.row.as_ref()?, one.row.as_ref()?);
     let system = match setting {
@@ -143,30 +139,15 @@ fn pair(
     let is_finer =
         setting == Setting::System && of_one.matches(", ").count() > of_base.matches(", ").count();
     let distinction = if is_finer { of_one } else { of_base };
-    let mut pair = Pair {
+    let directories =
+        |side: &Configuration| BTreeSet::from_iter(side.trials.iter().map(|it| it.turn.0));
+    Some(Pair {
         system: system + &distinction,
         names: Some(names(from, to, setting, &distinction)),
-        directories_differ: false,
+        directories_differ: directories(base) != directories(one),
+        has_turns: true,
         ..base.with(one)
-    };
-    let runs = [base, one]
-        .map(|side| -> Vec<&Run> { side.runs.iter().map(|at| &data.runs[*at]).collect() });
-    pair.counted = trials(&runs, Run::valid);
-    pair.all = trials(&runs, |_| true);
-    let [of_base, of_one] =
-        runs.map(|runs| -> BTreeSet<usize> { runs.iter().map(|run| run.source).collect() });
-    pair.directories_differ = of_base != of_one;
-    Some(pair)
-}
-
-/// Takes the runs of both sides that are `wanted`.
-fn trials(sides: &[Vec<&Run>; 2], wanted: fn(&Run) -> bool) -> Trials {
-    let runs = |side: usize| sides[side].iter().copied().filter(|run| wanted(run));
-    let turns = [0, 1].map(|side| runs(side).map(Run::turn).collect());
-    Trials::new(
-        [0, 1].map(|side| runs(side).map(trial::of_run).collect()),
-        Some(turns),
-    )
+    })
 }
 
 /// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`, `with

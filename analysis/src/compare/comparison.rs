@@ -4,14 +4,16 @@ use telegraft_loadgen::results::{Problem, RunLine, RunVerdict};
 use telegraft_loadgen::settings::Setting;
 
 use super::judgement::Regressions;
-use super::pairs::{Pair, Trials};
+use super::pairs::{Pair, Selection};
 use super::rows::{self, MetricRow};
 use super::side::Side;
+use super::stalls::Stalls;
 use super::trend_rows::Trend;
 use crate::groups::causes::summarise;
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
 use crate::report::lists::distinct;
+use crate::report::precision::shortfalls;
 use telegraft_loadgen::workload::counted;
 
 /// What the two sides of a comparison are.
@@ -56,6 +58,8 @@ pub struct Comparison {
     pub(super) pairs: Vec<Pair>,
     /// The rows of the trials that count.
     pub(super) rows: Vec<MetricRow>,
+    /// The stalls in these trials.
+    pub(super) stalls: Vec<Stalls>,
     /// Configurations without a counterpart.
     pub(super) unpaired: Vec<Unpaired>,
     /// Runs that do not count.
@@ -110,6 +114,7 @@ impl Comparison {
             noise,
             pairs: Vec::new(),
             rows: Vec::new(),
+            stalls: Vec::new(),
             unpaired: Vec::new(),
             invalid: Vec::new(),
             warnings: Vec::new(),
@@ -126,7 +131,7 @@ impl Comparison {
         let is_empty = |side: &usize| {
             self.pairs
                 .iter()
-                .all(|it| it.counted.sides[*side].is_empty())
+                .all(|it| it.sides[*side].iter().all(|trial| trial.is_invalid))
         };
         let empty: Vec<usize> = (0..2).filter(is_empty).collect();
         let is_theirs = |one: &&Invalid| {
@@ -157,17 +162,25 @@ impl Comparison {
     /// Compares the trials that count.
     pub(super) fn take_pairs(&mut self, pairs: Vec<Pair>) {
         self.pairs = pairs;
-        self.rows = self.rows_of(|pair| &pair.counted);
+        // The values of a setting get the same intervals as in a report.
+        let is_corrected = !matches!(self.what, Compared::Setting(_));
+        (self.rows, self.stalls) = self.compare(Selection::Counted, is_corrected);
     }
 
-    /// Returns the rows that these trials of all pairs give.
-    pub(super) fn rows_of(&self, trials: fn(&Pair) -> &Trials) -> Vec<MetricRow> {
-        let mut rows = rows::rows(&self.pairs, trials, self.noise);
-        // The values of a setting get the same verdicts as in a report.
-        if !matches!(self.what, Compared::Setting(_)) {
+    /// Returns the rows and the stalls of these trials. If `is_corrected`, the intervals are widened for their number.
+    pub(super) fn compare(
+        &self,
+        selection: Selection,
+        is_corrected: bool,
+    ) -> (Vec<MetricRow>, Vec<Stalls>) {
+        let mut rows = rows::rows(&self.pairs, selection, self.noise);
+        if is_corrected {
             rows::correct_together(&mut rows);
         }
-        rows
+        (
+            rows,
+            Stalls::of_all(&self.pairs, selection, self.noise, is_corrected),
+        )
     }
 
     pub(super) fn take_unpaired(&mut self, side: &'static str, names: Vec<String>) {
@@ -194,6 +207,11 @@ impl Comparison {
                             .push(format!("in {}{side}, {text}", counted(count, "run")));
                     }
                     self.gaps.extend(data.unfinished());
+                    for shortfall in shortfalls(&data) {
+                        self.gaps
+                            .extend(shortfall.is_unfinished.then(|| shortfall.text.clone()));
+                        self.warnings.push(shortfall.text);
+                    }
                     self.take_problems(letter, data);
                 }
                 Side::Foreign(output) => {

@@ -3,7 +3,6 @@
 //! `null` answers without a cluster, so its speed is that of the machine and the load generator.
 
 use super::comparison::{Compared, Comparison};
-use super::pairs::Subject;
 use super::rows::MetricRow;
 use super::trial::Measure;
 use crate::stats::Better;
@@ -25,16 +24,14 @@ impl Comparison {
         if matches!(self.what, Compared::Setting(_)) {
             return None;
         }
-        let controls = || {
-            let rows = rows.iter();
-            rows.filter(|row| row.subject == Subject::Null && row.is_main && row.is_total)
-        };
+        let controls = || rows.iter().filter(|row| row.is_control());
+        let p = |row: &MetricRow| row.difference.and_then(|it| it.p()).unwrap_or(1.0);
         // The median of an open loop depends on how fast idle processors wake up, so rates come first.
-        let has_rate = controls().any(|row| row.measure == Measure::OkPerS && row.p.is_some());
+        let has_rate = controls().any(|row| row.measure == Measure::OkPerS && row.is_tested());
         let row = controls()
             .filter(|row| row.differs() && (row.measure == Measure::OkPerS || !has_rate))
-            .min_by(|one, other| one.p.unwrap_or(1.0).total_cmp(&other.p.unwrap_or(1.0)))?;
-        let ratio = row.ratio?;
+            .min_by(|one, other| p(one).total_cmp(&p(other)))?;
+        let ratio = row.ratio()?;
         let ends = ratio.interval?;
         let farther = if ratio.value < 1.0 {
             ends.low

@@ -16,8 +16,8 @@ pub struct Regressions {
     pub without_baseline: usize,
     /// The indexes of the regressions in the comparison's rows.
     pub(super) rows: Vec<usize>,
-    /// The number of rows whose outcome depends on a change of the machine.
-    pub(super) blurred_by_machine: usize,
+    /// The indexes of the regressions in the comparison's stalls.
+    pub(super) stalls: Vec<usize>,
 }
 
 /// Whether a comparison has regressions.
@@ -40,7 +40,7 @@ impl Regressions {
             judged: 0,
             without_baseline: 0,
             rows: Vec::new(),
-            blurred_by_machine: 0,
+            stalls: Vec::new(),
         }
     }
 

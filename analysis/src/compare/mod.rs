@@ -6,7 +6,7 @@
 //! | `side.rs`, `trial.rs` | one side, and the measurements of one trial |
 //! | `foreign/` | the same for the output of other tools |
 //! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
-//! | `rows.rs`, `correction.rs` | the tests, and their correction for the number of rows |
+//! | `rows.rs`, `stalls.rs` | the ratios with their intervals, and how many trials stalled |
 //! | `comparison.rs` | the result of a comparison |
 //! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
@@ -15,14 +15,12 @@
 //!
 //! A row compares one measure (throughput, p50 or p99) of one operation between a pair of
 //! configurations. The values of a setting are compared as in reports, by paired trials
-//! (`crate::groups::pairing`). Other sides have no pairs: there, Welch's test decides whether a change is
-//! significant, after a correction for all rows. A figure pools its trials, and its interval comes from
-//! how much they vary.
+//! (`crate::groups::pairing`). Other sides have no pairs, so their intervals are Welch's. The printed interval decides whether
+//! a difference is seen.
 
 mod by_setting;
 mod comparison;
 mod control;
-mod correction;
 mod differs;
 mod foreign;
 mod judgement;
@@ -33,6 +31,7 @@ mod rows;
 mod side;
 #[cfg(test)]
 mod simulation_tests;
+mod stalls;
 mod trend;
 mod trend_rows;
 mod trial;
@@ -170,7 +169,7 @@ pub fn by(
 }
 
 /// Compares the odd trials of each configuration with its even ones. Both are the same
-/// configuration, so every significant difference is a false alarm.
+/// configuration, so every difference is a false alarm.
 ///
 /// # Errors
 /// If a directory does not exist.

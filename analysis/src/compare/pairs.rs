@@ -2,15 +2,17 @@
 
 use super::trial::{self, Trial};
 
+use crate::groups::group::as_planned;
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
+use crate::groups::stalls::Waits;
 use crate::input::data::Data;
-use crate::input::run::{Run, Turn};
+use crate::input::run::Run;
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
 use crate::number::plain;
 use telegraft_loadgen::results::{NOTHING, RunLine};
 use telegraft_loadgen::settings::Setting;
 
-/// A configuration and its valid trials. Without any, it remains, so that the comparison can name it.
+/// A configuration and its trials. Without any that count, it remains, so that the comparison can name it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     /// A row of `runs.csv` with the configuration's settings; `None` if another tool, such as `hey`,
@@ -21,12 +23,7 @@ pub(super) struct Configuration {
     /// differ between configurations with the same workload, system and replicas, and the directory
     /// if other directories have the same configuration.
     pub(super) system: String,
-    /// Each trial that counts, with its number.
-    trials: Vec<(u32, Trial)>,
-    /// The same for the trials that do not count.
-    left_out: Vec<(u32, Trial)>,
-    /// All its runs, as indexes into [`Data::runs`].
-    pub(super) runs: Vec<usize>,
+    pub(super) trials: Vec<Trial>,
     /// The index of the first directory that was measured with the same machine and build
     /// ([`Run::machine_and_build`]); 0 if they are ignored.
     pub(super) machine_and_build: usize,
@@ -40,10 +37,9 @@ pub(super) struct Pair {
     /// The names of the sides if they depend on the pair.
     pub(super) names: Option<Names>,
     pub(super) subject: Subject,
-    /// The trials that count.
-    pub(super) counted: Trials,
-    /// These and the trials that do not count.
-    pub(super) all: Trials,
+    pub(super) sides: [Vec<Trial>; 2],
+    /// Whether the sides may have taken turns ([`crate::groups::pairing`]).
+    pub(super) has_turns: bool,
     /// Whether the trials of the two sides come from different directories.
     pub(super) directories_differ: bool,
     /// See [`Configuration::delay_warning`].
@@ -61,18 +57,37 @@ pub(super) enum Subject {
     Mixed,
 }
 
-/// The trials of two sides.
-#[derive(Debug)]
-pub(super) struct Trials {
-    pub(super) sides: [Vec<Trial>; 2],
-    /// The turn of each trial, if the sides took turns ([`crate::groups::pairing`]).
-    pub(super) turns: Option<[Vec<Turn>; 2]>,
+/// Which trials a comparison uses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Selection {
+    Counted,
+    /// Also the trials that do not count.
+    All,
+    /// The trials that count, did not stall, and have no percentile beyond the timeout.
+    WithoutStalls,
 }
 
-impl Trials {
-    pub(super) fn new(mut sides: [Vec<Trial>; 2], turns: Option<[Vec<Turn>; 2]>) -> Self {
+impl Pair {
+    /// Returns the shortest wait that is a stall. It is the same for both sides, or the faster one would stall sooner.
+    pub(super) fn stall_us(&self) -> u64 {
+        Waits::stall_us(self.sides.iter().flatten().filter_map(|it| it.waits))
+    }
+
+    pub(super) fn trials(&self, selection: Selection) -> [Vec<Trial>; 2] {
+        let stall_us = self.stall_us();
+        let is_selected = |trial: &&Trial| match selection {
+            Selection::All => true,
+            _ if trial.is_invalid => false,
+            Selection::Counted => true,
+            Selection::WithoutStalls => {
+                let mut figures = trial.readings.iter().filter_map(|it| it.value.own());
+                figures.all(f64::is_finite) && !trial.waits.is_some_and(|it| it.reach(stall_us))
+            }
+        };
+        let selected = |side: &Vec<Trial>| side.iter().filter(is_selected).cloned().collect();
+        let mut sides = self.sides.each_ref().map(selected);
         trial::make_alike(&mut sides);
-        Trials { sides, turns }
+        sides
     }
 }
 
@@ -95,21 +110,9 @@ impl Configuration {
             row: None,
             workload: workload.to_owned(),
             system: system.to_owned(),
-            trials: (1..).zip(trials).collect(),
-            left_out: Vec::new(),
-            runs: Vec::new(),
+            trials,
             machine_and_build: 0,
         }
-    }
-
-    /// Returns the trials that count.
-    pub(super) fn counted(&self) -> Vec<Trial> {
-        selected(self.trials.iter(), |_| true)
-    }
-
-    /// Iterates over the trials that count, and then over the others.
-    fn all(&self) -> impl Iterator<Item = &(u32, Trial)> {
-        self.trials.iter().chain(&self.left_out)
     }
 
     pub(super) fn name(&self) -> String {
@@ -157,11 +160,8 @@ impl Configuration {
                 (true, true) => Subject::Null,
                 _ => Subject::Mixed,
             },
-            counted: Trials::new([self, other].map(Configuration::counted), None),
-            all: Trials::new(
-                [self, other].map(|side| selected(side.all(), |_| true)),
-                None,
-            ),
+            sides: [self, other].map(|side| side.trials.clone()),
+            has_turns: false,
             directories_differ: true,
             delay_warning: self.delay_warning(other),
         }
@@ -239,15 +239,6 @@ impl Configuration {
     }
 }
 
-/// Returns the trials whose number is `wanted`.
-fn selected<'a>(
-    trials: impl Iterator<Item = &'a (u32, Trial)>,
-    wanted: impl Fn(u32) -> bool,
-) -> Vec<Trial> {
-    let trials = trials.filter(|(number, _)| wanted(*number));
-    trials.map(|(_, trial)| trial.clone()).collect()
-}
-
 /// Warns about twins whose trials differ in length, or whose mechanisms of delays, tables of sites or connections differ.
 /// Each configuration comes with its side's letter.
 pub(super) fn twin_warnings<'a>(
@@ -319,7 +310,7 @@ fn grouped(
     by_part: bool,
 ) -> Vec<Configuration> {
     let mut found: Vec<Configuration> = Vec::new();
-    for (at, run) in data.runs.iter().enumerate() {
+    for run in as_planned(data) {
         let row = run.any();
         let same = |one: &&mut Configuration| {
             one.machine_and_build == machine_and_build(run)
@@ -340,20 +331,12 @@ fn grouped(
                     workload: row.workload.clone(),
                     system: String::new(),
                     trials: Vec::new(),
-                    left_out: Vec::new(),
-                    runs: Vec::new(),
                     machine_and_build: machine_and_build(run),
                 });
                 found.last_mut().expect("it was just added")
             }
         };
-        configuration.runs.push(at);
-    }
-    for one in &mut found {
-        let runs = || one.runs.iter().map(|at| &data.runs[*at]);
-        let trial = |run: &Run| (run.any().trial, trial::of_run(run));
-        one.trials = runs().filter(|run| run.valid()).map(trial).collect();
-        one.left_out = runs().filter(|run| !run.valid()).map(trial).collect();
+        configuration.trials.push(trial::of_run(run, data));
     }
     let rows: Vec<RunLine> = found.iter().filter_map(|one| one.row.clone()).collect();
     let all = with_settings(&rows);
@@ -514,20 +497,22 @@ pub(super) fn arrow(from: &str, to: &str) -> String {
 /// Splits the trials of each configuration into odd and even ones. Their differences show how much
 /// equal configurations differ by chance. Also returns the names of configurations that lack one half.
 pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String>) {
-    let (several, alone): (Vec<&Configuration>, Vec<&Configuration>) =
-        configurations.iter().partition(|one| {
-            let odd = |trial: &(u32, Trial)| trial.0 % 2 == 1;
-            one.trials.iter().any(odd) && !one.trials.iter().all(odd)
-        });
-    let pair = |one: &Configuration| {
-        let halves = [1, 0].map(|rest| move |number: u32| number % 2 == rest);
-        Pair {
-            counted: Trials::new(halves.map(|half| selected(one.trials.iter(), half)), None),
-            all: Trials::new(halves.map(|half| selected(one.all(), half)), None),
-            directories_differ: false,
-            ..one.with(one)
+    let (mut pairs, mut alone) = (Vec::new(), Vec::new());
+    for one in configurations {
+        let trials = one.trials.iter().cloned();
+        let (odd, even): (Vec<Trial>, Vec<Trial>) = trials.partition(|it| it.turn.1 % 2 == 1);
+        if [&odd, &even]
+            .iter()
+            .any(|half| half.iter().all(|it| it.is_invalid))
+        {
+            alone.push(one.name());
+        } else {
+            pairs.push(Pair {
+                sides: [odd, even],
+                directories_differ: false,
+                ..one.with(one)
+            });
         }
-    };
-    let names = alone.into_iter().map(Configuration::name).collect();
-    (several.into_iter().map(pair).collect(), names)
+    }
+    (pairs, alone)
 }

@@ -4,114 +4,108 @@
 //! side measured must be judged, and whatever could hide a regression makes the check incomplete; see
 //! [`Regressions::not_judged`].
 
-use std::collections::HashSet;
-
 use telegraft_loadgen::results::{Reason, Row as _, RunRow};
 
 use super::comparison::{Compared, Comparison};
-use super::correction::corrected;
 use super::judgement::{Judgement, Regressions};
-use super::pairs::{Subject, name};
-use super::rows::{MetricRow, RowResult, Sample, Untestable};
+use super::pairs::{Selection, Subject, name};
+use super::rows::{MetricRow, Sample, Untestable};
+use super::stalls::Stalls;
 use super::trial::Measure;
-use super::write::change_and_interval;
-use crate::number::sig3;
-use crate::stats::{ALPHA, Better, Interval, MIN_TRIALS, Verdict};
-
-/// A row does not pass if it may be this many times worse than the limit allows.
-const MOST_DOUBT: f64 = 2.0;
+use super::write::described;
+use crate::report::lists::distinct;
+use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {
-    /// Looks for rows that are worse than the first side by more than `limit`, a fraction: less than
-    /// 1 − `limit` times the throughput, or more than 1 + `limit` times the response time. The tests are
-    /// corrected for the number of rows, and allow for a change of the machine that `null` shows.
+    /// Looks for losses that are seen, and whose estimates exceed `limit`, a fraction: less than 1 − `limit` times the
+    /// throughput, more than 1 + `limit` times the response time, or stalls in a share of the trials that is larger by
+    /// `limit`. The intervals are widened for the number of rows, and allow for a change of the machine that `null` shows.
     ///
     /// From now on, [`Comparison::sentence`] and all output state the result. A noise threshold above
     /// `limit` is lowered to it.
     pub fn find_regressions(&mut self, limit: f64) -> &Regressions {
-        if limit < self.noise {
-            self.noise = limit;
-            self.rows = self.rows_of(|pair| &pair.counted);
-        }
-        let mut found = self.check(&self.rows, limit);
+        self.noise = self.noise.min(limit);
+        (self.rows, self.stalls) = self.compare(Selection::Counted, true);
+        let mut found = self.check(&self.rows, &self.stalls, limit);
         found.not_judged.splice(..0, self.nothing_counts());
         found.not_judged.extend(self.vanished());
         found.not_judged.extend(self.gaps.iter().cloned());
         found.not_judged.extend(self.failures());
         if found.judgement() == Judgement::Passed && !self.invalid.is_empty() {
-            let with_all = self.check(&self.rows_of(|pair| &pair.all), limit);
+            let (rows, stalls) = self.compare(Selection::All, true);
+            let with_all = self.check(&rows, &stalls, limit);
             let lines = with_all.found.iter().chain(&with_all.not_judged);
             let marked = lines.map(|line| format!("with the runs that do not count, {line}"));
             found.not_judged.extend(marked);
         }
+        if found.judgement() == Judgement::Passed {
+            found.not_judged = self.hidden_by_stalls(limit);
+        }
         // The rows of a configuration often have the same reason.
-        let mut known = HashSet::new();
-        found.not_judged.retain(|why| known.insert(why.clone()));
+        found.not_judged = distinct(found.not_judged);
         self.regressions.insert(found)
     }
 
     /// Judges each row as it was measured, and again as if the machine had kept its speed. A row
-    /// regresses if both tests say so, and passes if neither does.
-    fn check(&self, rows: &[MetricRow], limit: f64) -> Regressions {
+    /// regresses if both say so, and passes if neither does.
+    fn check(&self, rows: &[MetricRow], stalls: &[Stalls], limit: f64) -> Regressions {
         let mut found = Regressions::new(limit);
         let machine = self.machine_change(rows);
-        let as_measured = beyond_limit(rows, limit, 1.0);
-        let on_same_machine = machine.map(|machine| beyond_limit(rows, limit, machine.speed));
+        let speed = machine.map_or(1.0, |machine| machine.speed);
+        let mut blurred = 0;
         for (at, row) in rows.iter().enumerate() {
             if row.subject != Subject::Product {
                 continue;
             }
-            let Some(interval) = row.ratio.and_then(|ratio| ratio.interval) else {
-                if self.must_be_judged(row) {
-                    found.not_judged.push(self.why_not_judged(row));
-                } else {
-                    found.without_baseline += 1;
-                }
-                continue;
-            };
-            let (place, measure) = (row.configuration(), row.measure.shown());
-            let line = format!(
-                "{place}, {} {measure}: {}",
-                row.op,
-                change_and_interval(row)
-            );
-            // The table must show the difference, too.
-            let is_worse = as_measured[at] && row.verdict() == Some(Verdict::Slower);
-            let machine_decides =
-                machine
-                    .zip(on_same_machine.as_ref())
-                    .is_some_and(|(machine, beyond)| {
-                        if machine.speed < 1.0 {
-                            is_worse && !beyond[at]
-                        } else {
-                            !is_worse && beyond[at]
-                        }
-                    });
-            if machine_decides {
-                found.blurred_by_machine += 1;
-            } else if is_worse {
-                found.judged += 1;
-                found.found.push(line);
-                found.rows.push(at);
-            } else if let Some(why) = doubt(row, interval, limit) {
-                found.not_judged.push(format!("{line}{why}"));
+            let is_worse = row.differs() && is_loss(row, limit, 1.0);
+            if !row.is_tested() && self.must_be_judged(row) {
+                found.not_judged.push(self.why_not_judged(row));
+            } else if !row.is_tested() {
+                found.without_baseline += 1;
+            } else if machine.is_some() && is_worse != is_loss(row, limit, speed) {
+                blurred += 1;
             } else {
                 found.judged += 1;
+                found.found.extend(is_worse.then(|| described(row)));
+                found.rows.extend(is_worse.then_some(at));
             }
         }
-        if let Some(machine) = machine.filter(|_| found.blurred_by_machine > 0) {
-            let count = found.blurred_by_machine;
-            let rows = if count == 1 { "row" } else { "rows" };
-            let effect = if machine.speed < 1.0 {
-                "explain"
-            } else {
-                "hide"
-            };
+        for (at, stalls) in stalls.iter().enumerate() {
+            let is_worse =
+                stalls.difference.verdict() == Verdict::Slower && stalls.rise().value > limit;
+            if is_worse && speed < 1.0 {
+                blurred += 1;
+            } else if is_worse {
+                found.judged += 1;
+                found.found.push(self.stalls_described(stalls));
+                found.stalls.push(at);
+            }
+        }
+        if let Some(machine) = machine.filter(|_| blurred > 0) {
+            let rows = if blurred == 1 { "row" } else { "rows" };
+            let effect = if speed < 1.0 { "explain" } else { "hide" };
             let change = self.machine_changed(machine);
-            let line = format!("{change}, which may {effect} a loss in {count} {rows}");
+            let line = format!("{change}, which may {effect} a loss in {blurred} {rows}");
             found.not_judged.insert(0, line);
         }
         found
+    }
+
+    /// Returns the losses that only the trials without stalls show. One stall among few trials widens an interval until even a
+    /// tenfold p99 lies within it. Two trials may be all that remain, so the p-value stands in for the interval.
+    #[allow(clippy::cast_precision_loss, reason = "rows are few")]
+    fn hidden_by_stalls(&self, limit: f64) -> Vec<String> {
+        let (rows, _) = self.compare(Selection::WithoutStalls, true);
+        let is_hidden = |row: &&MetricRow| {
+            row.difference
+                .filter(|_| row.subject == Subject::Product)
+                .is_some_and(|it| {
+                    let is_seen = it.mean.p().is_some_and(|p| p * (rows.len() as f64) < ALPHA);
+                    is_seen && exceeds(row.measure, it.ratio.value, limit.max(it.noise))
+                })
+        };
+        let line = |row| format!("without the trials that stalled, {}", described(row));
+        rows.iter().filter(is_hidden).map(line).collect()
     }
 
     /// Returns the runs of the second side that failed, and its rows that could not be read. Within one
@@ -137,15 +131,15 @@ impl Comparison {
     /// regression.
     fn must_be_judged(&self, row: &MetricRow) -> bool {
         let first = &row.sides[0];
-        first.estimate.is_some() || row.samples.is_some() || self.foreign && first.count() > 0
+        first.estimate.is_some() || self.foreign && first.count() > 0
     }
 
     /// Returns why a row has no interval.
     fn why_not_judged(&self, row: &MetricRow) -> String {
         let [a, b] = self.letters;
         let place = row.configuration();
-        match row.outcome {
-            RowResult::Judged(_) => {
+        match row.untestable {
+            None => {
                 let [of_a, of_b] = row.sides.each_ref().map(Sample::count);
                 let needs = if of_a.min(of_b) < MIN_TRIALS {
                     "each needs"
@@ -156,7 +150,7 @@ impl Comparison {
                     "{place}: {of_a} valid trials in {a} and {of_b} in {b}; {needs} {MIN_TRIALS}"
                 )
             }
-            RowResult::Untestable(Untestable::Missing(_)) => {
+            Some(Untestable::Missing(_)) => {
                 let in_b =
                     |other: &&MetricRow| other.pair == row.pair && other.sides[1].count() > 0;
                 let mut in_b = self.rows.iter().filter(in_b).peekable();
@@ -168,7 +162,7 @@ impl Comparison {
                     format!("{place}: no `{}` operations in {b}", row.op)
                 }
             }
-            RowResult::Untestable(_) => {
+            Some(_) => {
                 let why = row.why(self.letters).unwrap_or_default();
                 format!("{place}, {} {}: {why}", row.op, row.measure.shown())
             }
@@ -199,47 +193,27 @@ impl Comparison {
     }
 }
 
-/// Returns the worst ratio that the limit allows if the machine's speed changed by the factor `speed`.
-fn bound(measure: Measure, limit: f64, speed: f64) -> f64 {
-    match measure {
-        Measure::OkPerS => (1.0 - limit) * speed,
-        Measure::P50 | Measure::P99 => (1.0 + limit) / speed,
-        Measure::Arrived => 1.0 - limit,
+/// Whether a ratio is worse than 1 by more than `limit`.
+fn exceeds(measure: Measure, ratio: f64, limit: f64) -> bool {
+    match measure.better() {
+        Better::Higher => ratio < 1.0 - limit,
+        Better::Lower => ratio > 1.0 + limit,
     }
 }
 
-/// Returns for each row whether the corrected one-sided test puts it beyond its [`bound`].
-fn beyond_limit(rows: &[MetricRow], limit: f64, speed: f64) -> Vec<bool> {
-    let p = |row: &MetricRow| match row.subject {
-        Subject::Product => row.p_of_worse_than(bound(row.measure, limit, speed)),
-        Subject::Null | Subject::Mixed => None,
+/// Whether the whole interval is a loss and the estimate exceeds the limit, after allowing for a machine that has `speed` times
+/// its earlier speed.
+fn is_loss(row: &MetricRow, limit: f64, speed: f64) -> bool {
+    let of_machine = match row.measure {
+        Measure::OkPerS => speed,
+        Measure::P50 | Measure::P99 => 1.0 / speed,
+        Measure::Arrived => 1.0,
     };
-    let is_significant = |p: Option<f64>| p.is_some_and(|p| p < ALPHA);
-    corrected(rows, p).into_iter().map(is_significant).collect()
-}
-
-/// Says why a row does not pass although it is not shown to regress: it is probably far worse than the limit allows.
-///
-/// A server that stalls in a few trials has a good typical trial, and shows in the figures of all trials together. A stall
-/// in one of few trials of the first side hides a loss in both, but not in the medians.
-fn doubt(row: &MetricRow, interval: Interval, limit: f64) -> Option<String> {
-    let bound = bound(row.measure, limit, 1.0);
-    let is_far = |ratio: f64| match row.measure.better() {
-        Better::Higher => ratio < bound / MOST_DOUBT,
-        Better::Lower => ratio > bound * MOST_DOUBT && ratio > 1.0 + row.noise,
-    };
-    let ends = [interval.low, interval.high]
-        .into_iter()
-        .filter(|_| row.is_main);
-    let mut ratios = ends
-        .chain(row.ratio.map(|it| it.value))
-        .chain(row.ratio_of_medians);
-    if row.verdict() != Some(Verdict::WithinNoise) && ratios.any(is_far) {
-        return Some(" is too uncertain to pass; measure more trials".to_owned());
-    }
-    let (a, b) = (row.sides[0].estimate?.value, row.sides[1].estimate?.value);
-    is_far(b / a).then(|| {
-        let [a, b] = [a, b].map(|it| sig3(row.measure.in_shown_unit(it)));
-        format!(", but all trials together give {a} → {b}; look for stalls")
+    let is_beyond = |ratio: f64, limit| exceeds(row.measure, ratio / of_machine, limit);
+    row.ratio().is_some_and(|ratio| {
+        let is_seen = ratio
+            .interval
+            .is_some_and(|it| is_beyond(it.low, 0.0) && is_beyond(it.high, 0.0));
+        is_seen && is_beyond(ratio.value, limit)
     })
 }

@@ -1,14 +1,13 @@
 //! The rows of a comparison, with their tests.
 
-use super::correction::corrected;
-use super::pairs::{self, Names, Pair, Subject, Trials};
+use super::pairs::{self, Names, Pair, Selection, Subject};
 use super::trial::{Measure, Trial, TrialValue};
 use crate::groups::metric::Figure;
-use crate::groups::pairing::{Difference, Samples, Shared, resolution};
+use crate::groups::pairing::{Difference, Shared, resolution};
 use crate::input::op::{ALL, is_apart};
 use crate::input::run::Turn;
-use crate::number::{sig3, spread};
-use crate::stats::{Better, Estimate, Verdict, judge};
+use crate::number::sig3;
+use crate::stats::{Estimate, Verdict};
 
 /// The fraction by which rounding to three digits may change a figure.
 const LAST_DIGIT: f64 = 0.005;
@@ -32,29 +31,17 @@ pub(super) struct MetricRow {
     pub(super) op: String,
     pub(super) measure: Measure,
     pub(super) sides: [Sample; 2],
-    /// The two figures of the ratio, which has the trials that both sides have.
-    pub(super) samples: Option<Samples>,
-    /// The comparison of the second side with the first, before any correction.
+    /// The comparison of the second side with the first, in the trials that both have.
     pub(super) difference: Option<Difference>,
-    /// The medians of the trials in the ratio: that of the second side divided by that of the first.
-    pub(super) ratio_of_medians: Option<f64>,
-    /// The second side divided by the first.
-    pub(super) ratio: Option<Estimate>,
-    /// The p-value; `None` if the row was not tested.
-    pub(super) p: Option<f64>,
-    /// The p-value adjusted for the measures of the operation, or for the whole table.
-    pub(super) adjusted_p: Option<f64>,
-    /// The noise threshold: the requested one, or the resolution of the recorded values if that is
-    /// coarser.
-    pub(super) noise: f64,
-    pub(super) outcome: RowResult,
+    /// Why there is no verdict, if there is none.
+    pub(super) untestable: Option<Untestable>,
 }
 
 /// The trials of one side.
 #[derive(Debug)]
 pub(super) struct Sample {
-    /// The value in each trial; `None` if the trial has no such operation.
-    values: Vec<Option<TrialValue>>,
+    /// The value in each trial that has the operation.
+    values: Vec<(Turn, TrialValue)>,
     measure: Measure,
     /// If the figure is beyond the timeout, the number of trials whose own percentile is, too.
     pub(super) beyond_timeout: usize,
@@ -66,13 +53,6 @@ pub(super) struct Sample {
     step: f64,
 }
 
-/// The result of a row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum RowResult {
-    Judged(Verdict),
-    Untestable(Untestable),
-}
-
 /// Why a row cannot be tested. Numbers are indexes of sides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Untestable {
@@ -80,26 +60,29 @@ pub(super) enum Untestable {
     Missing(usize),
     /// Too many operations of a trial have no answer, so its percentile is unknown.
     BeyondTimeout,
-    /// The figure of all trials is known, but that of too many single ones is 0 or beyond the timeout.
+    /// The figure of all trials is known, but that of a single one is 0 or beyond the timeout.
     NoTypicalTrial,
     /// The figure is 0, or a percentile without a histogram is 0 in a trial. So there is no ratio.
     Zero(usize),
 }
 
-/// Returns all rows of all pairs, with the verdicts that a report has for them. `trials` selects those of a pair.
-pub(super) fn rows(pairs: &[Pair], trials: fn(&Pair) -> &Trials, noise: f64) -> Vec<MetricRow> {
-    let of_pair = |(at, pair)| of_pair(at, pair, trials(pair), noise);
+/// Returns all rows of all pairs, with the 95 % intervals that a report has for them.
+pub(super) fn rows(pairs: &[Pair], selection: Selection, noise: f64) -> Vec<MetricRow> {
+    let of_pair = |(at, pair)| of_pair(at, pair, selection, noise);
     pairs.iter().enumerate().flat_map(of_pair).collect()
 }
 
-/// Corrects the tests and the verdicts for the whole table.
+/// Widens the intervals, so that all of them hold together. The controls are corrected apart, because they answer another
+/// question: whether the machine changed.
 pub(super) fn correct_together(rows: &mut [MetricRow]) {
-    let adjusted = corrected(rows, |row| row.p);
-    for (row, p) in rows.iter_mut().zip(adjusted) {
-        row.adjusted_p = p;
-        if let (Some(ratio), RowResult::Judged(verdict)) = (&row.ratio, &mut row.outcome) {
-            *verdict = judge(ratio, p, row.measure.better(), row.noise);
-        }
+    for is_control in [false, true] {
+        let mut tested: Vec<&mut Difference> = rows
+            .iter_mut()
+            .filter(|row| row.is_control() == is_control)
+            .filter_map(|row| row.difference.as_mut().filter(|it| it.is_tested()))
+            .collect();
+        let tests = tested.len();
+        tested.iter_mut().for_each(|it| **it = it.among(tests));
     }
 }
 
@@ -107,7 +90,7 @@ pub(super) fn correct_together(rows: &mut [MetricRow]) {
 /// the single ones, and deliveries and elections last.
 pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Measure)> {
     let mut keys: Vec<(&str, Measure)> = Vec::new();
-    for reading in trials.flatten() {
+    for reading in trials.flat_map(|trial| &trial.readings) {
         let key = (reading.op.as_str(), reading.measure);
         if !keys.contains(&key) {
             keys.push(key);
@@ -125,26 +108,15 @@ pub(super) fn is_total(op: &str, keys: &[(&str, Measure)]) -> bool {
     op == ALL.as_str() || is_alone && !is_apart(op)
 }
 
-fn of_pair(at: usize, pair: &Pair, trials: &Trials, noise: f64) -> Vec<MetricRow> {
-    let keys = keys(trials.sides.iter().flatten());
+fn of_pair(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
+    let trials = pair.trials(selection);
+    let keys = keys(trials.iter().flatten());
     let row = |&(op, measure): &(&str, Measure)| {
-        let sides = trials
-            .sides
-            .each_ref()
-            .map(|side| Sample::of(side, op, measure));
-        let values = with_turns(sides.each_ref(), trials.turns.as_ref());
+        let sides = trials.each_ref().map(|side| Sample::of(side, op, measure));
+        let values = second_and_first(sides.each_ref().map(|it| &it.values[..]), pair.has_turns);
         let shared = Shared::of(values.each_ref().map(Vec::as_slice));
-        let samples = shared.samples(measure.metric());
-        let found = samples
-            .as_ref()
-            .and_then(|it| difference(sides.each_ref(), it, noise));
-        let outcome = match untestable(&sides) {
-            Some(why) => RowResult::Untestable(why),
-            None if found.is_none() && shared.count() > 0 => {
-                RowResult::Untestable(Untestable::NoTypicalTrial)
-            }
-            None => RowResult::Judged(found.map_or(Verdict::TooFewTrials, |found| found.verdict())),
-        };
+        let found = difference(sides.each_ref(), &shared, noise);
+        let lacks_ratio = found.is_none() && shared.count() > 0;
         let is_total = is_total(op, &keys);
         let is_main = match measure {
             Measure::OkPerS | Measure::Arrived => true,
@@ -161,76 +133,43 @@ fn of_pair(at: usize, pair: &Pair, trials: &Trials, noise: f64) -> Vec<MetricRow
             system: pair.system.clone(),
             op: op.to_owned(),
             measure,
-            samples,
             difference: found,
-            ratio_of_medians: median(&shared.sides[0])
-                .zip(median(&shared.sides[1]))
-                .map(|(of, to)| of / to),
-            ratio: found.map(|found| found.ratio),
-            p: found.and_then(|found| found.p),
-            adjusted_p: found.and_then(|found| found.adjusted_p()),
-            noise: found.map_or(noise, |found| found.noise),
-            outcome,
+            untestable: untestable(&sides).or(lacks_ratio.then_some(Untestable::NoTypicalTrial)),
             sides,
         }
     };
     keys.iter().map(row).collect()
 }
 
-/// Returns the values of the second side and of the first, each with its turn. Sides without turns count as two directories.
-fn with_turns(sides: [&Sample; 2], turns: Option<&[Vec<Turn>; 2]>) -> [Vec<(Turn, TrialValue)>; 2] {
+/// Orders two sides for a ratio. Sides without turns count as two directories.
+pub(super) fn second_and_first(
+    sides: [&[(Turn, TrialValue)]; 2],
+    has_turns: bool,
+) -> [Vec<(Turn, TrialValue)>; 2] {
     [1, 0].map(|side| {
-        let turn = |at: usize| turns.map_or((side, 0), |turns| turns[side][at]);
-        let values = sides[side].values.iter().enumerate();
+        let turn = |own| if has_turns { own } else { (side, 0) };
+        let values = sides[side].iter();
         values
-            .filter_map(|(at, value)| Some((turn(at), value.clone()?)))
+            .map(|(own, value)| (turn(*own), value.clone()))
             .collect()
     })
 }
 
-fn median(trials: &[&TrialValue]) -> Option<f64> {
-    Some(spread(trials.iter().filter_map(|it| it.known()))?.median)
-}
-
 /// Compares the second side with the first. Other tools may record their values in coarser steps.
-fn difference([a, b]: [&Sample; 2], samples: &Samples, noise: f64) -> Option<Difference> {
+fn difference([a, b]: [&Sample; 2], shared: &Shared<'_>, noise: f64) -> Option<Difference> {
     let (first, second) = (a.estimate?.value, b.estimate?.value);
     let noise = noise.max(resolution(a.step.max(b.step), first.min(second)));
-    Some(samples.difference(second / first, a.measure.metric(), noise))
+    shared.difference(Some(second / first), a.measure.metric(), noise)
 }
 
 /// Like [`difference`], for sides that did not take turns.
-fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
-    let values = with_turns(sides, None);
-    let shared = Shared::of(values.each_ref().map(Vec::as_slice));
-    difference(sides, &shared.samples(sides[0].measure.metric())?, noise)
-}
-
-/// A change that was tested alone.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Tested {
-    pub(super) ratio: Estimate,
-    pub(super) adjusted_p: f64,
-    pub(super) verdict: Verdict,
-}
-
-/// Tests the change between two samples as one of `tests` (Bonferroni). Returns `None` if they cannot be
-/// tested.
-pub(super) fn test(
-    [a, b]: [&Sample; 2],
-    measure: Measure,
-    noise: f64,
-    tests: f64,
-) -> Option<Tested> {
-    let Difference {
-        ratio, p, noise, ..
-    } = unpaired([a, b], noise)?;
-    let adjusted_p = (p? * tests).min(1.0);
-    Some(Tested {
-        ratio,
-        adjusted_p,
-        verdict: judge(&ratio, Some(adjusted_p), measure.better(), noise),
-    })
+pub(super) fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
+    let values = second_and_first(sides.map(|it| &it.values[..]), false);
+    difference(
+        sides,
+        &Shared::of(values.each_ref().map(Vec::as_slice)),
+        noise,
+    )
 }
 
 /// Returns why the samples cannot be tested, if they cannot.
@@ -248,10 +187,24 @@ fn untestable(sides: &[Sample; 2]) -> Option<Untestable> {
 impl MetricRow {
     /// Returns the verdict; `None` if the row cannot be tested.
     pub(super) fn verdict(&self) -> Option<Verdict> {
-        match self.outcome {
-            RowResult::Judged(verdict) => Some(verdict),
-            RowResult::Untestable(_) => None,
-        }
+        let verdict = self
+            .difference
+            .map_or(Verdict::TooFewTrials, |it| it.verdict());
+        self.untestable.is_none().then_some(verdict)
+    }
+
+    /// The second side divided by the first, with the interval that decides.
+    pub(super) fn ratio(&self) -> Option<Estimate> {
+        Some(self.difference?.ratio)
+    }
+
+    pub(super) fn is_tested(&self) -> bool {
+        self.difference.is_some_and(|it| it.is_tested())
+    }
+
+    /// Whether the row sums up `null`, and so shows the speed of the machine.
+    pub(super) fn is_control(&self) -> bool {
+        self.subject == Subject::Null && self.is_main && self.is_total
     }
 
     /// Returns the name of the configuration, for example `chat: telegraft ×3`.
@@ -261,7 +214,7 @@ impl MetricRow {
 
     /// Whether the ratio comes from pairs of trials.
     pub(super) fn is_paired(&self) -> bool {
-        self.samples.as_ref().is_some_and(|it| it.is_paired)
+        self.difference.is_some_and(|it| it.is_paired)
     }
 
     /// Names the figures of a ratio that is not the quotient of the sides: `4.82 → 3.88 in 9 shared trials`.
@@ -276,28 +229,12 @@ impl MetricRow {
 
     /// Whether a difference is seen.
     pub(super) fn differs(&self) -> bool {
-        matches!(self.verdict(), Some(Verdict::Faster | Verdict::Slower))
-    }
-
-    /// Returns the one-sided p-value of the claim that the ratio is worse than `bound`; `None` if the row
-    /// was not tested.
-    pub(super) fn p_of_worse_than(&self, bound: f64) -> Option<f64> {
-        self.p?;
-        let Samples {
-            of, to, is_paired, ..
-        } = self.samples.as_ref()?;
-        let found = of.divided_by(&to.times(bound), *is_paired);
-        let is_worse = (found.ratio.value < 1.0) == (self.measure.better() == Better::Higher);
-        let tail = found.p? / 2.0;
-        Some(if is_worse { tail } else { 1.0 - tail })
+        self.difference.is_some_and(|it| it.is_seen())
     }
 
     /// Returns why the row cannot be tested, if it cannot. `letters` are those of its sides.
     pub(super) fn why(&self, letters: [&str; 2]) -> Option<String> {
-        let RowResult::Untestable(why) = self.outcome else {
-            return None;
-        };
-        Some(match why {
+        Some(match self.untestable? {
             Untestable::Missing(side) => format!("not in {}", letters[side]),
             Untestable::NoTypicalTrial => "0 or >timeout in single trials".to_owned(),
             Untestable::Zero(side) if self.sides[side].is_mean_of_percentiles() => {
@@ -325,10 +262,12 @@ impl Sample {
     ) -> Sample {
         let (mut values, mut lengths, mut step) = (Vec::new(), Vec::new(), 0.0_f64);
         for trial in trials {
-            let reading = trial.iter().find(|r| r.op == op && r.measure == measure);
-            step = step.max(reading.map_or(0.0, |reading| reading.step));
-            values.push(reading.map(|reading| reading.value.clone()));
-            lengths.extend(reading.map(|reading| reading.seconds));
+            let mut readings = trial.readings.iter();
+            if let Some(reading) = readings.find(|it| it.op == op && it.measure == measure) {
+                step = step.max(reading.step);
+                values.push((trial.turn, reading.value.clone()));
+                lengths.push(reading.seconds);
+            }
         }
         let total: Option<f64> = lengths.iter().copied().sum();
         #[allow(clippy::cast_precision_loss, reason = "trials are few")]
@@ -341,8 +280,8 @@ impl Sample {
         }
     }
 
-    fn new(values: Vec<Option<TrialValue>>, measure: Measure, step: f64) -> Sample {
-        let present: Vec<&TrialValue> = values.iter().flatten().collect();
+    fn new(values: Vec<(Turn, TrialValue)>, measure: Measure, step: f64) -> Sample {
+        let present: Vec<&TrialValue> = values.iter().map(|it| &it.1).collect();
         let figure = measure.metric().pool(&present);
         let beyond_timeout = match figure {
             Figure::BeyondTimeout => present.iter().filter(|it| it.known().is_none()).count(),
@@ -360,13 +299,13 @@ impl Sample {
 
     /// The number of trials that have the operation.
     pub(super) fn count(&self) -> usize {
-        self.values.iter().flatten().count()
+        self.values.len()
     }
 
     /// Whether the figure is the geometric mean of the trials' percentiles, because histograms are missing.
     pub(super) fn is_mean_of_percentiles(&self) -> bool {
-        let mut values = self.values.iter().flatten();
-        values.any(|value| matches!(value, TrialValue::Known(_)))
+        let mut values = self.values.iter();
+        values.any(|(_, value)| matches!(value, TrialValue::Known(_)))
     }
 
     /// Returns a sample with the trials of all these samples.
@@ -398,7 +337,7 @@ mod tests {
 
     /// Compares five identical trials of `a_us` with five of `b_us`, without a noise threshold.
     #[allow(clippy::cast_precision_loss, reason = "they are far below 2^52")]
-    fn outcome(a_us: u64, b_us: u64) -> RowResult {
+    fn outcome(a_us: u64, b_us: u64) -> Option<Verdict> {
         let side = |us: u64| {
             let reading = Reading {
                 op: "send".to_owned(),
@@ -407,7 +346,13 @@ mod tests {
                 step: 0.0,
                 seconds: None,
             };
-            vec![vec![reading]; 5]
+            vec![
+                Trial {
+                    readings: vec![reading],
+                    ..Trial::default()
+                };
+                5
+            ]
         };
         let pair = Pair {
             delay_warning: None,
@@ -415,11 +360,11 @@ mod tests {
             system: "telegraft ×3".to_owned(),
             names: None,
             subject: Subject::Product,
-            counted: Trials::new([side(a_us), side(b_us)], None),
-            all: Trials::new([side(a_us), side(b_us)], None),
+            sides: [side(a_us), side(b_us)],
+            has_turns: false,
             directories_differ: true,
         };
-        rows(&[pair], |pair| &pair.counted, 0.0).remove(0).outcome
+        rows(&[pair], Selection::Counted, 0.0).remove(0).verdict()
     }
 
     /// Values in neighbouring buckets may be almost equal.
@@ -436,7 +381,7 @@ mod tests {
                 (one, farther, Verdict::Slower),
                 (farther, one, Verdict::Faster),
             ] {
-                assert_eq!(outcome(from, to), RowResult::Judged(verdict), "{from} {to}");
+                assert_eq!(outcome(from, to), Some(verdict), "{from} {to}");
             }
         }
     }

@@ -1,141 +1,169 @@
-//! Measures how the check for regressions ends on simulated builds that take 20 turns.
+//! Measures how comparisons end on trials that are drawn from the committed runs.
 //!
-//! `cargo test -p telegraft-analysis --lib checks_of -- --ignored --nocapture` prints the shares of 2,000 comparisons each.
+//! `cargo test --lib real_trials -- --ignored --nocapture` prints the shares of 2,000 draws each.
 
-#![allow(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    clippy::cast_precision_loss,
-    reason = "all numbers are small and positive"
-)]
+#![allow(clippy::cast_precision_loss, reason = "all numbers are small")]
 
-use std::sync::Arc;
-
-use hdrhistogram::Histogram;
-use telegraft_loadgen::results::{Latencies, LatencyUs};
+use std::path::Path;
 
 use super::comparison::{Compared, Comparison};
-use super::pairs::{Pair, Subject, Trials};
-use super::trial::{Measure, Reading, Trial, TrialValue};
+use super::pairs::{self, Configuration, Pair, Subject};
+use super::trial::{Measure, Trial, TrialValue};
 use super::{Judgement, Setting};
+use crate::input::data::Data;
 use crate::stats::simulation_tests::Random;
-use crate::stats::{NOISE, Responses};
+use crate::stats::{self, NOISE};
 
 const SEED: u64 = 20_260_302;
-const TURNS: u32 = 20;
 
-/// A second of 2,000 operations at a given rate. Its speed varies by 10 %, and its tail by 20 % more. A stall lasts 50 to 300 ms,
-/// and holds up the operations that are due meanwhile.
-fn trial(random: &mut Random, machine: f64, tail: f64, stalls: bool) -> Trial {
-    let median_us = 1_000.0 * machine * random.log_normal(0.1);
-    let tail = tail * random.log_normal(0.2);
-    let mut histogram = Histogram::<u64>::new(2).unwrap();
-    let usual = [
-        (0.6, 600),
-        (1.0, 700),
-        (1.4, 600),
-        (2.0 * tail, 60),
-        (3.0 * tail, 30),
-        (5.0 * tail, 10),
-    ];
-    for (factor, count) in usual {
-        histogram
-            .record_n((median_us * factor) as u64, count)
-            .unwrap();
-    }
-    if stalls {
-        let stall_us = 50_000.0 + 250_000.0 * random.uniform();
-        for tenth in 1..=10 {
-            histogram
-                .record_n(stall_us as u64 * tenth / 10, stall_us as u64 / 5_000)
-                .unwrap();
+/// Returns the closed loops with at least eight trials, and with sends and reads like the recipe's nine rows.
+fn real_configurations() -> Vec<Configuration> {
+    let results = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results");
+    let runs = ["20261228T092451Z-exam", "20261228T084201Z-peers"].map(|it| results.join(it));
+    let mut all = pairs::configurations(&Data::read(&runs).unwrap());
+    for one in &mut all {
+        one.trials
+            .retain(|it| !it.is_invalid && it.readings.len() == 9);
+        // Ratios use the trials' own percentiles. Adding up their histograms would only take time.
+        let readings = one.trials.iter_mut().flat_map(|it| &mut it.readings);
+        for reading in readings.filter(|it| it.measure.is_percentile()) {
+            reading.value = TrialValue::Known(reading.value.known().unwrap());
         }
     }
-    let responses = Arc::new(Responses {
-        latencies: Latencies::of(&histogram),
-        missed: 0,
-    });
-    let reading = |(measure, per_mille)| {
-        let LatencyUs::Known(us) = responses.at(per_mille) else {
-            panic!("no operation missed");
-        };
-        Reading {
-            op: "send".to_owned(),
-            measure,
-            value: TrialValue::Histogram(
-                Arc::clone(&responses),
-                Some(Box::new(TrialValue::Known(us as f64))),
-            ),
-            step: 0.0,
-            seconds: Some(1.0),
-        }
-    };
-    [(Measure::P50, 500), (Measure::P99, 990)]
-        .map(reading)
-        .into()
+    all.retain(|one| one.trials.len() >= 8);
+    all
 }
 
-/// Checks a build whose p99 is `tail` times as long, and which stalls in `stalls` trials. The baseline stalls in one, and the
-/// machine drifts by 5 % in each turn.
-fn judgement(random: &mut Random, tail: f64, stalls: u32) -> Judgement {
-    let first_stalls = [(); 2].map(|()| (random.uniform() * f64::from(TURNS)) as u32);
-    let (mut machine, mut sides) = (1.0, [Vec::new(), Vec::new()]);
-    for turn in 0..TURNS {
-        machine *= random.log_normal(0.05);
-        for (side, (tail, stalls)) in [(1.0, 1), (tail, stalls)].into_iter().enumerate() {
-            let is_stalled = (turn + first_stalls[side]) % TURNS < stalls;
-            sides[side].push(trial(random, machine, tail, is_stalled));
+fn scale(trial: &mut Trial, measure: Measure, factor: f64) {
+    for reading in trial.readings.iter_mut().filter(|it| it.measure == measure) {
+        match &mut reading.value {
+            TrialValue::Rate(value, _) | TrialValue::Known(value) => *value *= factor,
+            other => panic!("{other:?} is no figure"),
         }
     }
-    let turns = [(); 2].map(|()| (0..TURNS).map(|turn| (0, turn)).collect());
+}
+
+/// Whether the ratios of all rates are within ±5 %.
+fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
+    let rates = |side: &[Trial], at: usize| -> Vec<(f64, f64)> {
+        let rate = |trial: &Trial| (trial.readings[at].value.known().unwrap(), 1.0);
+        side.iter().map(rate).collect()
+    };
+    let mut places = (0..9).filter(|at| sides[0][0].readings[*at].measure == Measure::OkPerS);
+    places.all(|at| {
+        let found = stats::paired_rate_ratio(&rates(&sides[1], at), &rates(&sides[0], at));
+        let ratio = found.unwrap().ratio;
+        ratio.interval.unwrap().high / ratio.value <= 1.05
+    })
+}
+
+/// Changes a trial of the current build.
+type Change = fn(&mut Trial, &mut Random);
+
+/// Follows the recipe for CI. Each round has two different trials of one real configuration.
+fn recipe(one: &Configuration, change: Change, random: &mut Random) -> (Judgement, usize) {
+    let (mut sides, count) = ([Vec::new(), Vec::new()], one.trials.len());
+    for round in 1..=200 {
+        let first = random.below(count);
+        let second = (first + 1 + random.below(count - 1)) % count;
+        for (side, at) in sides.iter_mut().zip([first, second]) {
+            side.push(Trial {
+                turn: (0, round),
+                ..one.trials[at].clone()
+            });
+        }
+        change(sides[1].last_mut().unwrap(), random);
+        if round >= 10 && is_precise(&sides) {
+            break;
+        }
+    }
+    let rounds = sides[0].len();
     let mut comparison =
         Comparison::new(Compared::Setting(Setting::Build), Default::default(), NOISE);
-    comparison.take_pairs(vec![Pair {
-        workload: "chat".to_owned(),
-        system: "telegraft ×3".to_owned(),
-        names: None,
-        subject: Subject::Product,
-        counted: Trials::new(sides, Some(turns)),
-        all: Trials::new(Default::default(), None),
-        directories_differ: false,
-        delay_warning: None,
-    }]);
-    comparison.find_regressions(0.05).judgement()
+    comparison.pairs = vec![Pair {
+        sides,
+        has_turns: true,
+        ..one.with(one)
+    }];
+    (comparison.find_regressions(0.05).judgement(), rounds)
 }
 
-fn simulate(comparisons: usize) {
-    let mut random = Random(SEED);
-    let mut percent = |name: &str, tail, stalls| {
-        let all: Vec<Judgement> = (0..comparisons)
-            .map(|_| judgement(&mut random, tail, stalls))
-            .collect();
-        let shares = [
-            Judgement::Passed,
-            Judgement::Incomplete,
-            Judgement::Regressed,
-        ]
-        .map(|one| 100.0 * all.iter().filter(|it| **it == one).count() as f64 / comparisons as f64);
-        eprintln!("seed {SEED}, {name}: {shares:?} % pass, are incomplete, and regress");
-        shares
+/// Whether `compare` names a difference between two runs that have the default suite's 20 trials of each configuration.
+fn names_a_difference(all: &[Configuration], random: &mut Random) -> bool {
+    let mut pair = |one: &Configuration| {
+        let mut side =
+            || Vec::from_iter((0..20).map(|_| one.trials[random.below(one.trials.len())].clone()));
+        Pair {
+            sides: [side(), side()],
+            ..one.with(one)
+        }
     };
-    let [equal_passed, _, regressed] = percent("equal builds", 1.0, 1);
-    assert!(regressed <= 5.0);
-    let [_, _, regressed] = percent("doubled p99", 2.0, 1);
-    assert!(regressed >= 90.0);
-    let [passed, _, _] = percent("tenfold p99", 10.0, 1);
-    assert!(passed <= 0.0);
-    let [passed, _, _] = percent("stalls in 5 trials", 1.0, 5);
-    // Short stalls, or a long one in the baseline, may leave the p99 of all trials within twice the limit.
-    assert!(passed < equal_passed / 3.0);
+    let of_default = |one: &&Configuration| {
+        one.workload.ends_with("-heavy") && !one.system.contains(", websocket")
+    };
+    let mut comparison = Comparison::new(Compared::Sides, Default::default(), NOISE);
+    comparison.take_pairs(all.iter().filter(of_default).map(&mut pair).collect());
+    let warns = comparison.machine_change(&comparison.rows).is_some();
+    warns || !comparison.sentence().starts_with("No difference seen")
+}
+
+/// `slack` is the number of percentage points by which few draws may miss the bounds.
+fn simulate(draws: usize, slack: f64) {
+    let (all, mut random) = (real_configurations(), Random(SEED));
+    let products: Vec<_> = all
+        .iter()
+        .filter(|it| it.with(it).subject == Subject::Product)
+        .collect();
+    let percent = |count: usize| 100.0 * count as f64 / draws as f64;
+    let changes: [(&str, Change); 4] = [
+        ("equal builds", |_, _| {}),
+        ("a loss of 10 %", |trial, _| {
+            scale(trial, Measure::OkPerS, 0.9)
+        }),
+        ("a doubled p99", |trial, _| scale(trial, Measure::P99, 2.0)),
+        (
+            "stalls of 0.3 s in a quarter of the trials",
+            |trial, random| {
+                if random.below(4) == 0 {
+                    scale(trial, Measure::OkPerS, 0.7);
+                    trial.waits.as_mut().unwrap().longest_us = Some(300_000);
+                }
+            },
+        ),
+    ];
+    for (nth, (name, change)) in changes.into_iter().enumerate() {
+        let mut draw = |_| recipe(products[random.below(products.len())], change, &mut random);
+        let ends: Vec<(Judgement, usize)> = (0..draws).map(&mut draw).collect();
+        let share = |judgement| percent(ends.iter().filter(|it| it.0 == judgement).count());
+        let (passed, regressed) = (share(Judgement::Passed), share(Judgement::Regressed));
+        let rounds = ends.iter().map(|it| it.1).sum::<usize>() / draws;
+        let found = format!(
+            "seed {SEED}, {name}: {passed} % pass and {regressed} % regress, after {rounds} rounds on average"
+        );
+        eprintln!("{found}");
+        let is_right = if nth == 0 {
+            passed >= 95.0 - slack
+        } else {
+            regressed >= 90.0 - slack
+        };
+        assert!(is_right, "{found}");
+    }
+    let named = percent(
+        (0..draws)
+            .filter(|_| names_a_difference(&all, &mut random))
+            .count(),
+    );
+    eprintln!("seed {SEED}: {named} % of equal default runs differ");
+    assert!(named <= 10.0 + slack, "seed {SEED}: {named} %");
 }
 
 #[test]
-fn checks_of_some_simulated_builds() {
-    simulate(100);
+fn some_draws_of_real_trials() {
+    simulate(30, 5.0);
 }
 
 #[test]
-#[ignore = "it takes long"]
-fn checks_of_many_simulated_builds() {
-    simulate(2_000);
+#[ignore = "it takes minutes"]
+fn many_draws_of_real_trials() {
+    simulate(2_000, 0.0);
 }

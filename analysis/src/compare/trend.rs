@@ -4,7 +4,7 @@
 //! of every side, and the steps at which the values changed.
 //!
 //! Steps are found by binary segmentation: the sides are split where they differ most clearly, and both
-//! parts are split again, until no difference is significant. (Scott and Knott, "A cluster analysis
+//! parts are split again, until no difference is seen. (Scott and Knott, "A cluster analysis
 //! method for grouping means in the analysis of variance", Biometrics 30, 1974.) Two tests look for the
 //! place. The one of all trials before it against all after it has the most trials, and so finds the
 //! right place even if trials vary a lot. The one of both neighbours finds changes that went away again.
@@ -17,14 +17,14 @@ use super::comparison::{Compared, Comparison};
 use super::differs::{self, BothSides};
 
 use super::names;
-use super::pairs::{self, Configuration, Pair, Trials};
-use super::rows::{self, MetricRow, Sample, Tested};
+use super::pairs::{self, Configuration, Pair};
+use super::rows::{self, MetricRow, Sample};
 use super::side::Side;
 use super::trend_rows::{Step, Trend, TrendRow, TrendSide};
 use super::trial::{self, Measure, Trial};
 use crate::AnalysisError;
+use crate::groups::pairing::Difference;
 use crate::input::data::Data;
-use crate::stats::Verdict;
 
 /// The most sides of a trend: a year of weekly measurements.
 pub const MOST_SIDES: usize = 52;
@@ -157,9 +157,14 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
         let ends = one.0[0].zip(one.0[last]);
         pair_of.push(ends.map(|_| pairs.len()));
         pairs.extend(ends.map(|(first, latest)| {
-            let trials = one.trials();
+            // Where another side lacks histograms, the ends must do without theirs too.
+            let counted = one.trials();
+            let side = |at: usize, own: &Configuration| {
+                let invalid = own.trials.iter().filter(|it| it.is_invalid);
+                counted[at].iter().chain(invalid).cloned().collect()
+            };
             Pair {
-                counted: Trials::new([0, last].map(|at| trials[at].clone()), None),
+                sides: [side(0, first), side(last, latest)],
                 ..first.with(latest)
             }
         }));
@@ -192,7 +197,6 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
 /// Finds the steps of all rows. If a row changed from the first side to the last, there must be a step,
 /// so its tests are corrected only for the number of places where it can be. In all other rows, the
 /// tests are corrected for the number of these rows, too.
-#[allow(clippy::cast_precision_loss, reason = "there are few sides and rows")]
 fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
     let changed = |row: &TrendRow| row.change.is_some_and(|at| comparison.rows[at].differs());
     let others = found.iter().filter(|row| !changed(row)).count();
@@ -203,19 +207,19 @@ fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
             .enumerate()
             .filter(|(_, sample)| sample.estimate.is_some())
             .collect();
-        let places = known.len().saturating_sub(1) as f64;
+        let places = known.len().saturating_sub(1);
         let tests = if changed(row) {
             places * TESTS_OF_PLACE
         } else {
-            places * TESTS_OF_PLACE * others as f64
+            places * TESTS_OF_PLACE * others
         };
         let test = |before: &[(usize, &Sample)], after: &[(usize, &Sample)]| {
             let [before, after] = [before, after].map(|sides| {
                 let samples: Vec<&Sample> = sides.iter().map(|(_, sample)| *sample).collect();
                 Sample::together(&samples)
             });
-            let tested = rows::test([&before, &after], row.measure, comparison.noise, tests)?;
-            matches!(tested.verdict, Verdict::Faster | Verdict::Slower).then_some(tested)
+            let found = rows::unpaired([&before, &after], comparison.noise)?;
+            Some(found.among(tests)).filter(Difference::is_seen)
         };
         let mut ends = splits(&known, &test);
         ends.push(known.len());
@@ -234,17 +238,17 @@ fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
 }
 
 /// The number of tests in [`splits`] for each place where a step can be.
-const TESTS_OF_PLACE: f64 = 2.0;
+const TESTS_OF_PLACE: usize = 2;
 
 /// Returns the indexes of the sides that begin a new part, in ascending order.
-fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Tested>) -> Vec<usize> {
+fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> Vec<usize> {
     let tested = (1..sides.len()).flat_map(|at| {
         let all = test(&sides[..at], &sides[at..]);
         let neighbours = test(&sides[at - 1..at], &sides[at..=at]);
         let found = [all, neighbours].into_iter().flatten();
-        found.map(move |tested| (at, tested))
+        found.filter_map(move |tested| Some((at, tested.p()?)))
     });
-    let clearest = tested.min_by(|(_, a), (_, b)| a.adjusted_p.total_cmp(&b.adjusted_p));
+    let clearest = tested.min_by(|(_, a), (_, b)| a.total_cmp(b));
     let Some((at, _)) = clearest else {
         return Vec::new();
     };
@@ -322,7 +326,8 @@ impl<'a> ConfigurationOverTime<'a> {
     /// Returns the trials that count on each side.
     fn trials(&self) -> Vec<Vec<Trial>> {
         let of = |member: &Option<&Configuration>| {
-            member.map(Configuration::counted).unwrap_or_default()
+            let trials = member.iter().flat_map(|it| &it.trials);
+            trials.filter(|it| !it.is_invalid).cloned().collect()
         };
         let mut trials: Vec<Vec<Trial>> = self.0.iter().map(of).collect();
         trial::make_alike(&mut trials);

@@ -2,8 +2,9 @@
 
 use std::time::SystemTime;
 
-use super::rows::{MetricRow, Sample, Tested};
+use super::rows::{MetricRow, Sample};
 use super::trial::Measure;
+use crate::groups::pairing::Difference;
 
 /// The values of all sides.
 #[derive(Debug)]
@@ -40,16 +41,15 @@ pub(super) struct TrendRow {
     /// The index in the comparison's rows of the change from the first to the last side; `None` if one
     /// of them lacks the configuration.
     pub(super) change: Option<usize>,
-    /// The significant steps, in order of time.
+    /// The steps that are seen, in order of time.
     pub(super) steps: Vec<Step>,
 }
 
-impl TrendRow {
-    /// Returns the first step in the direction of `change`.
-    pub(super) fn step_towards(&self, change: &MetricRow) -> Option<&Step> {
-        let mut steps = self.steps.iter();
-        steps.find(|step| Some(step.change.verdict) == change.verdict())
-    }
+/// Returns the first of `steps` in the direction of `change`.
+pub(super) fn step_towards<'a>(steps: &'a [Step], change: &MetricRow) -> Option<&'a Step> {
+    steps
+        .iter()
+        .find(|step| Some(step.change.verdict()) == change.verdict())
 }
 
 /// A change between the sides up to one step and those from there to the next step.
@@ -57,5 +57,5 @@ impl TrendRow {
 pub(super) struct Step {
     /// The index of the first side after the step.
     pub(super) at: usize,
-    pub(super) change: Tested,
+    pub(super) change: Difference,
 }

@@ -4,8 +4,10 @@ use telegraft_loadgen::results::SEEN;
 
 use crate::groups::metric::Metric;
 pub(super) use crate::groups::metric::TrialValue;
+use crate::groups::stalls::Waits;
+use crate::input::data::Data;
 use crate::input::op::{ALL, Op, is_apart};
-use crate::input::run::{Run, missed};
+use crate::input::run::{Run, Turn, missed};
 use crate::stats::Better;
 
 /// What a row compares.
@@ -31,7 +33,15 @@ pub(super) struct Reading {
 }
 
 /// All measurements of one trial.
-pub(super) type Trial = Vec<Reading>;
+#[derive(Clone, Debug, Default)]
+pub(super) struct Trial {
+    pub(super) readings: Vec<Reading>,
+    pub(super) turn: Turn,
+    /// Whether the run does not count.
+    pub(super) is_invalid: bool,
+    /// `None` if long waits are unknown or intended.
+    pub(super) waits: Option<Waits>,
+}
 
 impl Measure {
     /// The metric whose statistics apply. A share is a quotient of two sums, like a rate.
@@ -71,6 +81,16 @@ impl Measure {
         }
     }
 
+    /// The name in sentences.
+    pub(super) fn noun(self) -> &'static str {
+        match self {
+            Measure::OkPerS => "rate",
+            Measure::P50 => "median",
+            Measure::P99 => "99th percentile",
+            Measure::Arrived => "share of deliveries",
+        }
+    }
+
     /// Converts `value` to the unit that readers see.
     pub(super) fn in_shown_unit(self, value: f64) -> f64 {
         match self {
@@ -98,14 +118,14 @@ impl Measure {
 }
 
 /// Returns the measurements of a run.
-pub(super) fn of_run(run: &Run) -> Trial {
+pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
     let mut operations: Vec<&Op> = run.operations().map(|row| &row.op).collect();
     if operations.len() > 1 {
         operations.push(ALL);
     }
     let all = run.rows.iter().map(|row| &row.op);
     operations.extend(all.filter(|op| is_apart(op.as_str())));
-    let mut trial = Trial::new();
+    let mut readings = Vec::new();
     for op in operations {
         for measure in [
             Measure::OkPerS,
@@ -113,7 +133,7 @@ pub(super) fn of_run(run: &Run) -> Trial {
             Measure::P99,
             Measure::Arrived,
         ] {
-            trial.extend(measure.of(run, op).map(|value| Reading {
+            readings.extend(measure.of(run, op).map(|value| Reading {
                 op: op.to_string(),
                 measure,
                 value,
@@ -122,7 +142,12 @@ pub(super) fn of_run(run: &Run) -> Trial {
             }));
         }
     }
-    trial
+    Trial {
+        readings,
+        turn: run.turn(),
+        is_invalid: !run.valid(),
+        waits: Waits::of(run, data),
+    }
 }
 
 /// Replaces each histogram by its percentile if a trial of any side has no histogram. So no trial is
@@ -131,11 +156,16 @@ pub(super) fn make_alike(sides: &mut [Vec<Trial>]) {
     let lacks_histogram = |reading: &Reading| {
         reading.measure.is_percentile() && !matches!(reading.value, TrialValue::Histogram(..))
     };
-    if !sides.iter().flatten().flatten().any(lacks_histogram) {
+    if !sides
+        .iter()
+        .flatten()
+        .flat_map(|it| &it.readings)
+        .any(lacks_histogram)
+    {
         return;
     }
     for trial in sides.iter_mut().flatten() {
-        trial.retain_mut(|reading| match &reading.value {
+        trial.readings.retain_mut(|reading| match &reading.value {
             TrialValue::Histogram(_, Some(own)) => {
                 reading.value = TrialValue::clone(own);
                 true

@@ -49,10 +49,8 @@ struct Cache {
 impl<'a> Group<'a> {
     /// Returns the group of these runs, at least one. All valid ones count.
     pub(crate) fn of(runs: Vec<&'a Run>) -> Self {
-        let mut counted: Vec<&Run> = runs.iter().copied().filter(|run| run.valid()).collect();
-        counted.sort_by_key(|run| run.turn());
         Group {
-            counted,
+            counted: runs.iter().copied().filter(|run| run.valid()).collect(),
             label: String::new(),
             settings: settings(runs[0].any()),
             runs,
@@ -256,12 +254,20 @@ impl Pooled {
     }
 }
 
+/// Returns the runs in the order of the plan, whatever the order of their rows. The suite's own configurations
+/// come first in it, and the others are compared with them.
+pub(crate) fn as_planned(data: &Data) -> Vec<&Run> {
+    let mut runs: Vec<&Run> = data.runs.iter().collect();
+    runs.sort_by_key(|run| (run.turn(), &run.any().started_at, run.start));
+    runs
+}
+
 /// Groups all runs by configuration. The workloads keep their order. Within a workload, the systems
 /// are sorted by name and replicas, with the baseline last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let mut configurations: Vec<Vec<&Run>> = Vec::new();
     let mut places: HashMap<ConfigurationKey<'_>, usize> = HashMap::new();
-    for run in &data.runs {
+    for run in as_planned(data) {
         let next = configurations.len();
         let place = *places.entry(run.configuration()).or_insert(next);
         match configurations.get_mut(place) {

@@ -7,7 +7,7 @@ use telegraft_loadgen::results::{LatencyUs, RunRow};
 use crate::groups::settings::CLOSED;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::stats::{self, Better, Estimate, MIN_TRIALS, Responses, Sample};
+use crate::stats::{Better, Estimate, Interval, Responses, Sample};
 
 /// A metric of an operation that is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -53,6 +53,12 @@ impl TrialValue {
             TrialValue::BeyondTimeout => Some(f64::INFINITY),
             known => known.known(),
         }
+    }
+
+    /// Takes a histogram, with its percentile `per_mille` / 10.
+    pub(crate) fn of_histogram(responses: Arc<Responses>, per_mille: u64) -> TrialValue {
+        let own = TrialValue::of(responses.at(per_mille)).map(Box::new);
+        TrialValue::Histogram(responses, own)
     }
 
     fn of(latency: LatencyUs) -> Option<TrialValue> {
@@ -105,58 +111,30 @@ impl Metric {
 
     /// Returns the figure of all trials together. Rates and histograms are added up. Trials that lack their
     /// histogram add nothing, unless all do: then the figure is the geometric mean of their percentiles.
+    ///
+    /// The interval is that of [`sample`]. It reaches out to a pooled percentile that a stall has moved beyond it.
     pub(crate) fn pool(self, trials: &[&TrialValue]) -> Figure {
-        let or_zero =
-            |sample: Option<Sample>| sample.map_or(Figure::Zero, |it| Figure::Known(it.estimate()));
-        if trials.is_empty() {
-            return Figure::Missing;
-        }
-        if let Some(rates) = rates(trials) {
-            return or_zero(Sample::rate(&rates));
-        }
-        let nothing = Responses::default();
-        let histograms = trials.iter().map(|trial| match trial {
-            TrialValue::Histogram(responses, _) => responses,
-            _ => &nothing,
+        let histograms = trials.iter().filter_map(|trial| match trial {
+            TrialValue::Histogram(responses, _) => Some(&**responses),
+            _ => None,
         });
-        let histograms: Vec<&Responses> = histograms.collect();
         let per_mille = if self == Metric::P50 { 500 } else { 990 };
-        if let Some(estimate) = stats::percentile(&histograms, per_mille) {
-            return Figure::Known(estimate);
+        let of_trials = sample(trials).map(|it| it.estimate());
+        match TrialValue::of(Responses::together(histograms).at(per_mille)) {
+            Some(TrialValue::Known(0.0)) => Figure::Zero,
+            Some(TrialValue::Known(value)) => Figure::Known(Estimate {
+                value,
+                interval: of_trials.and_then(|it| it.interval).map(|ends| Interval {
+                    low: ends.low.min(value),
+                    high: ends.high.max(value),
+                }),
+                trials: trials.len(),
+            }),
+            Some(_) => Figure::BeyondTimeout,
+            None if trials.contains(&&TrialValue::BeyondTimeout) => Figure::BeyondTimeout,
+            None if trials.iter().all(|it| it.own().is_none()) => Figure::Missing,
+            None => of_trials.map_or(Figure::Zero, Figure::Known),
         }
-        match Responses::together(&histograms).at(per_mille) {
-            LatencyUs::Known(_) => return Figure::Zero,
-            LatencyUs::BeyondTimeout => return Figure::BeyondTimeout,
-            LatencyUs::None => {}
-        }
-        if trials.contains(&&TrialValue::BeyondTimeout) {
-            return Figure::BeyondTimeout;
-        }
-        let known: Vec<f64> = trials.iter().filter_map(|trial| trial.known()).collect();
-        if known.is_empty() {
-            return Figure::Missing;
-        }
-        or_zero(Sample::geometric_mean(&known))
-    }
-
-    /// Returns the figure by which these trials are compared with others; `None` if it is 0 or unknown. A rate is that of all
-    /// trials together. A percentile is that of a typical trial, if `trials_on_both_sides` are enough for a test.
-    pub(crate) fn compared(
-        self,
-        trials: &[&TrialValue],
-        trials_on_both_sides: usize,
-    ) -> Option<Sample> {
-        if let Some(rates) = rates(trials) {
-            return Sample::rate(&rates);
-        }
-        if trials_on_both_sides < MIN_TRIALS {
-            return Some(Sample::untested(
-                self.pool(trials).known()?.value,
-                trials.len(),
-            ));
-        }
-        let own: Option<Vec<f64>> = trials.iter().map(|trial| trial.own()).collect();
-        Sample::trimmed_mean(&own?)
     }
 
     pub(crate) fn better(self) -> Better {
@@ -177,13 +155,17 @@ impl Metric {
     }
 }
 
-/// Returns the amount and the seconds of each trial, if these are rates.
-fn rates(trials: &[&TrialValue]) -> Option<Vec<(f64, f64)>> {
+/// Returns the figure that intervals and ratios come from; `None` if it is 0 or unknown. A rate is that of all trials together.
+/// A percentile is that of a *typical* trial: the geometric mean of the trials' own percentiles.
+pub(crate) fn sample(trials: &[&TrialValue]) -> Option<Sample> {
     let rate = |trial: &&TrialValue| match trial {
         TrialValue::Rate(per_s, seconds) => Some((per_s * seconds, *seconds)),
         _ => None,
     };
-    trials.iter().map(rate).collect()
+    match trials.iter().map(rate).collect::<Option<Vec<_>>>() {
+        Some(rates) => Sample::rate(&rates),
+        None => Sample::geometric_mean(&Vec::from_iter(trials.iter().filter_map(|it| it.own()))),
+    }
 }
 
 /// Returns the histogram of an operation, or else the percentile in its row.
@@ -196,8 +178,7 @@ fn percentile(
     let Some(responses) = run.responses(op, "") else {
         return TrialValue::of(of_row(run.row(op)?));
     };
-    let own = TrialValue::of(responses.at(per_mille)).map(Box::new);
-    Some(TrialValue::Histogram(Arc::new(responses), own))
+    Some(TrialValue::of_histogram(Arc::new(responses), per_mille))
 }
 
 #[cfg(test)]

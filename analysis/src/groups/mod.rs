@@ -5,7 +5,8 @@
 //! | `settings.rs` | the settings of a configuration |
 //! | `group.rs` | the trials of one configuration |
 //! | `differences.rs` | the settings in which two configurations differ |
-//! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations surely differ in it |
+//! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations differ in it |
+//! | `stalls.rs` | the trials in which an operation waited very long |
 //! | `limit.rs`, `causes.rs` | what limited a run, and what disturbed several |
 
 pub(crate) mod causes;
@@ -15,3 +16,4 @@ pub(crate) mod limit;
 pub(crate) mod metric;
 pub(crate) mod pairing;
 pub(crate) mod settings;
+pub(crate) mod stalls;

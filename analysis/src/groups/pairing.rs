@@ -4,17 +4,15 @@
 //! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
 //! A row shows all its trials that count, and a ratio uses the trials that both rows have ([`Shared`]).
 //!
-//! A difference is sure if its p-value stays below [`stats::ALPHA`] after a correction for the
-//! three metrics (Bonferroni). The correction ignores other configurations, so that the answer does
-//! not depend on the table in which it stands.
+//! A difference is seen exactly if its interval excludes 1 and does not lie wholly within the noise.
 
 use std::collections::BTreeSet;
 
 use crate::groups::group::Group;
-use crate::groups::metric::{Metric, TrialValue};
+use crate::groups::metric::{Metric, TrialValue, sample};
 use crate::input::op::Op;
 use crate::input::run::Turn;
-use crate::stats::{self, Estimate, MIN_TRIALS, NOISE, Sample, Verdict};
+use crate::stats::{self, Estimate, LogMean, NOISE, Verdict};
 
 /// The largest relative difference between numbers that differ only by rounding errors.
 const ROUNDING: f64 = 1e-9;
@@ -23,8 +21,6 @@ const ROUNDING: f64 = 1e-9;
 const INVISIBLE: f64 = 5e-4;
 
 /// Compares a metric of `op` in the group `of` with the same in the group `to`.
-///
-/// Say that they differ only if [`Difference::is_sure`]; an interval that excludes 1 is not enough.
 ///
 /// Returns `None` if there is no ratio: for the throughput of an open loop, without shared trials, or if a figure is 0,
 /// unknown or beyond the timeout.
@@ -37,7 +33,7 @@ pub(crate) fn difference(
     let rows = of.figure(op, metric).known()?.value / to.figure(op, metric).known()?.value;
     let sides = [of, to].map(|it| it.per_trial(|run| Some((run.turn(), metric.of(run, op)?))));
     let shared = Shared::of(sides.each_ref().map(Vec::as_slice));
-    Some(shared.samples(metric)?.difference(rows, metric, NOISE))
+    shared.difference(Some(rows), metric, NOISE)
 }
 
 /// The trials that two rows both have, in the order of their turns.
@@ -77,68 +73,47 @@ impl<'a> Shared<'a> {
         self.sides[0].len().min(self.sides[1].len())
     }
 
-    /// Returns the figures that a ratio divides; `None` if one is 0 or unknown.
-    pub(crate) fn samples(&self, metric: Metric) -> Option<Samples> {
-        let [of, to] = self
-            .sides
-            .each_ref()
-            .map(|side| metric.compared(side, self.count()));
-        Some(Samples {
-            of: of?,
-            to: to?,
-            is_paired: self.is_paired,
-            is_typical: self.count() >= MIN_TRIALS
-                && !matches!(self.sides[0][0], TrialValue::Rate(..)),
-        })
-    }
-}
-
-/// The numerator and the denominator of a ratio.
-#[derive(Clone, Debug)]
-pub(crate) struct Samples {
-    pub(crate) of: Sample,
-    pub(crate) to: Sample,
-    pub(crate) is_paired: bool,
-    /// Whether they are the figures of a typical trial, and not of all trials together.
-    pub(crate) is_typical: bool,
-}
-
-impl Samples {
-    /// Divides them. `quotient_of_rows` is what a reader gets from the figures of all trials.
+    /// Divides the first side by the second; `None` if a figure is 0 or unknown. `quotient_of_rows` is what a reader gets
+    /// from the figures of all trials, if a table has them.
     pub(crate) fn difference(
         &self,
-        quotient_of_rows: f64,
+        quotient_of_rows: Option<f64>,
         metric: Metric,
         noise: f64,
-    ) -> Difference {
-        let found = self.of.divided_by(&self.to, self.is_paired);
-        let (a, b) = (self.of.value(), self.to.value());
-        Difference {
-            ratio: found.ratio,
+    ) -> Option<Difference> {
+        let (of, to) = (sample(&self.sides[0])?, sample(&self.sides[1])?);
+        let (a, b, mean) = (of.value(), to.value(), of.divided_by(&to, self.is_paired));
+        Some(Difference {
+            ratio: mean.estimate(1.0),
+            mean,
+            tests: 1.0,
             figures: [a, b],
-            is_typical: self.is_typical,
-            has_own_figures: (found.ratio.value / quotient_of_rows - 1.0).abs() > INVISIBLE,
-            p: found.ratio.interval.and(found.p),
+            is_paired: self.is_paired,
+            is_typical: self.count() > 1 && !matches!(self.sides[0][0], TrialValue::Rate(..)),
+            has_own_figures: quotient_of_rows
+                .is_some_and(|it| (a / b / it - 1.0).abs() > INVISIBLE),
             noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
             metric,
-        }
+        })
     }
 }
 
 /// How two configurations differ in one metric.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Difference {
-    /// The ratio with its 95 % interval. `ratio.trials` is the number of pairs, or without pairs
+    /// The ratio with the interval that decides. `ratio.trials` is the number of pairs, or without pairs
     /// the number of trials on the smaller side.
     pub(crate) ratio: Estimate,
+    pub(crate) mean: LogMean,
+    /// The number of tests for which the interval is widened. With 1, it is the 95 % interval.
+    pub(crate) tests: f64,
     /// The ratio's numerator and denominator.
     pub(crate) figures: [f64; 2],
-    /// [`Samples::is_typical`].
+    pub(crate) is_paired: bool,
+    /// Whether the figures are those of a typical trial, and not of all trials together.
     pub(crate) is_typical: bool,
     /// Whether the ratio is not the quotient of its rows. Its figures must then be shown with it.
     pub(crate) has_own_figures: bool,
-    /// The p-value; `None` if there are too few trials for an interval.
-    pub(crate) p: Option<f64>,
     /// The largest change that does not matter, or that the resolution of the values may cause.
     pub(crate) noise: f64,
     pub(crate) metric: Metric,
@@ -156,10 +131,29 @@ impl Difference {
         }
     }
 
-    /// The p-value after the correction for all metrics of an operation.
-    #[allow(clippy::cast_precision_loss, reason = "there are three metrics")]
+    /// Widens the interval, so that those of so many `tests` hold together.
+    #[allow(clippy::cast_precision_loss, reason = "rows are few")]
+    pub(crate) fn among(self, tests: usize) -> Difference {
+        let tests = tests.max(1) as f64;
+        Difference {
+            ratio: self.mean.estimate(tests),
+            tests,
+            ..self
+        }
+    }
+
+    /// Whether there are enough trials for an interval.
+    pub(crate) fn is_tested(&self) -> bool {
+        self.ratio.interval.is_some()
+    }
+
+    pub(crate) fn p(&self) -> Option<f64> {
+        self.mean.p().filter(|_| self.is_tested())
+    }
+
+    /// The p-value that matches the interval: it is below [`stats::ALPHA`] exactly if the interval excludes 1.
     pub(crate) fn adjusted_p(&self) -> Option<f64> {
-        Some((self.p? * Metric::EACH.len() as f64).min(1.0))
+        Some((self.p()? * self.tests).min(1.0))
     }
 
     pub(crate) fn verdict(&self) -> Verdict {
@@ -168,8 +162,18 @@ impl Difference {
     }
 
     /// Whether the difference is neither chance nor within noise.
-    pub(crate) fn is_sure(&self) -> bool {
+    pub(crate) fn is_seen(&self) -> bool {
         matches!(self.verdict(), Verdict::Faster | Verdict::Slower)
+    }
+
+    /// Returns the interval as changes, `−9 to +10 %`, if there is one and it shows no difference.
+    pub(crate) fn unseen_range(&self) -> Option<String> {
+        Some(
+            self.ratio
+                .interval
+                .filter(|_| !self.is_seen())?
+                .as_changes(),
+        )
     }
 }
 
@@ -214,7 +218,7 @@ mod tests {
     #[test]
     fn a_ratio_has_the_trials_that_both_rows_have() {
         let found = throughput(&trials(0, ".x..d", 0.8), &trials(0, "..x..", 1.0));
-        assert!(found.is_sure() && found.has_own_figures);
+        assert!(found.is_seen() && found.has_own_figures);
         let expected = (2.0 + 16.0 + 32.0) / 3.0;
         assert!((found.figures[1] - expected).abs() < 1e-9, "{found:?}");
         assert!((found.ratio.value - 0.8).abs() < 1e-9, "{found:?}");
@@ -233,14 +237,14 @@ mod tests {
     fn pairs_show_a_difference_that_the_drift_of_the_machine_hides() {
         let slower = trials(0, ".....", 0.8);
         let within = throughput(&slower, &trials(0, ".....", 1.0));
-        assert!(within.is_sure() && (within.ratio.value - 0.8).abs() < 1e-9);
-        assert!(!throughput(&slower, &trials(1, ".....", 1.0)).is_sure());
-        assert!(!throughput(&slower, &trials(0, ".....", 0.81)).is_sure());
+        assert!(within.is_seen() && (within.ratio.value - 0.8).abs() < 1e-9);
+        assert!(!throughput(&slower, &trials(1, ".....", 1.0)).is_seen());
+        assert!(!throughput(&slower, &trials(0, ".....", 0.81)).is_seen());
     }
 
     #[test]
     fn a_configuration_that_ran_twice_in_each_turn_has_no_pairs() {
         let twice = |rate| [trials(0, "....", rate), trials(0, "....", rate)].concat();
-        assert!(!throughput(&twice(0.8), &twice(1.0)).is_sure());
+        assert!(!throughput(&twice(0.8), &twice(1.0)).is_seen());
     }
 }

@@ -148,7 +148,7 @@ pub(super) fn with_interval(value: f64, interval: Option<(f64, f64)>) -> String 
     let Some((low, high)) = interval else {
         return three_digits(value);
     };
-    let [value, low, high] = Number::with_interval(value, low, high);
+    let [value, low, high] = [value, low, high].map(Number::sig3);
     format!("{value} [{low}, {high}]")
 }
 

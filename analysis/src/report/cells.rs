@@ -10,7 +10,7 @@ use crate::groups::pairing::Difference;
 use crate::input::run::Run;
 use crate::number::{Number, spread};
 use crate::plots::{Heading, Latency};
-use crate::stats::{Estimate, Interval};
+use crate::stats::Estimate;
 
 /// Whether so many of `all` trials are `lost` that the others may not represent them: more than one in five.
 fn is_many(lost: usize, all: usize) -> bool {
@@ -103,28 +103,9 @@ pub(super) fn left_out_note(lacking: bool) -> Option<Text> {
     })
 }
 
-/// Widens the interval of a latency to the precision of the histograms, which is the fraction
-/// `share` of the value.
-pub(super) fn as_recorded(estimate: Estimate, share: f64) -> Estimate {
-    let interval = estimate.interval.map(|interval| Interval {
-        low: interval.low.min(estimate.value * (1.0 - share)),
-        high: interval.high.max(estimate.value * (1.0 + share)),
-    });
-    Estimate {
-        interval,
-        ..estimate
-    }
-}
-
-/// The width of a histogram's buckets as a fraction of their values (three significant digits).
-pub(super) const BUCKET: f64 = 1.0 / 1024.0;
-
 /// Returns the value with the digits that it has in tables.
 pub(super) fn rounded(estimate: Estimate) -> Number {
-    match estimate.interval {
-        Some(Interval { low, high }) => Number::with_interval(estimate.value, low, high)[0],
-        None => Number::sig3(estimate.value),
-    }
+    Number::sig3(estimate.value)
 }
 
 /// Returns a share of the ceiling with the digits that it has everywhere: whole percent, and at least two digits.
@@ -133,28 +114,27 @@ pub(super) fn share(value: f64) -> Number {
     Number { value, decimals }
 }
 
-/// Returns a share and the ends of its interval, if it has one, with equal precision.
-pub(super) fn share_with_ends(estimate: Estimate) -> (Number, Option<[Number; 2]>) {
-    let share = share(estimate.value);
-    let ends = estimate
-        .interval
-        .map(|it| [it.low, it.high].map(|value| Number { value, ..share }));
-    (share, ends)
-}
-
 /// Returns the value and the interval as cells.
 pub(super) fn estimate(estimate: Option<Estimate>) -> [Cell; 2] {
-    let Some(estimate) = estimate else {
-        return [Cell::Unknown, Cell::Unknown];
-    };
-    match estimate.interval {
-        Some(interval) => {
-            let [value, low, high] =
-                Number::with_interval(estimate.value, interval.low, interval.high);
-            [Cell::Number(value), Cell::Interval(low, high)]
-        }
-        None => [Cell::number(Some(estimate.value)), Cell::Unknown],
-    }
+    with_digits(estimate, Number::sig3)
+}
+
+/// Does the same for a ratio. Its interval reads as including 1 only if it does.
+pub(super) fn ratio(found: Option<Difference>, digits: fn(f64) -> Number) -> [Cell; 2] {
+    let ratio = found.map(|it| it.ratio);
+    let [_, interval] = with_digits(ratio, |end| digits(end).apart_from(1.0));
+    let [value, _] = with_digits(ratio, digits);
+    [value, interval]
+}
+
+fn with_digits(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [Cell; 2] {
+    let interval = estimate.and_then(|it| it.interval);
+    [
+        estimate.map_or(Cell::Unknown, |it| Cell::Number(digits(it.value))),
+        interval.map_or(Cell::Unknown, |it| {
+            Cell::Interval(digits(it.low), digits(it.high))
+        }),
+    ]
 }
 
 /// Returns the two figures of a ratio, and the unit that follows them.

@@ -82,14 +82,14 @@ const METHOD: [&str; 3] = [
      others take, so a stall shows in all operations that were due meanwhile.",
     "Each figure comes from all trials together. A throughput is all operations divided by all measured time, and a \
      percentile is that of all response times. Slow trials count like the others. The 95 % intervals come from the \
-     differences between at least three trials (the delta method for rates, Woodruff's for percentiles). Numbers are \
-     rounded to the precision of their interval, or else to three digits.",
+     trials' own figures, by Student's t, and need three trials. If a stall puts a percentile outside its interval, the \
+     interval is widened to reach it. Numbers have three digits.",
     "Two configurations are compared in pairs of trials that ran close together, so a slow moment of the machine hits both. \
-     Trials without a partner are left out; if there are no pairs at all, Welch's test is used. One stall can move a percentile \
-     far, so from three trials on, percentiles are compared for a *typical trial*. This is the geometric mean of the trials, \
-     without the highest and the lowest fifth if there are six or more (Yuen's test). Where a ratio therefore differs from \
-     the quotient of the tables, its own two figures stand beside it. *No clear difference* means that the test fails at the \
-     5 % level, after a correction for testing throughput, p50 and p99 at once.",
+     Trials without a partner are left out; if there are no pairs at all, the interval is Welch's. One stall can move a percentile \
+     far, so percentiles are compared for a *typical trial*, which is the geometric mean of the trials. Where a ratio therefore \
+     differs from the quotient of the tables, its own two figures stand beside it. A sentence names a difference exactly if the \
+     95 % interval of the ratio excludes 1 and does not lie wholly within 2 % of it. So one in 20 ratios of equal \
+     configurations shows a difference by chance.",
 ];
 
 /// Where readers find what the report leaves out.

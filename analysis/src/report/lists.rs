@@ -18,7 +18,7 @@ pub(super) fn evenly<T>(items: &[T], most: usize) -> impl Iterator<Item = &[T]> 
 }
 
 /// For example `a, b and c`.
-pub(super) fn listed(items: &[String], and: &str) -> String {
+pub(crate) fn listed(items: &[String], and: &str) -> String {
     match items {
         [] => String::new(),
         [one] => one.clone(),

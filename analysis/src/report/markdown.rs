@@ -6,28 +6,33 @@ use super::text::{Text, escape, first_sentence};
 
 /// Returns the contents of `report.md`, with links to `plots/NAME.svg`.
 pub(super) fn markdown(document: &Document) -> String {
-    let mut text = format!("# {}\n\n{MARKDOWN_MARK}\n", escape(&document.title));
+    page(document, &format!("\n{MARKDOWN_MARK}\n"), "plots/")
+}
+
+/// Returns a document with `mark` below its title. The links to its plots begin with `plots`.
+pub(crate) fn page(document: &Document, mark: &str, plots: &str) -> String {
+    let mut text = format!("# {}\n{mark}", escape(&document.title));
     for block in &document.lead {
-        text += &format!("\n{}", write_block(block));
+        text += &format!("\n{}", write_block(block, plots));
     }
     for section in &document.sections {
-        write_section(section, 2, &mut text);
+        write_section(section, 2, plots, &mut text);
     }
     text
 }
 
-fn write_section(section: &Section, level: usize, text: &mut String) {
+fn write_section(section: &Section, level: usize, plots: &str, text: &mut String) {
     let marks = "#".repeat(level);
     *text += &format!("\n{marks} {}\n", escape(&section.title));
     for block in &section.blocks {
-        *text += &format!("\n{}", write_block(block));
+        *text += &format!("\n{}", write_block(block, plots));
     }
     for inner in &section.sections {
-        write_section(inner, level + 1, text);
+        write_section(inner, level + 1, plots, text);
     }
 }
 
-fn write_block(block: &Block) -> String {
+fn write_block(block: &Block, plots: &str) -> String {
     match block {
         Block::Answer(text) => format!("**{}**\n", text.markdown()),
         Block::Paragraph(text) => format!("{}\n", text.markdown()),
@@ -35,7 +40,7 @@ fn write_block(block: &Block) -> String {
         Block::Warnings(items) => items.iter().map(item).collect(),
         Block::Table(table) => table.brief().markdown_with_caption(),
         Block::Filed(table) => format!("{}\n", table.reference().markdown()),
-        Block::Figure(figure) => write_figure(figure, &figure.caption),
+        Block::Figure(figure) => write_figure(figure, &figure.caption, plots),
         Block::Picture(picture) => {
             let text = Text::parse("As a picture: ").then(Text::code(&picture.file));
             format!("{}\n", text.markdown())
@@ -45,9 +50,9 @@ fn write_block(block: &Block) -> String {
             let write = |(at, block): (usize, &Block)| match (blocks[..at].last(), block) {
                 // Figures in a row share their caption.
                 (Some(Block::Figure(last)), Block::Figure(it)) if last.caption == it.caption => {
-                    write_figure(it, &Text::plain("As above."))
+                    write_figure(it, &Text::plain("As above."), plots)
                 }
-                _ => write_block(block),
+                _ => write_block(block, plots),
             };
             let blocks: Vec<String> = blocks.iter().enumerate().map(write).collect();
             format!(
@@ -71,13 +76,13 @@ fn item(text: &Text) -> String {
     format!("- {}\n", text.markdown())
 }
 
-fn write_figure(figure: &Figure, caption: &Text) -> String {
+fn write_figure(figure: &Figure, caption: &Text, plots: &str) -> String {
     // A bracket would end the text.
     let alt = first_sentence(&figure.alt)
         .replace('[', "(")
         .replace(']', ")");
     format!(
-        "![{}](plots/{}.svg)\n\n*{}:* {}\n",
+        "![{}]({plots}{}.svg)\n\n*{}:* {}\n",
         escape(&alt),
         figure.name,
         escape(&figure.title),

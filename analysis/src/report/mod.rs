@@ -13,6 +13,7 @@
 //! | `phrases.rs`, `english.rs` | the words that the parts share |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
+//! | `precision.rs` | how wide the intervals still are, for `bench --precision` |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 mod audit;
@@ -32,13 +33,14 @@ mod hosts;
 mod html;
 mod json;
 pub(crate) mod lists;
-mod markdown;
+pub(crate) mod markdown;
 mod not_counted;
 mod original;
 mod over_time;
-mod own_files;
+pub(crate) mod own_files;
 mod paper;
 mod phrases;
+pub(crate) mod precision;
 mod reproduce;
 mod results;
 mod runs;
@@ -67,6 +69,8 @@ pub use audit::Audit;
 pub use html::COLOURS;
 #[doc(hidden)]
 pub use paper::{Paper, write_paper};
+#[doc(hidden)]
+pub use precision::precision_reached;
 pub use summary::{Answer, Question, Row, Summary};
 
 /// A report.

@@ -55,7 +55,7 @@ pub(super) fn is_page(path: &Path) -> bool {
 
 /// Whether the file is a plot of a report: the first element of an SVG has the plots' class, and
 /// the first object of a PDF names their producer.
-pub(super) fn is_plot(path: &Path) -> bool {
+pub(crate) fn is_plot(path: &Path) -> bool {
     let ending = path.extension().and_then(|ending| ending.to_str());
     let head = || head(path).unwrap_or_default();
     match ending {

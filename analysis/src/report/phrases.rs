@@ -9,13 +9,13 @@ use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
-use crate::number::plain;
+use crate::number::{TIMES, percent_off, times};
 use crate::report::cells;
 use crate::report::context::Context;
 pub(crate) use crate::report::english::setting;
 use crate::report::lists::{distinct, listed};
 use crate::report::trials;
-use crate::stats::{Interval, MIN_TRIALS};
+use crate::stats::{MIN_TRIALS, Verdict};
 
 /// The numbers that are written as words.
 const WORDS: [&str; 11] = [
@@ -191,58 +191,49 @@ fn weight_of_sends(workload: &Workload) -> Option<f64> {
     decide.then(|| weights[0] / sum)
 }
 
-/// The largest difference that "about as many" may hide.
-const ABOUT: f64 = 0.1;
-
-/// Follows two figures that may differ by chance.
-const UNCLEAR: &str = ", which is no clear difference";
-
 /// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a larger one, and for multiples.
-/// Returns `None` if there is no difference to speak of.
-fn change(difference: Difference, [less, more, much]: [&str; 3]) -> Option<String> {
-    let ratio = difference.ratio.value;
-    let percent = ((ratio - 1.0) * 100.0).round();
-    if percent == 0.0 || difference.p.is_some() && !difference.is_sure() {
-        return None;
+fn change(difference: Difference, [less, more, much]: [&str; 3]) -> String {
+    match difference.ratio.value {
+        ratio @ TIMES.. => format!("{} times as {much}", times(ratio)),
+        ratio @ 1.0.. => format!("{} % {more}", percent_off(ratio)),
+        ratio => format!("{} % {less}", percent_off(ratio)),
     }
-    Some(if ratio >= 1.5 {
-        format!("{} times as {much}", short(ratio))
-    } else if percent > 0.0 {
-        format!("{percent:.0} % {more}")
-    } else if percent <= -99.0 {
-        // `100 % fewer` would mean none.
-        let percent = ((1.0 - ratio) * 1000.0).floor() / 10.0;
-        format!("{percent:.1} % {less}")
-    } else {
-        format!("{:.0} % {less}", -percent)
+}
+
+/// Follows two figures whose interval shows no difference, and gives that interval. Returns `None` for all others.
+pub(crate) fn unseen(difference: Difference) -> Option<String> {
+    let range = difference.unseen_range()?;
+    Some(match difference.verdict() {
+        Verdict::WithinNoise => format!(", which is no difference that matters ({range})"),
+        _ => format!(", which is no clear difference ({range})"),
     })
 }
 
-/// Whether the test shows no difference, although there may be one that matters.
-fn is_open(difference: Difference) -> bool {
-    let is_wide = |it: Interval| it.low < 1.0 - ABOUT || it.high > 1.0 + ABOUT;
-    !difference.is_sure() && difference.ratio.interval.is_some_and(is_wide)
+/// Returns ` (−9 to +10 %)` if the interval shows no difference, and otherwise nothing.
+pub(crate) fn range(difference: Option<Difference>) -> String {
+    let range = difference.and_then(|it| it.unseen_range());
+    range.map_or(String::new(), |range| format!(" ({range})"))
 }
 
 /// Follows a ratio whose figures readers cannot tell from the tables: `, at 7.78 against 11.9 ms in a typical trial`.
 /// Empty for all others.
 pub(crate) fn basis(difference: Difference) -> String {
-    if difference.has_own_figures || is_open(difference) {
-        format!(", at {}", figures(difference, ""))
+    if difference.has_own_figures {
+        format!(", at {}", figures(difference, "", ""))
     } else {
         String::new()
     }
 }
 
-/// Names the two figures of a ratio, with `unit` after the first. It names their trials unless these are those of the tables.
-fn figures(difference: Difference, unit: &str) -> String {
+/// Names the two figures of a ratio, with `unit` after the first and `other` after the second. It names their trials unless these are those of the tables.
+fn figures(difference: Difference, unit: &str, other: &str) -> String {
     let ([of, to], ms) = cells::both_figures(difference);
     let trials = match (difference.has_own_figures, difference.is_typical) {
         (false, _) => String::new(),
         (true, true) => " in a typical trial".to_owned(),
         (true, false) => format!(" in {}", difference.trials()),
     };
-    format!("{of}{unit} against {to}{ms}{trials}")
+    format!("{of}{unit} against {to}{ms}{other}{trials}")
 }
 
 /// The unit of throughputs in a sentence.
@@ -256,11 +247,10 @@ pub(crate) fn operations(difference: Difference) -> String {
 /// Does the same with another `unit`, and may name the `other` side: `32 % fewer than one`.
 pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
     let other = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
-    if is_open(difference) {
-        return format!("{}{}{UNCLEAR}", figures(difference, unit), other("with"));
+    if let Some(unseen) = unseen(difference) {
+        return figures(difference, unit, &other("with")) + &unseen;
     }
     let change = change(difference, ["fewer", "more", "many"]);
-    let change = change.unwrap_or("about as many".to_owned());
     let than = other(if change.ends_with("many") {
         "as"
     } else {
@@ -271,41 +261,29 @@ pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>
 
 /// Describes the ratio of two latencies, after `the p99 is`: `27 % lower`.
 pub(crate) fn latency(difference: Difference) -> String {
-    if is_open(difference) {
-        return format!("{}{UNCLEAR}", figures(difference, ""));
-    }
-    let change = change(difference, ["lower", "higher", "high"]);
-    change.unwrap_or("about the same".to_owned()) + &basis(difference)
-}
-
-/// Returns a ratio with one decimal, or with none from 10 on.
-fn short(ratio: f64) -> String {
-    if ratio < 10.0 {
-        format!("{ratio:.1}")
-    } else {
-        plain(ratio.round())
+    match unseen(difference) {
+        Some(unseen) => figures(difference, "", "") + &unseen,
+        None => change(difference, ["lower", "higher", "high"]) + &basis(difference),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::groups::metric::Metric;
-    use crate::groups::pairing::Samples;
-    use crate::stats::{NOISE, Sample};
+    use crate::groups::metric::{Metric, TrialValue};
+    use crate::groups::pairing::Shared;
+    use crate::stats::NOISE;
 
     /// Describes paired trials with these ratios.
     fn described(ratios: &[f64]) -> String {
-        let [of, to] =
-            [ratios, &vec![1.0; ratios.len()]].map(|it| Sample::geometric_mean(it).unwrap());
-        let (quotient, is_paired) = (of.value(), true);
-        let found = Samples {
-            of,
-            to,
-            is_paired,
-            is_typical: false,
-        }
-        .difference(quotient, Metric::OkPerS, NOISE);
+        let trials = |values: &[f64]| -> Vec<_> {
+            let trial = |(nth, value): (u32, &f64)| ((0, nth), TrialValue::Known(*value));
+            (1..).zip(values).map(trial).collect()
+        };
+        let (of, to) = (trials(ratios), trials(&vec![1.0; ratios.len()]));
+        let found = Shared::of([&of, &to])
+            .difference(None, Metric::OkPerS, NOISE)
+            .unwrap();
         operations(found).replace(" operations a second", "") + &untested(ratios.len())
     }
 
@@ -315,11 +293,15 @@ mod tests {
             (&[0.67, 0.68, 0.69][..], "32 % fewer"),
             (
                 &[0.34, 0.68, 1.36],
-                "0.680 against 1.00, which is no clear difference",
+                "0.680 against 1.00, which is no clear difference (−88 to +280 %)",
             ),
             (&[0.68], "32 % fewer, in one trial (too few for a test)"),
-            (&[0.96, 0.98, 1.0], "about as many"),
-            (&[0.0030, 0.0031, 0.0032], "99.6 % fewer"),
+            (&[0.51, 0.58, 0.67], "42 % fewer"),
+            (
+                &[1.009, 1.01, 1.011],
+                "1.01 against 1.00, which is no difference that matters (+0.8 to +1.2 %)",
+            ),
+            (&[0.0030, 0.0031, 0.0032], "99.7 % fewer"),
         ] {
             assert_eq!(described(ratios), expected);
         }

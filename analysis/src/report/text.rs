@@ -1,5 +1,8 @@
 //! Text with code and emphasis, for all output formats.
 
+/// The columns of a narrow terminal.
+pub(crate) const WIDTH: usize = 80;
+
 /// A line of text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Text(Vec<Span>);
@@ -114,6 +117,28 @@ pub(crate) fn one_line(text: &str) -> String {
     text.chars()
         .map(|c| if c.is_control() { ' ' } else { c })
         .collect()
+}
+
+/// Returns a name in one line, and cuts it if it has more than `most` characters.
+pub(crate) fn shortened(text: &str, most: usize) -> String {
+    let text = one_line(text);
+    if text.chars().count() <= most {
+        return text;
+    }
+    text.chars().take(most - 1).chain(['…']).collect()
+}
+
+/// Breaks a text into lines for a terminal. All but the first start with `indent`.
+pub(crate) fn wrap(text: &str, indent: &str) -> Vec<String> {
+    // A unit stays on the line of its number.
+    let text = one_line(text)
+        .replace(" %", "\u{a0}%")
+        .replace(" ms", "\u{a0}ms");
+    let options = textwrap::Options::new(WIDTH)
+        .subsequent_indent(indent)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    let lines = textwrap::wrap(&text, options).into_iter();
+    lines.map(|line| line.replace('\u{a0}', " ")).collect()
 }
 
 #[cfg(test)]

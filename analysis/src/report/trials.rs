@@ -2,22 +2,14 @@
 //!
 //! All of these count. The report only says that they occurred.
 
-use telegraft_loadgen::results::{LatencyUs, RunRow};
-
 use super::cells::{ms, warning};
 use super::context::Context;
 use super::lists::{distinct, listed};
 use super::text::Text;
 use crate::groups::group::Group;
-use crate::input::op::ALL;
-use crate::input::run::{Run, missed};
+use crate::groups::stalls::Waits;
+use crate::input::run::Run;
 use crate::number::{plain, sig3, spread};
-
-/// The shortest wait that is called a stall, in milliseconds.
-const STALL_MS: f64 = 100.0;
-
-/// A stall is at least so many times as long as the median response time of the best trial.
-const STALL_MEDIANS: f64 = 20.0;
 
 /// The most kinds of trials that a sentence tells apart.
 const MOST_EXTENTS: usize = 3;
@@ -105,31 +97,12 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
 
 /// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.
 fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<(&'a Run, f64)> {
-    // Long waits are what faults and an overload are meant to show.
-    if group.is_stress() || context.is_overload(group) {
-        return Vec::new();
-    }
-    let longest = |run: &Run, of: fn(&RunRow) -> LatencyUs| {
-        let known = run.operations().filter_map(|row| match of(row) {
-            LatencyUs::Known(us) => Some(ms(us)),
-            LatencyUs::BeyondTimeout | LatencyUs::None => None,
-        });
-        known.reduce(f64::max)
-    };
-    let medians = group.per_trial(|run| longest(run, |row| row.response_p50_us));
-    let usual = medians.into_iter().reduce(f64::min).unwrap_or(0.0);
-    let stall = |run: &&'a Run| {
-        if !group.is_open() && run.total(|row| row.ok) == 0 {
-            return Some((*run, run.any().duration_s * 1e3));
-        }
-        // The row has no longest time if an operation got no answer.
-        let answered = run.latencies_of(ALL, "").map(|it| it.at(1000, 0));
-        let wait = match answered {
-            Some(LatencyUs::Known(us)) if run.total(missed) > 0 => ms(us),
-            _ => longest(run, |row| row.response_max_us)?,
-        };
-        (wait >= STALL_MS.max(usual * STALL_MEDIANS)).then_some((*run, wait))
-    };
-    let calm = group.counted.iter().filter(|run| !run.has_faults());
-    calm.filter_map(stall).collect()
+    let waits = |run: &&'a Run| Some((*run, Waits::of(run, context.data)?));
+    let trials: Vec<(&Run, Waits)> = group.counted.iter().filter_map(waits).collect();
+    let stall_us = Waits::stall_us(trials.iter().map(|it| it.1));
+    let stalled = trials.into_iter().filter(|it| it.1.reach(stall_us));
+    let wait_ms = |run: &Run, waits: Waits| waits.longest_us.map_or(run.any().duration_s * 1e3, ms);
+    stalled
+        .map(|(run, waits)| (run, wait_ms(run, waits)))
+        .collect()
 }

@@ -2,7 +2,8 @@
 
 use serde::Serialize;
 
-use super::student;
+use super::sample::Sample;
+use crate::number::signed_percent;
 
 /// The share of repeated experiments in which the interval covers the true value.
 pub const CONFIDENCE: f64 = 0.95;
@@ -18,6 +19,14 @@ pub struct Interval {
     pub low: f64,
     /// The upper end.
     pub high: f64,
+}
+
+impl Interval {
+    /// Writes an interval of ratios as changes: `−9 to +10 %`.
+    pub(crate) fn as_changes(self) -> String {
+        let [low, high] = [self.low, self.high].map(signed_percent);
+        format!("{low} to {high} %")
+    }
 }
 
 /// A value estimated from trials.
@@ -41,16 +50,7 @@ pub struct Estimate {
 /// geometric mean; Jain, The Art of Computer Systems Performance Analysis, 1991, §13.2, for the
 /// interval.
 pub fn typical(trials: &[f64]) -> Option<Estimate> {
-    let logs = Logs::new(trials)?;
-    let half = (trials.len() >= MIN_TRIALS).then(|| {
-        let df = logs.count - 1.0;
-        critical_value(df) * logs.squared_error().sqrt()
-    });
-    Some(Estimate {
-        value: logs.geometric_mean(),
-        interval: half.map(|half| around(logs.geometric_mean(), half)),
-        trials: trials.len(),
-    })
+    Some(Sample::geometric_mean(trials)?.estimate())
 }
 
 /// Returns the ratio of the geometric means of `numerator` and `denominator`, with Welch's
@@ -62,125 +62,8 @@ pub fn typical(trials: &[f64]) -> Option<Estimate> {
 ///
 /// Source: Jain 1991, §13.4.2, applied to logarithms.
 pub fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
-    let (numerator, denominator) = (Logs::new(numerator)?, Logs::new(denominator)?);
-    let trials = numerator.trials.min(denominator.trials);
-    let difference = LogDifference::between(&numerator, &denominator);
-    // Divide the means instead of subtracting logarithms: the ratio of equal samples is exactly 1.
-    let value = numerator.geometric_mean() / denominator.geometric_mean();
-    let half = (trials >= MIN_TRIALS).then(|| {
-        if difference.error > 0.0 {
-            critical_value(difference.df) * difference.error
-        } else {
-            0.0
-        }
-    });
-    Some(Estimate {
-        value,
-        interval: half.map(|half| around(value, half)),
-        trials,
-    })
-}
-
-/// Half the width of a [`CONFIDENCE`] interval with `df` degrees of freedom, in standard errors.
-pub(super) fn critical_value(df: f64) -> f64 {
-    student::quantile(f64::midpoint(1.0, CONFIDENCE), df)
-}
-
-/// Returns the interval from `value` / exp(`half`) to `value` × exp(`half`).
-pub(super) fn around(value: f64, half: f64) -> Interval {
-    Interval {
-        low: value * (-half).exp(),
-        high: value * half.exp(),
-    }
-}
-
-/// Moments of the logarithms of a sample. Logarithms are taken relative to the first trial, so that
-/// those of equal trials are exactly 0.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Logs {
-    pub(super) trials: usize,
-    /// `trials` as a float.
-    pub(super) count: f64,
-    /// The first trial itself, not its logarithm.
-    first: f64,
-    mean: f64,
-    /// The sample variance, with n − 1; 0 for a single trial.
-    variance: f64,
-}
-
-impl Logs {
-    /// Returns `None` if there are no trials, or if one is not a positive finite number.
-    #[allow(
-        clippy::cast_precision_loss,
-        reason = "there are far fewer than 2^52 trials"
-    )]
-    pub(super) fn new(trials: &[f64]) -> Option<Logs> {
-        let first = *trials.first()?;
-        if !trials.iter().all(|trial| *trial > 0.0 && trial.is_finite()) {
-            return None;
-        }
-        let count = trials.len() as f64;
-        let logs = || trials.iter().map(|trial| trial.ln() - first.ln());
-        let mean = logs().sum::<f64>() / count;
-        let squares: f64 = logs().map(|log| (log - mean) * (log - mean)).sum();
-        Some(Logs {
-            trials: trials.len(),
-            count,
-            first,
-            mean,
-            variance: squares / (count - 1.0).max(1.0),
-        })
-    }
-
-    fn geometric_mean(&self) -> f64 {
-        self.first * self.mean.exp()
-    }
-
-    /// The squared standard error of the mean.
-    pub(super) fn squared_error(&self) -> f64 {
-        self.variance / self.count
-    }
-}
-
-/// The difference between the means of two samples' logarithms.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct LogDifference {
-    pub(super) means: f64,
-    /// The standard error of `means`.
-    pub(super) error: f64,
-    /// Satterthwaite's degrees of freedom (Biometrics Bulletin 2(6), 1946). They are undefined if
-    /// neither sample varies; then these are n₁ + n₂ − 2, as in Student's test.
-    pub(super) df: f64,
-}
-
-impl LogDifference {
-    pub(super) fn between(a: &Logs, b: &Logs) -> LogDifference {
-        let between_firsts = if a.first == b.first {
-            0.0
-        } else {
-            a.first.ln() - b.first.ln()
-        };
-        let squared_error = a.squared_error() + b.squared_error();
-        let df = if squared_error > 0.0 {
-            // Dividing by the sum first keeps the squares from underflowing.
-            let term = |sample: &Logs| {
-                let share = sample.squared_error() / squared_error;
-                if share > 0.0 {
-                    share * share / (sample.count - 1.0)
-                } else {
-                    0.0
-                }
-            };
-            1.0 / (term(a) + term(b))
-        } else {
-            a.count + b.count - 2.0
-        };
-        LogDifference {
-            means: between_firsts + (a.mean - b.mean),
-            error: squared_error.sqrt(),
-            df,
-        }
-    }
+    let [of, to] = [numerator, denominator].map(Sample::geometric_mean);
+    Some(of?.divided_by(&to?, false).estimate(1.0))
 }
 
 #[cfg(test)]

@@ -7,15 +7,12 @@
 //!
 //! - [`rate`]: all operations divided by all seconds, with a 95 % confidence interval;
 //! - [`rate_ratio`], [`paired_rate_ratio`]: the quotient of two such rates, and a test for a difference;
-//! - [`holm`]: adjusts the p-values of a table, so that a long table raises no more false alarms
-//!   than a short one;
 //! - [`judge`]: the verdict that readers see.
 //!
-//! A percentile is that of all trials' histograms together (`percentile.rs`). One stall can move it far, so two percentiles
-//! are compared by those of their typical trials (`sample.rs`).
+//! Every interval is Student's, on one number for each trial (`sample.rs`, `log_mean.rs`). A comparison of many rows widens
+//! its intervals by Bonferroni's rule. [`holm`] is for programs that need only p-values.
 //!
-//! Numbers that cannot be added up, such as the percentiles that another tool has printed, get tests on
-//! their logarithms:
+//! Numbers that cannot be added up, such as the percentiles of trials, get tests on their logarithms:
 //!
 //! - [`typical`]: the geometric mean over trials, with its interval;
 //! - [`ratio`], [`welch`]: the ratio of two such means, and the test for a difference;
@@ -28,8 +25,9 @@
 //! rare stall or a second mode.
 
 mod estimate;
+mod log_mean;
 mod paired;
-mod percentile;
+mod responses;
 mod sample;
 mod significance;
 mod verdict;
@@ -40,8 +38,9 @@ pub mod student;
 pub(crate) mod simulation_tests;
 
 pub use estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS, ratio, typical};
+pub(crate) use log_mean::{LogMean, confidence};
 pub use paired::{Paired, paired};
-pub(crate) use percentile::{Responses, percentile};
+pub(crate) use responses::Responses;
 pub(crate) use sample::Sample;
 pub use sample::{paired_rate_ratio, rate, rate_ratio};
 pub use significance::{Welch, holm, welch};

@@ -1,7 +1,7 @@
 //! Compares trials that were measured in pairs.
 
-use super::estimate::{Estimate, Logs, typical};
-use super::student;
+use super::estimate::Estimate;
+use super::sample::Sample;
 
 /// A ratio, and the test of whether it differs from 1.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,14 +24,7 @@ pub struct Paired {
 pub fn paired(pairs: &[(f64, f64)]) -> Option<Paired> {
     let ratio = |(of, to): &(f64, f64)| (*to > 0.0).then(|| of / to);
     let ratios: Vec<f64> = pairs.iter().map(ratio).collect::<Option<_>>()?;
-    let (ratio, logs) = (typical(&ratios)?, Logs::new(&ratios)?);
-    let t = match ratio.value.ln() {
-        // Equal trials would give 0 / 0.
-        0.0 => 0.0,
-        mean => mean / logs.squared_error().sqrt(),
-    };
-    let p = (pairs.len() > 1).then(|| student::two_sided(t, logs.count - 1.0));
-    Some(Paired { ratio, p })
+    Some(Sample::geometric_mean(&ratios)?.mean().tested())
 }
 
 #[cfg(test)]

@@ -1,11 +1,8 @@
 //! One figure from all trials, and what each trial adds to its error.
 
-use super::estimate::{Estimate, MIN_TRIALS, around, critical_value, typical};
+use super::estimate::Estimate;
+use super::log_mean::LogMean;
 use super::paired::Paired;
-use super::student;
-
-/// With fewer trials, too few would remain for a test if the highest and the lowest were set aside.
-const FEWEST_TRIMMED: usize = 6;
 
 /// A positive figure that several trials give together.
 ///
@@ -17,8 +14,6 @@ pub(crate) struct Sample {
     value: f64,
     /// They add up to 0.
     influences: Vec<f64>,
-    /// The number of trials that the value has as they were measured.
-    kept: usize,
 }
 
 impl Sample {
@@ -36,146 +31,48 @@ impl Sample {
         if !equal.contains(&false) {
             influences.fill(0.0);
         }
-        Some(Sample::new(value, influences))
+        Some(Sample { value, influences })
     }
 
     /// Takes the geometric mean, for figures that cannot be added up. Returns `None` if there are no
     /// trials, or if one is not a positive finite number.
     pub(crate) fn geometric_mean(trials: &[f64]) -> Option<Sample> {
-        let value = typical(trials)?.value;
-        let influences = trials.iter().map(|trial| trial.ln() - value.ln());
-        Some(Sample::new(value, influences.collect()))
-    }
-
-    /// Takes the figure of a typical trial: the geometric mean without the highest and the lowest fifth. So a few stalls
-    /// neither move it nor widen its interval. Returns `None` if a trial that remains is not a positive finite number.
-    ///
-    /// Source: Yuen, "The two-sample trimmed t for unequal population variances", Biometrika 61, 1974.
-    pub(crate) fn trimmed_mean(trials: &[f64]) -> Option<Sample> {
-        let mut ascending = trials.to_vec();
-        ascending.sort_by(f64::total_cmp);
-        let aside = match trials.len() {
-            ..FEWEST_TRIMMED => 0,
-            count => count / 5,
-        };
-        let kept = &ascending[aside..trials.len() - aside];
-        let value = typical(kept)?.value;
-        let nearest_kept = |trial: &f64| trial.clamp(kept[0], kept[kept.len() - 1]);
-        let winsorized: Vec<f64> = trials.iter().map(nearest_kept).collect();
-        Some(Sample {
-            value,
-            kept: kept.len(),
-            ..Sample::geometric_mean(&winsorized)?
-        })
-    }
-
-    fn new(value: f64, influences: Vec<f64>) -> Sample {
-        Sample {
-            value,
-            kept: influences.len(),
-            influences,
+        let first = *trials.first()?;
+        if !trials.iter().all(|trial| *trial > 0.0 && trial.is_finite()) {
+            return None;
         }
-    }
-
-    /// Takes a figure of trials that are too few for an interval.
-    pub(crate) fn untested(value: f64, trials: usize) -> Sample {
-        Sample::new(value, vec![0.0; trials])
+        // Relative to the first trial, the logarithms of equal trials are exactly 0.
+        let logs = || trials.iter().map(|trial| trial.ln() - first.ln());
+        let mean = mean(logs());
+        Some(Sample {
+            value: first * mean.exp(),
+            influences: logs().map(|log| log - mean).collect(),
+        })
     }
 
     pub(crate) fn value(&self) -> f64 {
         self.value
     }
 
-    /// Returns the figure that the same trials would give if each were `factor` times as large.
-    pub(crate) fn times(&self, factor: f64) -> Sample {
-        Sample {
-            value: self.value * factor,
-            ..self.clone()
-        }
-    }
-
-    pub(super) fn error(&self) -> Error {
-        Error::of(&self.influences, self.kept)
+    pub(super) fn mean(&self) -> LogMean {
+        LogMean::new(self.value, &self.influences)
     }
 
     /// Returns the figure with its interval.
     pub(crate) fn estimate(&self) -> Estimate {
-        self.error().estimate(self.value, self.influences.len())
+        self.mean().estimate(1.0)
     }
 
-    /// Divides by another figure, and tests whether the two differ. If `is_paired`, trials with the
-    /// same index ran side by side, so that a slow moment of the machine cancels out. Otherwise the
-    /// interval is Welch's.
-    pub(crate) fn divided_by(&self, other: &Sample, is_paired: bool) -> Paired {
+    /// Divides by another figure. If `is_paired`, trials with the same index ran side by side, so that a slow moment of the
+    /// machine cancels out. Otherwise the interval is Welch's.
+    pub(crate) fn divided_by(&self, other: &Sample, is_paired: bool) -> LogMean {
+        if !is_paired {
+            return self.mean().divided_by(other.mean());
+        }
         let (own, others) = (&self.influences, &other.influences);
-        let error = if is_paired {
-            assert_eq!(own.len(), others.len(), "each trial has a partner");
-            let differences = own.iter().zip(others).map(|(own, other)| own - other);
-            Error::of(&differences.collect::<Vec<_>>(), self.kept)
-        } else {
-            self.error().plus(other.error())
-        };
-        let (value, trials) = (self.value / other.value, own.len().min(others.len()));
-        let t = match value.ln() {
-            // Equal trials would give 0 / 0.
-            0.0 => 0.0,
-            change => change / error.variance.sqrt(),
-        };
-        Paired {
-            ratio: error.estimate(value, trials),
-            p: (trials > 1).then(|| student::two_sided(t, error.df)),
-        }
-    }
-}
-
-/// The error of a mean.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Error {
-    variance: f64,
-    df: f64,
-}
-
-impl Error {
-    /// Takes numbers that add up to 0, of which the mean has `kept`.
-    #[allow(clippy::cast_precision_loss, reason = "trials are few")]
-    pub(super) fn of(deviations: &[f64], kept: usize) -> Error {
-        let df = (kept as f64 - 1.0).max(1.0);
-        Error {
-            variance: deviations.iter().map(|it| it * it).sum::<f64>() / kept as f64 / df,
-            df,
-        }
-    }
-
-    pub(super) fn at_least(self, variance: f64) -> Error {
-        Error {
-            variance: self.variance.max(variance),
-            ..self
-        }
-    }
-
-    /// Adds an independent error. The degrees of freedom are Satterthwaite's.
-    fn plus(self, other: Error) -> Error {
-        let variance = self.variance + other.variance;
-        let term = |error: Error| (error.variance / variance).powi(2) / error.df;
-        let df = if variance > 0.0 {
-            1.0 / (term(self) + term(other))
-        } else {
-            self.df + other.df
-        };
-        Error { variance, df }
-    }
-
-    /// Half the width of the confidence interval.
-    pub(super) fn margin(self) -> f64 {
-        critical_value(self.df) * self.variance.sqrt()
-    }
-
-    fn estimate(self, value: f64, trials: usize) -> Estimate {
-        Estimate {
-            value,
-            interval: (trials >= MIN_TRIALS).then(|| around(value, self.margin())),
-            trials,
-        }
+        assert_eq!(own.len(), others.len(), "each trial has a partner");
+        let differences = own.iter().zip(others).map(|(own, other)| own - other);
+        LogMean::new(self.value / other.value, &differences.collect::<Vec<_>>())
     }
 }
 
@@ -211,7 +108,8 @@ pub fn rate(trials: &[(f64, f64)]) -> Option<Estimate> {
 ///
 /// Returns `None` if a rate is unknown or 0.
 pub fn rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Option<Paired> {
-    Some(Sample::rate(numerator)?.divided_by(&Sample::rate(denominator)?, false))
+    let (of, to) = (Sample::rate(numerator)?, Sample::rate(denominator)?);
+    Some(of.divided_by(&to, false).tested())
 }
 
 /// Like [`rate_ratio`], for trials of which those with the same index ran side by side.
@@ -219,7 +117,7 @@ pub fn rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Optio
 /// Also returns `None` if the numbers of trials differ.
 pub fn paired_rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Option<Paired> {
     let (of, to) = (Sample::rate(numerator)?, Sample::rate(denominator)?);
-    (numerator.len() == denominator.len()).then(|| of.divided_by(&to, true))
+    (numerator.len() == denominator.len()).then(|| of.divided_by(&to, true).tested())
 }
 
 #[cfg(test)]
@@ -253,30 +151,5 @@ mod tests {
         let found = rate(&[(0.1, 0.35); 7]).unwrap();
         let interval = found.interval.unwrap();
         assert_eq!((interval.low, interval.high), (found.value, found.value));
-    }
-
-    #[test]
-    fn geometric_means_compare_as_in_the_tests_on_logarithms() {
-        let (a, b) = ([2.0, 2.4, 2.3, 3.1], [1.0, 1.3, 1.2, 1.25]);
-        let [of, to] = [a, b].map(|trials| Sample::geometric_mean(&trials).unwrap());
-        let pairs: Vec<_> = a.into_iter().zip(b).collect();
-        let expected = [
-            crate::stats::paired(&pairs).unwrap().p.unwrap(),
-            crate::stats::welch(&a, &b).unwrap().p,
-        ];
-        for (is_paired, p) in [true, false].into_iter().zip(expected) {
-            assert!((of.divided_by(&to, is_paired).p.unwrap() / p - 1.0).abs() < 1e-9);
-        }
-    }
-
-    #[test]
-    fn a_trimmed_mean_matches_a_calculation_by_hand() {
-        let trials = [3.0, f64::INFINITY, 1.0, 2.0, -9.0, 4.0].map(f64::exp);
-        let found = Sample::trimmed_mean(&trials).unwrap().estimate();
-        // 1, 1, 2, 3, 4 and 4 have squared deviations of 9.5, and four trials remain. t(3) = 3.182446305284263.
-        let margin = 3.182_446_305_284_263 * (9.5_f64 / 12.0).sqrt();
-        assert!((found.value.ln() - 2.5).abs() < 1e-9, "{found:?}");
-        assert!((found.interval.unwrap().high.ln() - 2.5 - margin).abs() < 1e-9);
-        assert_eq!(Sample::trimmed_mean(&trials[..5]), None);
     }
 }

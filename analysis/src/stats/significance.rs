@@ -1,7 +1,6 @@
 //! Tests for differences between configurations, and their correction for tables of many tests.
 
-use super::estimate::{LogDifference, Logs};
-use super::student;
+use super::sample::Sample;
 
 /// The result of Welch's test.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,20 +23,12 @@ pub struct Welch {
 /// Source: Welch, "The generalization of 'Student's' problem when several different population
 /// variances are involved", Biometrika 34, 1947.
 pub fn welch(a: &[f64], b: &[f64]) -> Option<Welch> {
-    if a.len() < 2 || b.len() < 2 {
-        return None;
-    }
-    let difference = LogDifference::between(&Logs::new(a)?, &Logs::new(b)?);
-    // Equal samples that do not vary would give 0 / 0.
-    let t = if difference.means == 0.0 {
-        0.0
-    } else {
-        difference.means / difference.error
-    };
+    let [a, b] = [a, b].map(Sample::geometric_mean);
+    let found = a?.divided_by(&b?, false);
     Some(Welch {
-        t,
-        df: difference.df,
-        p: student::two_sided(t, difference.df),
+        t: found.t(),
+        df: found.df(),
+        p: found.p()?,
     })
 }
 

@@ -3,13 +3,15 @@
 //! simulation -- --nocapture`).
 
 use std::f64::consts::TAU;
+use std::sync::Arc;
 
 use telegraft_loadgen::results::{Latencies, LatencyUs, latency_histogram};
 
 use super::{
-    ALPHA, Better, Estimate, NOISE, Responses, Verdict, holm, judge, paired_rate_ratio, percentile,
-    rate, ratio, typical, welch,
+    ALPHA, Better, Estimate, NOISE, Responses, Verdict, holm, judge, paired_rate_ratio, rate,
+    ratio, typical, welch,
 };
+use crate::groups::metric::{Metric, TrialValue};
 
 /// Each simulation derives its own seed from this one.
 const SEED: u64 = 20_260_301;
@@ -31,8 +33,12 @@ impl Random {
 
     /// Uniform between 0 and 1, both excluded.
     #[allow(clippy::cast_precision_loss, reason = "53 bits are exact")]
-    pub(crate) fn uniform(&mut self) -> f64 {
+    fn uniform(&mut self) -> f64 {
         ((self.next() >> 11) as f64 + 0.5) / (1_u64 << 53) as f64
+    }
+
+    pub(crate) fn below(&mut self, bound: usize) -> usize {
+        usize::try_from(self.next() % bound as u64).unwrap()
     }
 
     /// Standard normal (Box & Muller 1958).
@@ -40,7 +46,7 @@ impl Random {
         (-2.0 * self.uniform().ln()).sqrt() * (TAU * self.uniform()).cos()
     }
 
-    pub(crate) fn log_normal(&mut self, deviation: f64) -> f64 {
+    fn log_normal(&mut self, deviation: f64) -> f64 {
         (deviation * self.normal()).exp()
     }
 
@@ -180,21 +186,28 @@ fn intervals_of_percentiles_mostly_hold_the_truth() {
         }
     };
     let all: Vec<Responses> = (0..200).map(trial).collect();
-    let together = Responses::together(&all.iter().collect::<Vec<_>>());
+    let together = Responses::together(&all);
     for (per_mille, n, least) in [
         (500, 3, 92.0),
         (500, 20, 92.0),
-        (990, 3, 92.0),
+        (990, 3, 65.0),
         (990, 20, 65.0),
     ] {
         let LatencyUs::Known(truth) = together.at(per_mille) else {
             panic!("no operation missed");
         };
+        let metric = if per_mille == 500 {
+            Metric::P50
+        } else {
+            Metric::P99
+        };
+        let of_trial = |it: &Responses| TrialValue::of_histogram(Arc::new(it.clone()), per_mille);
+        let trials: Vec<TrialValue> = all.iter().map(of_trial).collect();
         let percent = holding(truth as f64, || {
             let drawn: Vec<_> = (0..n)
-                .map(|_| &all[random.next() as usize % all.len()])
+                .map(|_| &trials[random.below(trials.len())])
                 .collect();
-            percentile(&drawn, per_mille).unwrap()
+            metric.pool(&drawn).known().unwrap()
         });
         eprintln!(
             "seed {}: {percent} % of percentiles at {per_mille} ‰ from {n} trials",

@@ -123,7 +123,7 @@ fn each_control_is_compared_with_what_differs_only_in_it() {
     for sentence in [
         "With 64 clients, a batch of 1 instead of 1,024 gives 90 % fewer operations a second.",
         "a mailbox size of 64 instead of 4,096 gives 50 % fewer operations a second.",
-        "the trials show no effect of the order of the mailbox on the throughput.",
+        "the trials show no clear effect of the order of the mailbox on the throughput (0 to 0 %).",
         "The leader refuses 200 against 0 requests a second.",
         "The reasons are a state machine that is behind (25.0 %) and a full mailbox (75.0 %).",
         "The delay of heartbeats is 8.00 against 2.00 ms. Neither",
@@ -170,7 +170,7 @@ fn the_control_with_the_largest_effect_gives_the_lesson_of_the_paper() {
         ),
         (
             [single(1_000), small(1_000)],
-            "do not show that batching or the size of the mailbox changes",
+            "do not show that batching (0 to 0\\,\\%) or the size of the mailbox (0 to 0\\,\\%) changes",
         ),
     ] {
         let results = results_of(&[USUAL, controls[0], controls[1]]);

@@ -1,5 +1,7 @@
 //! Checks that the numbers of a report agree with each other, as a reader with a calculator would.
 
+mod sentences;
+
 use std::collections::BTreeMap;
 
 use serde_json::Value;
@@ -14,6 +16,7 @@ pub(crate) fn check(draft: &Draft) {
     report.the_answer_on_replicas_follows_from_the_summary();
     report.plots_show_the_summary();
     report.counts_add_up();
+    sentences::check(&report.0, &draft.report().markdown);
 }
 
 struct Numbers(Value);
@@ -51,16 +54,8 @@ fn assert_rounded(found: f64, expected: f64, what: &Value) {
     );
 }
 
-/// Returns the geometric mean, from six trials on without the highest and the lowest fifth.
-fn typical(mut trials: Vec<f64>) -> f64 {
-    trials.sort_by(f64::total_cmp);
-    let aside = if trials.len() < 6 {
-        0
-    } else {
-        trials.len() / 5
-    };
-    let kept = &trials[aside..trials.len() - aside];
-    (kept.iter().map(|it| it.ln()).sum::<f64>() / kept.len() as f64).exp()
+fn geometric_mean(trials: &[f64]) -> f64 {
+    (trials.iter().map(|it| it.ln()).sum::<f64>() / trials.len() as f64).exp()
 }
 
 /// Checks a ratio against its own two figures, and says whether it has any.
@@ -127,7 +122,7 @@ impl Numbers {
                     .keys()
                     .filter(|it| has(&of, *it) && has(&to, *it))
                     .collect();
-                if shared.is_empty() || !row[ratio].is_number() || !is_rate && shared.len() < 3 {
+                if shared.is_empty() || !row[ratio].is_number() {
                     continue;
                 }
                 let figures = [&of, &to].map(|side| {
@@ -140,7 +135,7 @@ impl Numbers {
                     if is_rate {
                         all("ok").iter().sum::<f64>() / all("duration_s").iter().sum::<f64>()
                     } else {
-                        typical(all(column)) / 1e3
+                        geometric_mean(&all(column)) / 1e3
                     }
                 });
                 assert_near(row[ratio].as_f64().unwrap(), figures[0] / figures[1], row);

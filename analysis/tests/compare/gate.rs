@@ -48,27 +48,41 @@ fn null() -> Made {
 }
 
 #[test]
-fn a_row_that_fails_alone_may_be_chance_among_many() {
-    let lower = Made {
-        ok_per_s: 4_715.0,
+fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
+    let uneven = Made {
+        change: |row| row.ok_per_s *= 1.0 + 0.022 * (f64::from(row.trial) - 3.0),
         ..steady()
     };
-    let alone = std::slice::from_ref(&lower);
-    let finding = "after handles 5.7 % fewer operations a second than before";
-    assert_judged(&[steady()], alone, Judgement::Regressed, finding);
+    let lower = Made {
+        ok_per_s: 4_600.0,
+        ..uneven
+    };
+    let finding = "after handles 8 % fewer operations a second than before";
+    assert_judged(
+        std::slice::from_ref(&uneven),
+        std::slice::from_ref(&lower),
+        Judgement::Regressed,
+        finding,
+    );
 
     let others = [1, 2, 4, 5].map(|replicas| Made {
         replicas,
         ..steady()
     });
-    let [before, after] = [steady(), lower].map(|first| [&[first], &others[..]].concat());
-    let caveat = "1 row is worse, but may be within the limit";
+    let [before, after] = [uneven, lower].map(|first| [&[first], &others[..]].concat());
+    let caveat = "They cannot exclude a rate that is 16 % lower, a median that is";
     assert_judged(&before, &after, Judgement::Passed, caveat);
+    let text = words(&compared(&before, &after));
+    let level = "has 99.7 % confidence, so that all 15 ranges hold together with 95 %";
+    assert!(
+        text.contains(level) && text.contains("no difference seen (−16 to +"),
+        "{text}"
+    );
 }
 
 #[test]
 fn a_limit_below_the_noise_threshold_still_applies() {
-    let mut comparison = compared(&[steady()], &[at_speed(&steady(), 0.989)]);
+    let mut comparison = compared(&[steady()], &[at_speed(&steady(), 0.99)]);
     assert!(comparison.sentence().starts_with("No difference seen"));
     let judgement = comparison.find_regressions(0.0).judgement();
     assert_eq!(judgement, Judgement::Regressed);
@@ -121,7 +135,7 @@ fn the_system_that_ran_first_is_the_baseline() {
 
     let (judgement, sentence) = judged(by_system("backwards", &[new, old, null]));
     assert_eq!(judgement, Judgement::Passed, "{sentence}");
-    assert!(sentence.ends_with("against system new."), "{sentence}");
+    assert!(sentence.contains("against system new."), "{sentence}");
 }
 
 #[test]
@@ -270,8 +284,9 @@ fn a_server_that_freezes_in_every_other_trial_does_not_pass() {
     let row = row(&comparison, "write-heavy", "ok_per_s");
     assert!((row["ratio"]["value"].as_f64().unwrap() - 0.5).abs() < 0.01);
     let (judgement, sentence) = judged(comparison);
-    assert_eq!(judgement, Judgement::Incomplete);
-    assert!(sentence.contains("too uncertain to pass"), "{sentence}");
+    assert_eq!(judgement, Judgement::Regressed);
+    let stalls = "after stalls in 5 of 10 trials in write-heavy (before: 0 of 5)";
+    assert!(sentence.contains(stalls), "{sentence}");
 }
 
 /// Compares [`steady`] with `after`, whose directory `damage` has changed.
@@ -333,17 +348,19 @@ fn stall<const LAST: u32>(row: &mut RunRow) {
 #[test]
 fn a_stall_in_the_baseline_hides_no_regression() {
     for (trials, expected, text) in [
-        (20, Judgement::Regressed, "10 times as long"),
-        (3, Judgement::Incomplete, "p99 ms"),
+        (20, Judgement::Regressed, "times as long"),
+        (5, Judgement::Incomplete, "without the trials that stalled"),
+        (3, Judgement::Incomplete, "p99 ms: 10 times as long"),
     ] {
         let before = Made {
             trials,
             change: stall::<1>,
+            p99_us: 12_000.0,
             ..steady()
         };
         let after = Made {
             trials,
-            p99_us: steady().p99_us * 10.0,
+            p99_us: 120_000.0,
             ..steady()
         };
         assert_judged(&[before], &[after], expected, text);
@@ -355,32 +372,93 @@ fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
     let before = Made {
         trials: 6,
         timed_out: Some(1),
+        p99_us: 12_000.0,
         ..steady()
     };
     let after = Made {
         trials: 6,
-        p99_us: steady().p99_us * 10.0,
+        p99_us: 120_000.0,
         ..steady()
     };
     assert_judged(&[before], &[after], Judgement::Incomplete, "p99");
 }
 
 #[test]
-fn a_build_that_stalls_in_a_few_trials_does_not_pass() {
-    let before = Made {
-        trials: 20,
-        ..steady()
+fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
+    let of_twenty = |change| {
+        [Made {
+            trials: 20,
+            change,
+            ..steady()
+        }]
     };
-    let after = Made {
-        change: stall::<3>,
-        ..before
-    };
-    assert_judged(
-        &[before],
-        &[after],
-        Judgement::Incomplete,
-        "all trials together give",
+    let (calm, once, often) = (
+        of_twenty(|_| {}),
+        of_twenty(pause::<1>),
+        of_twenty(pause::<5>),
     );
+    assert_judged(&calm, &once, Judgement::Passed, "");
+    assert_judged(&often, &often, Judgement::Passed, "");
+    assert_judged(&often, &calm, Judgement::Passed, "");
+    assert_judged(
+        &calm,
+        &often,
+        Judgement::Regressed,
+        "after stalls in 5 of 20 trials",
+    );
+
+    let mut comparison = compared(&calm, &often);
+    assert!(comparison.sentence().starts_with("Only the stalls differ"));
+    let line = "0 of 20 trials stalled in A, and 5 of 20 in B (+4.2 to +46 % of the trials)";
+    assert!(words(&comparison).contains(line), "{}", words(&comparison));
+    assert_eq!(
+        comparison.find_regressions(0.3).judgement(),
+        Judgement::Passed
+    );
+    comparison.find_regressions(0.05);
+    let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
+    assert_eq!(json["regressions"][0]["metric"], "stalled_share");
+    assert_eq!(json["regressions"][0]["b"]["value"], 0.25);
+}
+
+/// Lets a few operations wait for 0.9 s in the trials up to `LAST`.
+fn pause<const LAST: u32>(row: &mut RunRow) {
+    if row.trial <= LAST {
+        row.response_max_us = LatencyUs::Known(900_000);
+    }
+}
+
+#[test]
+fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
+    let dir = tempfile::tempdir().unwrap();
+    for (trials, expected, text) in [
+        (
+            12,
+            Judgement::Incomplete,
+            "instead of ±1 %, after 12 rounds; finish it",
+        ),
+        (
+            200,
+            Judgement::Passed,
+            "because the bound of 200 rounds came first",
+        ),
+    ] {
+        let lanes = Made { trials, ..steady() };
+        let fifo = Made {
+            mailbox: "fifo",
+            change: |row| row.ok_per_s *= if row.trial % 2 == 0 { 0.8 } else { 1.2 },
+            ..lanes
+        };
+        let suite = directory(&dir, &trials.to_string(), &BEFORE, &[lanes, fifo]);
+        fs::write(
+            suite[0].join("suite.toml"),
+            "precision = 0.01\ntrials = 10\n",
+        )
+        .unwrap();
+        let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
+        assert!(words(&comparison).contains(text), "{}", words(&comparison));
+        assert_eq!(judged(comparison).0, expected);
+    }
 }
 
 #[test]

@@ -182,7 +182,10 @@ impl Seen {
 fn with_ascending_percentiles(mut row: RunRow) -> RunRow {
     if let LatencyUs::Known(_) = row.response_p99_us {
         [row.response_p90_us, row.response_p95_us] = [row.response_p99_us; 2];
-        [row.response_p999_us, row.response_max_us] = [row.response_p99_us; 2];
+        row.response_p999_us = row.response_p99_us;
+        if us(row.response_max_us) < us(row.response_p99_us) {
+            row.response_max_us = row.response_p99_us;
+        }
     }
     row
 }

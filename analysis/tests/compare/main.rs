@@ -228,7 +228,6 @@ fn one_step_of_the_clock_is_noise() {
     }
 }
 
-/// The correction makes p-values depend on the number of rows.
 #[test]
 fn the_correction_covers_the_whole_table() {
     let dir = tempfile::tempdir().unwrap();
@@ -238,17 +237,19 @@ fn the_correction_covers_the_whole_table() {
     let rows = json["rows"].as_array().unwrap();
     let tested = || rows.iter().filter(|row| row["p"].is_number());
     assert_eq!(tested().count(), 7);
-    // The three main rows share half of the significance level, and the four others share the other half.
-    for (metric, factor) in [("ok_per_s", 6.0), ("response_p50_us", 8.0)] {
-        let p = |row: &serde_json::Value| {
-            (
-                row["p"].as_f64().unwrap(),
-                row["p_adjusted"].as_f64().unwrap(),
-            )
-        };
-        let of_metric = tested().filter(|row| row["metric"] == metric).map(p);
-        let least = of_metric.min_by(|a, b| a.0.total_cmp(&b.0)).unwrap();
-        assert!((least.1 / least.0 - factor).abs() < 1e-12, "{least:?}");
+    for row in tested() {
+        let number = |value: &serde_json::Value| value.as_f64().unwrap();
+        let (low, high) = (number(&row["ratio"]["low"]), number(&row["ratio"]["high"]));
+        let excludes_1 = low > 1.0 || high < 1.0;
+        assert_eq!(
+            number(&row["p_adjusted"]),
+            (number(&row["p"]) * 7.0).min(1.0)
+        );
+        assert_eq!(number(&row["p_adjusted"]) < 0.05, excludes_1, "{row}");
+        assert!((number(&row["ratio_confidence"]) - (1.0 - 0.05 / 7.0)).abs() < 1e-12);
+        let is_noise = low >= 1.0 / (1.0 + NOISE) && high <= 1.0 + NOISE;
+        let is_seen = row["verdict"] == "faster" || row["verdict"] == "slower";
+        assert_eq!(is_seen, excludes_1 && !is_noise, "{row}");
     }
 }
 

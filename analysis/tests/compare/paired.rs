@@ -147,7 +147,7 @@ fn pairs_cancel_the_drift_of_the_machine() {
         "{text}"
     );
     assert!(
-        text.contains("10.0 % slower") && text.contains("in 4 shared trials"),
+        text.contains("10 % slower") && text.contains("in 4 shared trials"),
         "{text}"
     );
 }

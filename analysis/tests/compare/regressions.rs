@@ -23,7 +23,7 @@ pub(crate) fn steady() -> Made {
 }
 
 #[test]
-fn a_regression_is_significantly_beyond_the_limit() {
+fn a_regression_is_a_loss_that_is_seen_and_exceeds_the_limit() {
     let throughput = |factor: f64| Made {
         ok_per_s: 5_000.0 * factor,
         ..steady()
@@ -34,12 +34,11 @@ fn a_regression_is_significantly_beyond_the_limit() {
     };
     for (after, regressed) in [
         (steady(), false),
-        // 0.949 is beyond the limit, but its interval is not.
-        (throughput(0.949), false),
-        (throughput(0.93), true),
+        (throughput(0.951), false),
+        (throughput(0.949), true),
         (throughput(1.5), false),
-        (p50(1.051), false),
-        (p50(1.07), true),
+        (p50(1.048), false),
+        (p50(1.052), true),
         (p50(0.5), false),
     ] {
         let mut comparison = compared(&[steady()], std::slice::from_ref(&after));
@@ -60,7 +59,7 @@ fn a_regression_is_significantly_beyond_the_limit() {
     };
     assert!(json(&comparison)["regressions"].is_null(), "nobody asked");
     let found = comparison.find_regressions(0.05).found.join("\n");
-    let expected = "write-heavy: telegraft ×3, send ops/s: 20.0 % slower (";
+    let expected = "write-heavy: telegraft ×3, send ops/s: 20 % slower (";
     assert!(found.starts_with(expected), "{found}");
     let json = json(&comparison);
     assert_eq!(json["regression_limit"], 0.05);
@@ -68,7 +67,7 @@ fn a_regression_is_significantly_beyond_the_limit() {
     assert_eq!(json["regressions"][0]["metric"], "ok_per_s");
     let page = comparison.markdown();
     let heading =
-        "## Regressions of more than 5 %\n\n- write-heavy: telegraft ×3, send ops/s: 20.0 %";
+        "## Regressions of more than 5 %\n\n- write-heavy: telegraft ×3, send ops/s: 20 %";
     assert!(page.contains(heading), "{page}");
 }
 

@@ -52,7 +52,7 @@ fn the_sentence_names_the_largest_difference() {
         (
             vec![writes.clone(), reads.clone()],
             vec![faster(&writes, 1.5), reads.clone()],
-            "after is 1.5 times as fast as before in write-heavy; no difference seen in read-heavy.",
+            "after is 1.5 times as fast as before in write-heavy; no difference seen in read-heavy (rate −1 to +1.1 %).",
         ),
         (
             vec![writes.clone(), reads.clone()],
@@ -80,12 +80,12 @@ fn the_sentence_names_the_largest_difference() {
             three.to_vec(),
             vec![faster(&three[0], 1.3), three[1].clone(), three[2].clone()],
             "after handles 30 % more operations a second than before in write-heavy; no \
-             difference seen in 2 other workloads.",
+             difference seen in 2 other workloads (rate −1.1 to +1.1 %).",
         ),
         (
             three.to_vec(),
             three.to_vec(),
-            "No difference seen between before and after.",
+            "No difference seen between before and after (rate −1.1 to +1.1 %).",
         ),
     ] {
         assert_eq!(sentence(&before, &after), expected);
@@ -134,7 +134,7 @@ fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
         (
             vec![writes.clone(), two("chat")],
             vec![writes.clone(), two("chat")],
-            "No difference seen between before and after; chat has too few trials (run with \
+            "No difference seen between before and after (rate −0.9 to +0.9 %); chat has too few trials (run with \
              --trials 3 or more).",
         ),
         (
@@ -201,7 +201,7 @@ fn settings_and_halves_have_a_sentence_too() {
     let suite = directory(&dir, "six", &BEFORE, &[six]);
     let halves = compare::halves(&suite, NOISE).unwrap().sentence();
     let expected = "Odd and even trials of the same configuration do not differ in any of 3 rows, as \
-                    it should be.";
+                    it should be (rate −1.5 to +0.3 %).";
     assert_eq!(halves, expected);
 }
 

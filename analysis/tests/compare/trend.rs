@@ -64,7 +64,7 @@ fn shows_the_trend_in_order_of_time() {
     let dir = tempfile::tempdir().unwrap();
     let comparison = compare::trend(&four_days(&dir), NOISE).unwrap();
     let sentence = "thursday handles 12 % fewer operations a second than monday in write-heavy, \
-                    since wednesday; no difference seen in chat.";
+                    since wednesday; no difference seen in chat (median −1 to +1 %).";
     assert_eq!(comparison.sentence(), sentence);
     check("trend.txt", &comparison.terminal());
     check("trend.md", &comparison.markdown());
@@ -111,7 +111,7 @@ fn a_change_that_went_away_again_is_named() {
         day(&dir, 2, "c", &[reads(9_000.0)]),
     ];
     let comparison = compare::trend(&days, NOISE).unwrap();
-    let expected = "No difference seen between a and c, but in between, b takes 33 % longer than a to \
+    let expected = "No difference seen between a and c (median −0.8 to +0.8 %), but in between, b takes 33 % longer than a to \
                     answer sends (median) in chat.";
     assert_eq!(comparison.sentence(), expected);
 }

@@ -40,7 +40,7 @@ fn each_transport_has_its_own_ceiling() {
     for (name, expected) in [
         (
             "abstract",
-            "Three replicas handle up to 8,200 operations a second from 64 clients on a WebSocket",
+            "Three replicas handle up to 8,250 operations a second from 64 clients on a WebSocket",
         ),
         ("abstract", "No stress run was made."),
         (
@@ -132,7 +132,7 @@ fn the_data_select_the_lessons() {
         ),
         (3, clients(2_790, 1.0), "More clients raise the throughput."),
         (3, clients(465, 4.0), "Too many clients lower"),
-        (3, clients(930, 4.0), "no gain in throughput"),
+        (3, clients(930, 4.0), "no clear gain in throughput"),
         (1, clients(2_790, 4.0), "too few to say what more clients"),
         (1, replicas(3, 465), "too few to say what more replicas"),
         (
@@ -142,7 +142,7 @@ fn the_data_select_the_lessons() {
         ),
         (3, replicas(2, 465), "More replicas are slower."),
         (3, replicas(3, 1_860), "More replicas are faster"),
-        (3, replicas(3, 930), "no loss of throughput"),
+        (3, replicas(3, 930), "no clear loss of throughput"),
         (3, ceiling(9_300), "take most of"),
         (3, ceiling(1_860), "take about half of"),
         (3, ceiling(1_209), "take a part of"),
@@ -183,7 +183,7 @@ fn a_comparison_names_its_change_once() {
     sweep(&results, 3, &[clients(1, 930), clients(4_096, 1_860)]);
     let markdown = report::write(&results).unwrap().markdown;
     for expected in [
-        "- With 4,096 clients instead of 1, the cluster handles 2.0 times as many operations a second, and the p99 is",
+        "- With 4,096 clients instead of 1, the cluster handles 2 times as many operations a second, and the p99 is",
         "(write-heavy, three replicas).",
         "1 client in a closed loop",
     ] {

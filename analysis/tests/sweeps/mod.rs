@@ -58,7 +58,7 @@ fn a_swept_setting_comes_before_the_replicas() {
     let answers = &draft.summary().answers;
     assert_eq!(
         answers[0].text,
-        "With 8 clients instead of 1, three replicas handle 8.0 times as many operations a second; with 64, \
+        "With 8 clients instead of 1, three replicas handle 8 times as many operations a second; with 64, \
          64 times as many (90 % sends)."
     );
     assert_eq!(answers[1].question, Question::Replicas);

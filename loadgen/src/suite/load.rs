@@ -18,7 +18,7 @@ use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
-const KEYS: [&str; 11] = [
+const KEYS: [&str; 12] = [
     "name",
     "description",
     "nonce",
@@ -28,6 +28,7 @@ const KEYS: [&str; 11] = [
     "warmup",
     "duration",
     "trials",
+    "precision",
     "seed",
     "network",
 ];
@@ -78,6 +79,8 @@ pub(crate) struct Loaded {
     pub(crate) note: Option<String>,
     /// Whether the user has given the duration, in an option or a file. A built-in suite only suggests one.
     pub(crate) has_duration: bool,
+    /// The half width, as a fraction, down to which `bench` narrows its intervals.
+    pub(crate) precision: Option<f64>,
 }
 
 /// Does the same as [`load`], and describes the file.
@@ -125,6 +128,7 @@ pub(crate) fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded
         note: notes.reduce(|first, next| format!("{first}\n{next}")),
         suite,
         has_duration,
+        precision: source.located(table.read("precision", |item| item.share()))?,
     })
 }
 

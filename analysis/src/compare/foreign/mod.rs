@@ -174,11 +174,13 @@ impl Output {
         let name = self.tool().expect("a side has a trial").to_string();
         let mut operations = self.trials.iter().flat_map(|(_, run)| &run.operations);
         let are_timed = operations.all(|op| op.seconds.is_some_and(|seconds| seconds > 0.0));
-        let trial = |(_, run): &(String, ToolRun)| -> Trial {
-            run.operations
+        let trial = |(_, run): &(String, ToolRun)| Trial {
+            readings: run
+                .operations
                 .iter()
                 .flat_map(|op| op.readings(are_timed))
-                .collect()
+                .collect(),
+            ..Trial::default()
         };
         Configuration::foreign(&name, &name, self.trials.iter().map(trial).collect())
     }

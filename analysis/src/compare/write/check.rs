@@ -1,13 +1,15 @@
 //! The result of the check for regressions in one sentence.
 
+use super::change::ranges;
 use super::sentence::weight_of;
 use crate::compare::comparison::Comparison;
 use crate::compare::control::MachineChange;
 use crate::compare::judgement::{Judgement, Regressions};
 use crate::compare::pairs::Subject;
 use crate::compare::rows::MetricRow;
-use crate::number::plain;
-use crate::stats::Verdict;
+use crate::number::{percent_off, plain};
+use crate::report::lists::listed;
+use crate::stats::Better;
 
 impl Comparison {
     /// Returns the sentence that matches the judgement.
@@ -19,13 +21,14 @@ impl Comparison {
                 let rows = found.rows.iter().map(|at| &self.rows[*at]);
                 let worst = rows
                     .reduce(|one, other| if rank(other) > rank(one) { other } else { one })
-                    .expect("a regression has a row");
-                let others = match found.rows.len() - 1 {
+                    .map(|worst| self.finding(worst) + &self.place(worst) + &self.since(worst));
+                let finding =
+                    worst.unwrap_or_else(|| self.stalls_finding(&self.stalls[found.stalls[0]]));
+                let others = match found.found.len() - 1 {
                     0 => String::new(),
                     1 => "; 1 other row regressed, too".to_owned(),
                     count => format!("; {count} other rows regressed, too"),
                 };
-                let finding = self.finding(worst) + &self.place(worst) + &self.since(worst);
                 format!("Regression of more than {limit} %: {finding}{others}.")
             }
             Judgement::Incomplete => {
@@ -36,19 +39,33 @@ impl Comparison {
                 };
                 format!("The check against {baseline} is incomplete: {why}.")
             }
-            Judgement::Passed => {
-                let is_worse = |row: &&MetricRow| {
-                    row.subject == Subject::Product && row.verdict() == Some(Verdict::Slower)
-                };
-                let worse = match self.rows.iter().filter(is_worse).count() {
-                    0 => String::new(),
-                    1 => "; 1 row is worse, but may be within the limit".to_owned(),
-                    count => format!("; {count} rows are worse, but may be within the limit"),
-                };
-                format!(
-                    "The trials show no regression of more than {limit} % against {baseline}{worse}."
-                )
-            }
+            Judgement::Passed => format!(
+                "The trials show no regression of more than {limit} % against {baseline}. {}.",
+                self.not_excluded()
+            ),
+        }
+    }
+
+    /// Says how large a loss the intervals allow.
+    fn not_excluded(&self) -> String {
+        let products = self
+            .rows
+            .iter()
+            .filter(|row| row.subject == Subject::Product);
+        let losses = ranges(products).into_iter().filter_map(|(measure, range)| {
+            let (worst, how) = match measure.better() {
+                Better::Higher => (Some(range.low).filter(|it| *it < 1.0)?, "lower"),
+                Better::Lower => (Some(range.high).filter(|it| *it > 1.0)?, "longer"),
+            };
+            Some(format!(
+                "a {} that is {} % {how}",
+                measure.noun(),
+                percent_off(worst)
+            ))
+        });
+        match losses.collect::<Vec<_>>().as_slice() {
+            [] => "They exclude any loss".to_owned(),
+            losses => format!("They cannot exclude {}", listed(losses, "or")),
         }
     }
 

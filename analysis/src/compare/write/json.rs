@@ -5,8 +5,9 @@ use telegraft_loadgen::results::utc;
 
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::{MetricRow, Sample};
+use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::Trend;
-use crate::stats::{ALPHA, CONFIDENCE, Estimate, Verdict};
+use crate::stats::{ALPHA, CONFIDENCE, Estimate, Verdict, confidence};
 
 /// The version of the JSON format.
 const SCHEMA_VERSION: u32 = 1;
@@ -14,7 +15,7 @@ const SCHEMA_VERSION: u32 = 1;
 impl Comparison {
     /// Returns one JSON object in one line. Its `rows` have `ok_per_s` (operations per second),
     /// `response_p50_us` and `response_p99_us` (microseconds) of each operation on both sides,
-    /// their ratio B/A with its interval, the p-value before and after correction, and the verdict.
+    /// their ratio B/A with the interval that decides, the p-value before and after correction, and the verdict.
     pub fn json(&self) -> String {
         let (compared, setting) = match self.what {
             Compared::Sides => ("sides", None),
@@ -51,10 +52,12 @@ impl Comparison {
             "noise": self.noise,
             "sentence": self.sentence(),
             "rows": self.rows.iter().map(|row| self.row(row)).collect::<Vec<Value>>(),
+            "stalls": self.stalls.iter().map(|it| self.stalls_row(it)).collect::<Vec<Value>>(),
             "regression_limit": regressions.map(|found| found.limit),
             "regressions": regressions.map(|found| {
                 let rows = found.rows.iter().map(|at| self.row(&self.rows[*at]));
-                rows.collect::<Vec<Value>>()
+                let stalls = found.stalls.iter().map(|at| self.stalls_row(&self.stalls[*at]));
+                rows.chain(stalls).collect::<Vec<Value>>()
             }),
             "not_judged": regressions.map(|found| &found.not_judged),
             "trend": self.trend.as_ref().map(trend),
@@ -76,14 +79,34 @@ impl Comparison {
             "metric": row.measure.key(),
             "a": side(a),
             "b": side(b),
-            "ratio": row.ratio.map(estimate),
+            "ratio": row.ratio().map(estimate),
+            "ratio_confidence": row.difference.map(|it| confidence(it.tests)),
             "ratio_from": row.difference.map(|it| json!({"a": it.figures[1], "b": it.figures[0]})),
             "paired": row.is_paired(),
-            "p": row.p,
-            "p_adjusted": row.adjusted_p,
-            "noise": row.noise,
+            "p": row.difference.and_then(|it| it.p()),
+            "p_adjusted": row.difference.and_then(|it| it.adjusted_p()),
+            "noise": row.difference.map_or(self.noise, |it| it.noise),
             "verdict": row.verdict().map_or("untestable", key),
             "why": row.why(self.letters),
+        })
+    }
+
+    #[allow(clippy::cast_precision_loss, reason = "trials are few")]
+    fn stalls_row(&self, stalls: &Stalls) -> Value {
+        let (pair, found) = (&self.pairs[stalls.pair], stalls.difference);
+        let share = |[stalled, all]: [usize; 2]| json!({"value": stalled as f64 / all as f64, "trials": all});
+        json!({
+            "workload": pair.workload,
+            "system": pair.system,
+            "op": "all",
+            "metric": "stalled_share",
+            "a": share(stalls.sides[0]),
+            "b": share(stalls.sides[1]),
+            "rise": estimate(stalls.rise()),
+            "paired": found.is_paired,
+            "p": found.p(),
+            "p_adjusted": found.adjusted_p(),
+            "verdict": key(found.verdict()),
         })
     }
 }
@@ -103,8 +126,8 @@ fn trend(trend: &Trend) -> Value {
             json!({
                 "at": letter(step.at),
                 "ratio": estimate(step.change.ratio),
-                "p_adjusted": step.change.adjusted_p,
-                "verdict": key(step.change.verdict),
+                "p_adjusted": step.change.adjusted_p(),
+                "verdict": key(step.change.verdict()),
             })
         });
         json!({

@@ -4,24 +4,24 @@
 //! |---|---|
 //! | `sentence.rs`, `check.rs` | the result in one sentence, without and with a check for regressions |
 //! | `change.rs` | changes in words |
-//! | `terminal.rs`, `layout.rs` | text with 80 columns |
-//! | `table.rs`, `plot.rs`, `page.rs` | a Markdown page with its table and its plot |
+//! | `lines.rs` | the lines of the table, and what explains them |
+//! | `terminal.rs` | text with 80 columns |
+//! | `page.rs`, `plot.rs` | a Markdown page with its plot |
 //! | `json.rs` | JSON |
 
 mod change;
 mod check;
 mod json;
-mod layout;
+mod lines;
 mod page;
 mod plot;
 mod sentence;
-mod table;
 mod terminal;
 
-pub(super) use change::change_and_interval;
+pub(super) use change::described;
 
 use super::comparison::{Compared, Comparison};
-use super::rows::{MetricRow, Sample};
+use super::rows::MetricRow;
 use crate::input::op::is_apart;
 
 impl Comparison {
@@ -47,14 +47,6 @@ impl Comparison {
         let machine = self.machine_change(&self.rows);
         let machine = machine.map(|change| self.machine_changed(change));
         machine.into_iter().chain(self.warnings.clone()).collect()
-    }
-
-    /// Explains the percentiles of trials without histograms, if there are any.
-    fn without_histograms(&self) -> Option<&'static str> {
-        let mut samples = self.rows.iter().flat_map(|row| &row.sides);
-        samples.any(Sample::is_mean_of_percentiles).then_some(
-            "Where a trial has no histogram, p50 and p99 are geometric means of the trials' percentiles.",
-        )
     }
 
     /// Lists what the table does not contain, and why. Names at most this many configurations in a line,

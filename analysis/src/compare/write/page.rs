@@ -1,27 +1,28 @@
 //! Writes comparisons as Markdown pages.
 
-use std::fs::{self, File};
-use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use telegraft_loadgen::results::ResultsError;
 
+use super::lines::{Line, trials};
 use crate::AnalysisError;
 use crate::compare::comparison::{Compared, Comparison};
-use crate::compare::differs::minute;
-use crate::compare::rows::{MetricRow, RowResult};
-use crate::number::plain;
-use crate::plots::{Plot, SVG_CLASS};
-use crate::report::table::MARK;
-use crate::report::text::{Text, escape};
-use crate::stats::{ALPHA, MIN_TRIALS, Verdict};
+use crate::compare::rows::MetricRow;
+use crate::number::{Number, plain, signed_percent};
+use crate::report::document::{Block, Document, Figure, Section};
+use crate::report::markdown::page;
+use crate::report::own_files::is_plot;
+use crate::report::table::{Cell, Column, MARK, Table};
+use crate::report::text::Text;
+use crate::stats::{ALPHA, MIN_TRIALS};
 
 /// The characters that a link cannot contain.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
-/// The number of bytes at the beginning of a file in which the class of a plot is searched.
-const HEAD_BYTES: u64 = 1 << 10;
+/// Smaller p-values are shown as less than this.
+const LEAST_P: f64 = 0.0001;
 
 impl Comparison {
     /// Returns the comparison as a Markdown page, without the plot of a trend.
@@ -37,153 +38,143 @@ impl Comparison {
     pub fn write(&self, path: &Path) -> Result<Vec<PathBuf>, AnalysisError> {
         // A pipe or a device has no place next to it.
         let is_file = path.is_file() || !path.exists();
-        let plot = self.plot().filter(|_| is_file);
         let mut written = vec![path.to_owned()];
-        let mut link = None;
-        if let Some(plot) = &plot {
+        let mut figure = None;
+        if let Some(plot) = self.plot().filter(|_| is_file) {
             let beside = beside(path);
             if beside.exists() && !is_plot(&beside) {
                 return Err(AnalysisError::Foreign { path: beside });
             }
             fs::write(&beside, &plot.svg).map_err(failed(&beside))?;
-            let name = beside.file_name().unwrap_or_default().to_string_lossy();
-            link = Some((plot, utf8_percent_encode(&name, ESCAPED).to_string()));
+            let name = beside.file_stem().unwrap_or_default().to_string_lossy();
+            figure = Some(Figure {
+                name: utf8_percent_encode(&name, ESCAPED).to_string(),
+                caption: Text::plain(&plot.caption),
+                ..Figure::from_plot(plot, "")
+            });
             written.push(beside);
         }
-        let link = link.as_ref().map(|(plot, link)| (*plot, link.as_str()));
-        fs::write(path, self.page(link)).map_err(failed(path))?;
+        fs::write(path, self.page(figure)).map_err(failed(path))?;
         Ok(written)
     }
 
-    /// Returns the page, with a link to the plot if there is one.
-    fn page(&self, plot: Option<(&Plot, &str)>) -> String {
-        let mut parts = vec![format!("# {}", Text::plain(self.title()).markdown())];
-        let paragraph = |text: &String| Text::plain(text).markdown();
-        parts.push(paragraph(&self.sentence()));
-        if let Some((plot, link)) = plot {
-            // A bracket would end the text.
-            let alt = crate::report::text::first_sentence(&plot.alt)
-                .replace('[', "(")
-                .replace(']', ")");
-            parts.push(format!("![{}]({link})", escape(&alt)));
-            parts.push(paragraph(&plot.caption));
-        }
-        parts.push(self.legend_of_page());
-        parts.extend(self.other_differences().iter().map(paragraph));
+    fn page(&self, figure: Option<Figure>) -> String {
+        let texts = |lines: Vec<String>| lines.into_iter().map(Text::plain).collect();
+        let mut lead = Section::new("", "");
+        lead.paragraph(Text::plain(self.sentence()));
+        lead.figures(figure);
+        lead.list(texts(self.legend()));
         let warnings = self.all_warnings().into_iter();
-        parts.push(list(warnings.map(|warning| format!("{MARK} {warning}"))));
-        if !self.is_empty() {
-            let table = self.table();
-            parts.push(table.markdown().trim_end().to_owned());
-            parts.push(table.caption.markdown());
-            parts.push(paragraph(&self.counts()));
-        }
-        if self.what == Compared::Halves && !self.is_empty() {
-            parts.push(paragraph(&self.false_alarms()));
-        }
+        lead.warnings(texts(warnings.map(|it| format!("{MARK} {it}")).collect()));
+        lead.blocks
+            .extend((!self.is_empty()).then(|| Block::Table(self.table())));
+        let mut document = Document {
+            title: match self.what {
+                Compared::Sides => "Comparison of two sides".to_owned(),
+                Compared::Trend => "Trend over several measurements".to_owned(),
+                Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
+                Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
+            },
+            lead: lead.blocks,
+            sections: Vec::new(),
+        };
+        let mut add = |title: &str, lines| {
+            let mut section = Section::new("", title);
+            section.list(texts(lines));
+            document.section(section);
+        };
         if let Some(regressions) = &self.regressions {
-            let limit = plain(regressions.limit * 100.0);
-            parts.push(format!("## Regressions of more than {limit} %"));
             let mut lines = regressions.found.clone();
             let not_judged = regressions.not_judged.iter();
             lines.extend(not_judged.map(|line| format!("not judged: {line}")));
             if lines.is_empty() {
                 lines.push("none".to_owned());
             }
-            parts.push(list(lines.into_iter()));
+            let limit = plain(regressions.limit * 100.0);
+            add(&format!("Regressions of more than {limit} %"), lines);
         }
-        let left_out = self.left_out(usize::MAX);
-        if !left_out.is_empty() {
-            parts.push("## What is not in the table".to_owned());
-            parts.push(list(left_out.into_iter()));
-        }
-        parts.retain(|part| !part.is_empty());
-        parts.join("\n\n") + "\n"
+        add("What is not in the table", self.left_out(usize::MAX));
+        page(&document, "", "")
     }
 
-    fn title(&self) -> String {
-        match self.what {
-            Compared::Sides => "Comparison of two sides".to_owned(),
-            Compared::Trend => "Trend over several measurements".to_owned(),
-            Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
-            Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
+    /// Builds the table of all rows.
+    fn table(&self) -> Table {
+        // No column has a key, so the page leaves out no operation, as a report would.
+        let text = |head| Column::text("", head);
+        let mut columns = ["workload", "system", "op", "measure", "trials"]
+            .map(text)
+            .to_vec();
+        columns.extend(
+            self.all_letters()
+                .iter()
+                .map(|it| Column::number("", it, "")),
+        );
+        columns.extend(["Δ (%)", "range", "p"].map(|head| Column::number("", head, "")));
+        columns.extend(["verdict", "steps", "Δ from"].map(text));
+        let [a, b] = self.letters;
+        let caption = format!(
+            "A figure covers all trials that count. Δ is the change from {a} to {b}, in the trials that both share. A difference \
+             is seen if its range excludes 0 and does not lie wholly within {} %. The range excludes 0 exactly if p is below {ALPHA}. \
+             A range needs {MIN_TRIALS} trials on each side. Rates are compared only for closed loops.",
+            plain(self.noise * 100.0),
+        );
+        let mut table = Table::new("comparison", Text::plain(caption), &columns);
+        table.notes = self.explanations().into_iter().map(Text::plain).collect();
+        for line in self.lines() {
+            table.row(self.cells(&line));
         }
+        table.without_empty_columns()
     }
 
-    /// Says what the letters stand for.
-    fn legend_of_page(&self) -> String {
-        let Some(trend) = &self.trend else {
-            let [a, b] = &self.sides;
-            let text = match self.what {
-                Compared::Setting(_) => self.legend_of_setting(),
-                _ => format!("A: {a} (baseline) · B: {b}"),
-            };
-            return Text::plain(text).markdown();
-        };
-        list(trend.sides.iter().map(|side| {
-            let mut text = format!("{}: {}", side.letter, side.name);
-            if side.letter == self.letters[0] {
-                text += " (baseline)";
-            }
-            if let Some(started) = side.started {
-                text += &format!(", started {} UTC", minute(started));
-            }
-            if let Some(revision) = &side.revision {
-                text += &format!(", git revision {revision}");
-            }
-            text
-        }))
-    }
-
-    /// Counts the rows by verdict.
-    fn counts(&self) -> String {
-        let verdicts = [
-            Verdict::Faster,
-            Verdict::Slower,
-            Verdict::NoDifferenceSeen,
-            Verdict::WithinNoise,
-            Verdict::TooFewTrials,
+    fn cells(&self, line: &Line<'_>) -> Vec<Cell> {
+        let mut counts: Vec<String> = line.values.iter().map(|it| trials(it, false)).collect();
+        if counts.iter().all(|count| *count == counts[0]) {
+            counts.truncate(1);
+        }
+        let names = [
+            line.workload,
+            line.system,
+            line.op,
+            line.measure.shown(),
+            &counts.join(", "),
         ];
-        let of = |verdict| self.count(|row| row.outcome == RowResult::Judged(verdict));
-        let mut counts: Vec<String> = verdicts
-            .into_iter()
-            .map(|verdict| (of(verdict), verdict))
-            .filter(|(count, _)| *count > 0)
-            .map(|(count, verdict)| format!("{count} {verdict}"))
-            .collect();
-        let untestable = self.count(|row| matches!(row.outcome, RowResult::Untestable(_)));
-        if untestable > 0 {
-            counts.push(format!("{untestable} that cannot be tested"));
-        }
-        let rows = self.rows.len();
-        let many = if rows == 1 { "row" } else { "rows" };
-        format!("{rows} {many}: {}.", counts.join(", "))
+        let mut cells = names.map(Cell::text).to_vec();
+        cells.extend((0..line.values.len()).map(|side| line.value(side)));
+        let (found, letters) = (
+            line.change.and_then(|row| row.difference),
+            self.all_letters(),
+        );
+        let verdict = |row: &MetricRow| {
+            row.why(self.letters)
+                .or(row.verdict().map(|it| it.to_string()))
+        };
+        let steps = line.steps.iter();
+        let steps = steps.map(|it| {
+            format!(
+                "{} % at {}",
+                signed_percent(it.change.ratio.value),
+                letters[it.at]
+            )
+        });
+        let results = [
+            found.map(|it| signed_percent(it.ratio.value)),
+            found.and_then(|it| Some(it.ratio.interval?.as_changes())),
+            found.and_then(|it| it.adjusted_p()).map(p_value),
+            line.change.and_then(verdict),
+            steps.reduce(|earlier, step| format!("{earlier}, {step}")),
+            line.change.and_then(MetricRow::own_figures),
+        ];
+        cells.extend(results.map(|it| it.map_or(Cell::Unknown, Cell::Text)));
+        cells
     }
+}
 
-    fn false_alarms(&self) -> String {
-        let tested = self.count(|row| row.p.is_some());
-        if tested == 0 {
-            return format!(
-                "No configuration has {MIN_TRIALS} trials that count in each half, so nothing was \
-                 tested."
-            );
-        }
-        let below = |p: Option<f64>| p.is_some_and(|p| p < ALPHA);
-        let alarms = self.count(|row| below(row.p));
-        let adjusted = self.count(|row| below(row.adjusted_p));
-        #[allow(clippy::cast_precision_loss, reason = "rows are few")]
-        let expected = tested as f64 * ALPHA;
-        format!(
-            "Both halves are the same configuration, so each difference is a false alarm. {alarms} of \
-             {tested} tested rows have p < {ALPHA} before the correction, where chance alone causes \
-             about {}; {adjusted} have it after the correction.",
-            plain(expected)
-        )
+fn p_value(p: f64) -> String {
+    if p < LEAST_P {
+        return format!("<{LEAST_P}");
     }
-
-    fn count(&self, is: impl Fn(&MetricRow) -> bool) -> usize {
-        self.rows.iter().filter(|row| is(row)).count()
-    }
+    let decimals = if p < 0.01 { 4 } else { 3 };
+    plain(Number { value: p, decimals }.apart_from(ALPHA).rounded())
 }
 
 /// Returns the path of the plot next to a page.
@@ -197,25 +188,10 @@ fn beside(page: &Path) -> PathBuf {
     }
 }
 
-/// Whether the file is one of our plots.
-fn is_plot(path: &Path) -> bool {
-    let head = || -> io::Result<String> {
-        let mut head = Vec::new();
-        File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
-        Ok(String::from_utf8_lossy(&head).into_owned())
-    };
-    path.is_file() && head().is_ok_and(|head| head.contains(&format!("class=\"{SVG_CLASS}\"")))
-}
-
 fn failed(path: &Path) -> impl Fn(io::Error) -> ResultsError + '_ {
     move |source| ResultsError::Io {
         action: "write",
         path: path.to_owned(),
         source,
     }
-}
-
-fn list(lines: impl Iterator<Item = String>) -> String {
-    let lines = lines.map(|line| format!("- {}", Text::plain(line).markdown()));
-    lines.collect::<Vec<String>>().join("\n")
 }

@@ -3,14 +3,16 @@
 use telegraft_loadgen::results::{ELECTION, FIRST_WRITE, SEEN};
 use telegraft_loadgen::settings::Setting;
 
-use super::change::Amount;
+use super::change::{Amount, ranges};
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::{Names, Subject};
 use crate::compare::rows::MetricRow;
-use crate::compare::trend_rows::{Trend, TrendRow};
+use crate::compare::stalls::Stalls;
+use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::Measure;
 use crate::input::op::is_apart;
-use crate::number::plain;
+use crate::number::percent_off;
+use crate::report::lists::listed;
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput first. So a latency is named instead only if it changed more than
@@ -75,7 +77,14 @@ impl Comparison {
             (None, Some(failing)) => {
                 format!("Only {}{}", self.one_side_fails(failing), self.in_between())
             }
-            (None, None) => self.no_difference() + &self.in_between(),
+            (None, None) if self.stalls.iter().any(|it| it.difference.is_seen()) => {
+                format!(
+                    "Only the stalls differ{}{}",
+                    range(groups.iter()),
+                    self.in_between()
+                )
+            }
+            (None, None) => self.no_difference() + &range(groups.iter()) + &self.in_between(),
         };
         if let (Some(first), Some(second)) = (first, second) {
             text += ", but ";
@@ -102,6 +111,9 @@ impl Comparison {
             None => others.filter(|g| g.state() == State::Unknown).collect(),
         };
         text += &self.others(&others);
+        if let Some(stalls) = self.stalls.iter().find(|it| it.difference.is_seen()) {
+            text += &format!("; {}", self.stalls_finding(stalls));
+        }
         let names_product = first.is_some_and(|row| row.subject == Subject::Product);
         if names_product && self.machine_change(&self.rows).is_some() {
             text += "; null changed too, so the machine may be the cause";
@@ -183,31 +195,27 @@ impl Comparison {
     }
 
     fn halves(&self) -> String {
-        let tested = self.rows.iter().filter(|row| row.adjusted_p.is_some());
+        let tested = self.rows.iter().filter(|row| row.is_tested());
         let tested = tested.count();
         if tested == 0 {
             return self.too_few();
         }
         let alarms: Vec<&MetricRow> = self.rows.iter().filter(|row| row.differs()).collect();
-        let listed = (0..self.rows.len()).filter(|at| self.is_listed(*at));
-        let largest = listed
-            .map(|at| &self.rows[at])
-            .filter(|row| row.differs())
-            .filter_map(|row| row.ratio)
-            .map(|ratio| (ratio.value - 1.0).abs() * 100.0)
-            .fold(0.0, f64::max);
+        let changes = alarms.iter().filter_map(|row| row.ratio());
+        let largest = changes.fold(0.0, |most, it| (it.value - 1.0).abs().max(most));
         let rows = if tested == 1 { "row" } else { "rows" };
         if alarms.is_empty() {
             format!(
                 "Odd and even trials of the same configuration do not differ in any of {tested} \
-                 {rows}, as it should be."
+                 {rows}, as it should be{}.",
+                range(self.groups().iter())
             )
         } else {
             format!(
                 "Odd and even trials of the same configuration differ in {} of {tested} {rows}, so \
                  changes of up to {} % may be noise here.",
                 alarms.len(),
-                plain(largest.round())
+                percent_off(1.0 + largest)
             )
         }
     }
@@ -218,12 +226,9 @@ impl Comparison {
             Compared::Setting(_) => self.letters[side],
             _ => &self.short[side],
         };
-        let percentile = match row.measure {
-            Measure::P50 => "median",
-            _ => "99th percentile",
-        };
         format!(
-            "{whose} has too many failures for a {percentile} of {}{}",
+            "{whose} has too many failures for a {} of {}{}",
+            row.measure.noun(),
             plural(&row.op),
             self.place(row)
         )
@@ -294,6 +299,28 @@ impl Comparison {
         format!("{} {}", names.subject, verb(row.into(), Some(&names)))
     }
 
+    /// For example `after stalls in 6 of 30 trials and before in 0 of 30, in chat`.
+    pub(super) fn stalls_finding(&self, stalls: &Stalls) -> String {
+        let pair = &self.pairs[stalls.pair];
+        let [[in_a, of_a], [in_b, of_b]] = stalls.sides;
+        let (subject, condition, other) = match &pair.names {
+            Some(names) => (
+                &names.subject,
+                format!(" {}", names.condition),
+                &names.other,
+            ),
+            None => (&self.short[1], String::new(), &self.short[0]),
+        };
+        let place = match pair.names {
+            Some(_) => format!(" in {}", pair.workload),
+            None => self.place_of(&pair.workload, &pair.system),
+        };
+        let condition = condition.trim_end();
+        format!(
+            "{subject} stalls in {in_b} of {of_b} trials{condition}{place} ({other}: {in_a} of {of_a})"
+        )
+    }
+
     /// Returns the workload of a row, and its system if there are several: ` in chat (telegraft ×3)`.
     /// Other tools have no workloads.
     pub(super) fn place(&self, row: &MetricRow) -> String {
@@ -320,7 +347,7 @@ impl Comparison {
                 let change = one.change.map(|at| &self.rows[at]);
                 change.is_some_and(|change| std::ptr::eq(change, row))
             };
-            let step = trend.rows.iter().find(is_it)?.step_towards(row)?;
+            let step = step_towards(&trend.rows.iter().find(is_it)?.steps, row)?;
             Some(format!(", since {}", trend.sides[step.at].short))
         };
         self.trend.as_ref().and_then(of_row).unwrap_or_default()
@@ -349,8 +376,11 @@ impl Comparison {
             (State::NoDifferenceSeen, "no difference seen"),
             (State::Unknown, "too few trials"),
         ] {
-            let count = others.iter().filter(|group| group.state() == state);
-            let count = count.count();
+            let groups = others
+                .iter()
+                .copied()
+                .filter(|group| group.state() == state);
+            let count = groups.clone().count();
             if count == 0 {
                 continue;
             }
@@ -362,12 +392,15 @@ impl Comparison {
             if state == State::Unknown {
                 part += &format!(" ({})", self.advice());
             }
+            if state == State::NoDifferenceSeen {
+                part += &range(groups);
+            }
             parts.push(part);
         }
         if parts.is_empty() {
             String::new()
         } else {
-            format!("; {}", listed(&parts))
+            format!("; {}", listed(&parts, "and"))
         }
     }
 
@@ -377,7 +410,9 @@ impl Comparison {
         let place = self.place(row);
         let name = place.strip_prefix(" in ").unwrap_or(&row.workload);
         match group.state() {
-            State::NoDifferenceSeen => format!("no difference seen{place}"),
+            State::NoDifferenceSeen => {
+                format!("no difference seen{place}{}", range([group].into_iter()))
+            }
             State::Failures => format!("{name} has too many failures on one side"),
             State::Unknown => format!("{name} has too few trials ({})", self.advice()),
             State::Faster => format!("{name} is faster, too"),
@@ -431,8 +466,24 @@ impl<'a> ConfigurationRows<'a> {
     }
 }
 
+/// Gives the intervals of the main rows of configurations without a difference: ` (rate −9 to +10 %)`.
+fn range<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> String {
+    let rows = groups.flat_map(|group| {
+        let has_main = group.rows.iter().any(|row| row.is_main && row.is_tested());
+        group
+            .rows
+            .iter()
+            .copied()
+            .filter(move |row| row.is_main || !has_main)
+    });
+    let each = ranges(rows).into_iter();
+    let each = each.map(|(measure, range)| format!("{} {}", measure.noun(), range.as_changes()));
+    let all = each.reduce(|one, other| format!("{one}, {other}"));
+    all.map_or(String::new(), |all| format!(" ({all})"))
+}
+
 pub(super) fn weight_of(row: &MetricRow) -> f64 {
-    row.ratio.map_or(0.0, |ratio| weight(row.measure, ratio))
+    row.ratio().map_or(0.0, |ratio| weight(row.measure, ratio))
 }
 
 /// How much a measure changed, whatever the direction.
@@ -460,7 +511,7 @@ impl<'a> From<&'a MetricRow> for Changed<'a> {
             op: &row.op,
             is_total: row.is_total,
             measure: row.measure,
-            ratio: row.ratio.map_or(1.0, |ratio| ratio.value),
+            ratio: row.ratio().map_or(1.0, |ratio| ratio.value),
         }
     }
 }
@@ -500,8 +551,7 @@ pub(super) fn verb(changed: Changed<'_>, names: Option<&Names>) -> String {
                 Amount::Less(n) => format!("delivers {n} % fewer {share}{}", than("than")),
             };
         }
-        Measure::P50 => "median",
-        Measure::P99 => "99th percentile",
+        percentile => percentile.noun(),
     };
     let answer = match changed.op {
         SEEN => format!("until a message is seen ({percentile})"),
@@ -526,14 +576,5 @@ fn plural(op: &str) -> String {
         "join" => "joins".to_owned(),
         ELECTION => "elections".to_owned(),
         other => format!("{other} operations"),
-    }
-}
-
-/// Joins parts of a sentence: `a, b and c`.
-fn listed(parts: &[String]) -> String {
-    match parts {
-        [] => String::new(),
-        [one] => one.clone(),
-        [first @ .., last] => format!("{} and {last}", first.join(", ")),
     }
 }

@@ -33,7 +33,7 @@ const SPLIT_TERMS: f64 = 1.5;
 
 /// What the results teach on a topic.
 pub(super) struct Conclusion {
-    /// A sentence without measured numbers.
+    /// A sentence without measured numbers, but for the interval of a difference that is not seen.
     pub(super) lesson: String,
     /// The measurement that supports it.
     pub(super) evidence: String,
@@ -52,9 +52,9 @@ enum Effect {
 
 impl Effect {
     fn of(found: Option<Difference>) -> Self {
-        match found.filter(|it| it.p.is_some()) {
+        match found.filter(Difference::is_tested) {
             None => Effect::Untested,
-            Some(found) if !found.is_sure() => Effect::NotShown,
+            Some(found) if !found.is_seen() => Effect::NotShown,
             Some(found) if found.ratio.value < 1.0 => Effect::Lower,
             Some(_) => Effect::Higher,
         }
@@ -124,6 +124,11 @@ fn effect(of: &Group<'_>, to: &Group<'_>, metric: Metric) -> Effect {
     Effect::of(difference(of, to, whole(to), metric))
 }
 
+/// Returns the interval of a change in throughput that is not seen: ` (−9 to +10 %)`.
+fn range(of: &Group<'_>, to: &Group<'_>) -> String {
+    phrases::range(difference(of, to, whole(to), Metric::OkPerS))
+}
+
 fn clients(context: &Context<'_>) -> Option<Conclusion> {
     let [few, many] = sweep_figures::fewest_and_most_clients(context)?;
     let lesson = match [Metric::OkPerS, Metric::P50].map(|it| effect(many, few, it)) {
@@ -132,7 +137,10 @@ fn clients(context: &Context<'_>) -> Option<Conclusion> {
         }
         [Effect::Higher, _] => "More clients raise the throughput.",
         [Effect::Lower, _] => "Too many clients lower the throughput.",
-        [Effect::NotShown, _] => "The trials show no gain in throughput from more clients.",
+        [Effect::NotShown, _] => &format!(
+            "The trials show no clear gain in throughput from more clients{}.",
+            range(many, few)
+        ),
         [Effect::Untested, _] => "The trials are too few to say what more clients change.",
     };
     let (of_few, of_many) = (speed::rate(few)?, speed::rate(many)?);
@@ -157,9 +165,10 @@ fn cost(context: &Context<'_>) -> Option<Conclusion> {
         .iter()
         .all(|it| Effect::of(Some(*it)) == Effect::Lower);
     let lesson = match shares.iter().map(|it| it.ratio.value).fold(0.0, f64::max) {
-        _ if !is_cost => {
-            "The trials do not show that consensus and its log always cost throughput."
-        }
+        _ if !is_cost => &format!(
+            "The trials do not show that consensus and its log always cost throughput{}.",
+            phrases::range(shares.iter().copied().find(|it| !it.is_seen()))
+        ),
         ..0.4 => "Consensus and its log take most of a server's throughput.",
         ..0.55 => "Consensus and its log take about half of a server's throughput, or more.",
         _ => "Consensus and its log take a part of a server's throughput.",
@@ -329,7 +338,10 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
         }
         Effect::Lower => "More replicas are slower.",
         Effect::Higher => "More replicas are faster here.",
-        Effect::NotShown => "The trials show no loss of throughput from more replicas.",
+        Effect::NotShown => &format!(
+            "The trials show no clear loss of throughput from more replicas{}.",
+            range(large, small)
+        ),
         Effect::Untested => "The trials are too few to say what more replicas cost.",
     };
     let evidence = format!(

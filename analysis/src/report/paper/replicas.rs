@@ -5,6 +5,7 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::number::Number;
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::phrases::whole;
@@ -46,7 +47,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             .last()
             .and_then(|smaller| difference(group, smaller, op, Metric::OkPerS));
         let [rate, _] = cells::estimate(group.throughput(op));
-        let [ratio, interval] = cells::estimate(step.map(|it| it.ratio));
+        let [ratio, interval] = cells::ratio(step, Number::sig3);
         table.row(vec![
             Cell::text(&row.workload),
             Cell::text(row.replicas.to_string()),

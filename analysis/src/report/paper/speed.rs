@@ -8,7 +8,7 @@ use crate::groups::settings::Aspect;
 use crate::number::sig3;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
-use crate::report::cells::{self, estimate, heading, rounded};
+use crate::report::cells::{self, estimate, heading};
 use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::phrases::{self, mix, replicas, verb_ending, whole};
@@ -36,11 +36,7 @@ fn reached(group: &Group<'_>) -> Option<f64> {
 
 /// Returns the throughput as the tables show it.
 pub(super) fn rate(group: &Group<'_>) -> Option<String> {
-    Some(if group.is_open() {
-        sig3(group.ok_per_s(whole(group))?)
-    } else {
-        rounded(group.throughput(whole(group))?).to_string()
-    })
+    Some(sig3(group.ok_per_s(whole(group))?))
 }
 
 /// Returns the median response time as the tables show it: `4.82 ms`.

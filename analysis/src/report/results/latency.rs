@@ -28,8 +28,8 @@ The time from when a connection took up an operation until the answer, without t
 waited for a connection. Percentiles over all trials together.";
 
 const INTERVALS_CAPTION: &str = "\
-Percentiles over all trials together, with their 95 % intervals. If no trial has its histogram, the geometric mean \
-of the trials' percentiles stands in.";
+Percentiles over all trials together. The 95 % intervals come from the trials' own percentiles. If no trial has its \
+histogram, the geometric mean of these stands in.";
 
 const OPEN_CAPTION: &str = "\
 Operations arrive at a given rate, whether earlier ones are answered or not. The difference \
@@ -157,15 +157,11 @@ pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
         low: it.low / 1e3,
         high: it.high / 1e3,
     });
-    let value = us.value / 1e3;
-    Some(cells::as_recorded(
-        Estimate {
-            value,
-            interval,
-            ..us
-        },
-        cells::BUCKET,
-    ))
+    Some(Estimate {
+        value: us.value / 1e3,
+        interval,
+        ..us
+    })
 }
 
 /// Offered and achieved rates of open loops, with response and service times.

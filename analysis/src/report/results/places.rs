@@ -197,14 +197,10 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
             .max_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms))?;
         let send = OrOther::Known(Operation::Kind(Kind::Send));
         let found = difference(worst.group, base.group, &send, Metric::P50)?;
-        let change = if found.is_sure() || found.p.is_none() {
-            format!("is {}", phrases::latency(found))
-        } else {
-            "does not change clearly".to_owned()
-        };
         let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
         Some(format!(
-            "With a far or slow minority, the median of a send {change}{}. It is {} ms if the slowest replica needs {} ms to store an entry, and {}.",
+            "With a far or slow minority, the median of a send is {}{}. It is {} ms if the slowest replica needs {} ms to store an entry, and {}.",
+            phrases::latency(found),
             phrases::untested(found.ratio.trials),
             sig3(base.p50_ms),
             sig3(to_ms(base.slowest)),

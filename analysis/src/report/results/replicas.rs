@@ -7,7 +7,8 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::op::Op;
-use crate::report::cells::{self, estimate};
+use crate::number::Number;
+use crate::report::cells;
 use crate::report::context::{Context, USUAL_REPLICAS};
 use crate::report::phrases::{self, PER_SECOND, ended_comparison, mix, number, whole};
 use crate::report::results::sharing;
@@ -74,12 +75,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Returns the ratios of throughput, p50 and p99, with their intervals, and then their own figures.
 pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<Cell> {
     let found = Metric::EACH.map(|metric| difference(group, base, op, metric));
-    let ratios = found.into_iter().flat_map(|found| {
-        estimate(found.map(|it| match it.metric {
-            Metric::OkPerS => it.ratio,
-            Metric::P50 | Metric::P99 => cells::as_recorded(it.ratio, 2.0 * cells::BUCKET),
-        }))
-    });
+    let ratios = found
+        .into_iter()
+        .flat_map(|it| cells::ratio(it, Number::sig3));
     ratios.chain(found.map(cells::own_figures)).collect()
 }
 
@@ -175,7 +173,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Pairs each group with the one that differs only in the number of replicas and has the usual
 /// number, or else the smallest one.
-fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)> {
+pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)> {
     let mut found = Vec::new();
     let compared = |group: &&Group<'_>| !group.is_baseline() && !group.is_stress();
     for group in context.groups.iter().filter(compared) {

@@ -32,9 +32,9 @@ replica answers at once, so the answer may be old.";
 const MAX_CHANGES: usize = 2;
 
 /// Two groups, and the difference between their settings.
-struct SettingChange<'c, 'a> {
-    group: &'c Group<'a>,
-    base: &'c Group<'a>,
+pub(crate) struct SettingChange<'c, 'a> {
+    pub(crate) group: &'c Group<'a>,
+    pub(crate) base: &'c Group<'a>,
     change: String,
     /// Whether network or disk are slower. A plot shows these pairs.
     is_condition: bool,
@@ -42,7 +42,7 @@ struct SettingChange<'c, 'a> {
 
 /// Pairs each configuration with the earlier one that differs in the fewest settings, at most two. The
 /// suite's own configurations come first.
-fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
+pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
     let mut found = Vec::new();
     for (at, group) in context.groups.iter().enumerate() {
         if group.is_baseline() {

@@ -8,7 +8,7 @@ use crate::groups::group::Group;
 use crate::groups::limit::has_busy_processors;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
-use crate::number::{Number, sig3};
+use crate::number::{Number, percent_off, sig3};
 use crate::report::phrases::{basis, number, whole};
 use crate::stats;
 
@@ -23,22 +23,25 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
     (per_cpu_s > 0.0).then(|| 1e6 / per_cpu_s)
 }
 
-/// Says what a larger cluster would lose on separate machines. Returns `None` unless there surely is a loss, and the replicas
+/// Says what a larger cluster would lose on separate machines. Returns `None` unless a loss is seen, and the replicas
 /// competed for the processors of one machine.
 pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
     let is_shared = more.any().hosts.is_none() && !more.runs[0].standing();
     let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
     // Readers compute with the digits that they see.
-    let shown = |group| Number::sig3(leader_us(group)?).digits().parse::<f64>().ok();
+    let shown = |group| Some(Number::sig3(leader_us(group)?).rounded());
     let (from, to) = (shown(fewer)?, shown(more)?);
-    let [measured, modelled] =
-        [found.ratio.value, from / to].map(|it| ((1.0 - it) * 100.0).round());
-    if !is_shared || !has_busy_processors(&more.counted) || !found.is_sure() || measured <= 0.0 {
+    let (measured, modelled) = (percent_off(found.ratio.value), from / to);
+    if !is_shared
+        || !has_busy_processors(&more.counted)
+        || !found.is_seen()
+        || found.ratio.value > 1.0
+    {
         return None;
     }
     let separate = match modelled {
-        ..=0.0 => "nothing".to_owned(),
-        percent => format!("{percent} %"),
+        1.0.. => "nothing".to_owned(),
+        ratio => format!("{} %", percent_off(ratio)),
     };
     Some(format!(
         "The leader needs {} µs of processor time for an operation with {} replicas, and {} µs with {}. If this time \

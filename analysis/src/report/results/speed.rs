@@ -45,8 +45,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
         for op in group.operations() {
             let [rate, interval] = estimate(group.throughput(op));
             let found = share_of_ceiling(group, op, context);
-            let share = found.map(|it| cells::share_with_ends(it.ratio));
-            let ends = share.and_then(|(_, ends)| ends);
+            let [share, share_interval] = cells::ratio(found, cells::share);
             let at = table.rows.len();
             table.set_rates.extend(group.is_open().then_some(at));
             table.row(vec![
@@ -56,8 +55,8 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
                 rate,
                 interval,
                 cells::range(&group.ok_per_s_by_trial(op)),
-                share.map_or(Cell::Unknown, |(share, _)| Cell::Number(share)),
-                ends.map_or(Cell::Unknown, |[low, high]| Cell::Interval(low, high)),
+                share,
+                share_interval,
                 cells::trials(group),
                 Audit::of(group).cell(),
                 cells::own_figures(found),

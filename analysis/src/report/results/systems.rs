@@ -9,7 +9,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::system::is_default;
-use crate::number::spread;
+use crate::number::{Number, spread};
 use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
 use crate::report::lists::listed;
@@ -22,7 +22,7 @@ const CAPTION: &str = "\
 *Synced*: whether a write is on the disks before the client is told of it. One client wrote, and the disk's flushes were \
 counted; *unknown* if the counts do not tell. *Not used here*: what these runs do without, although the system may offer it: an \
 *order* of a room's messages, that a message is there only *once* if it is sent again after an error, or *fresh reads* that see \
-every acknowledged message. A ratio compares the throughputs of paired trials.";
+every acknowledged message. A *ratio* divides the throughput by that of the row that it is *compared with*, in paired trials.";
 
 /// The fewest flushes for each write of a system that syncs first.
 const SYNCED: f64 = 0.9;
@@ -38,13 +38,27 @@ pub(crate) fn beside<'c, 'a>(
     groups.filter(move |other| same_but_system(one, other))
 }
 
+/// Orders configurations by their unusual settings, the fewest first. So no choice among them depends on the order of the runs.
+fn plainness<'a>(group: &Group<'a>) -> (usize, &'a str) {
+    let unusual = Setting::further().filter(|it| it.is_unusual(group.any()));
+    (unusual.count(), &group.any().config_hash)
+}
+
+/// Returns the configuration of the default system with which another system is compared. Several fit if they differ in a
+/// setting that the other system lacks, such as the transport.
+fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&'c Group<'a>> {
+    let ours = beside(context, group).filter(|it| is_default(it.any()));
+    ours.min_by_key(|it| plainness(it))
+}
+
 /// Sorts by workload, and puts configurations that differ only in the system next to each other.
 /// The default system comes first.
 pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Group<'a>>> {
     let mut sets: Vec<Vec<&Group<'_>>> = Vec::new();
     for of_workload in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
         let mut of_workload = of_workload.to_vec();
-        of_workload.sort_by_key(|group| !is_default(group.any()));
+        // A system joins the first set that fits, which must be that of its reference.
+        of_workload.sort_by_key(|group| (!is_default(group.any()), plainness(group).0));
         for group in of_workload {
             let fits = |set: &&mut Vec<&Group<'_>>| set.iter().all(|it| same_but_system(it, group));
             match sets.iter_mut().find(fits) {
@@ -135,8 +149,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::number("p99_ms", "p99", "ms"),
         Column::text("synced", "synced"),
         Column::text("not_used_here", "not used here"),
-        Column::number("ops_per_s_ratio", "ratio to telegraft", ""),
+        Column::number("ops_per_s_ratio", "ratio", ""),
         Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
+        Column::text("ops_per_s_ratio_to", "compared with"),
         Column::text("ops_per_s_ratio_from", "ratio from"),
     ];
     // Another system ran this workload. Its best setting may be another one than that of the default system.
@@ -168,9 +183,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let found = latencies.as_ref().map(|found| found.at(per_mille));
             cells::latency(found.unwrap_or(LatencyUs::None))
         };
-        let ours = beside(context, group).find(|it| is_default(it.any()));
+        let ours = reference(context, group);
         let found = ours.and_then(|ours| difference(group, ours, op, Metric::OkPerS));
-        let [ratio, ratio_interval] = estimate(found.map(|it| it.ratio));
+        let [ratio, ratio_interval] = cells::ratio(found, Number::sig3);
         let nth = table.rows.len();
         table.set_rates.extend(group.is_open().then_some(nth));
         table.row(vec![
@@ -184,6 +199,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::text(not_used(group)),
             ratio,
             ratio_interval,
+            found
+                .and(ours)
+                .map_or(Cell::Unknown, |it| Cell::text(it.system())),
             cells::own_figures(found),
         ]);
     }

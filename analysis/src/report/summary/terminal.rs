@@ -6,15 +6,12 @@ use telegraft_loadgen::suite::System;
 use super::notes::{CEILING, is_caveat};
 use super::rows::{Row, percent};
 use super::{Answer, Question, Summary};
-use crate::number::Number;
+use crate::number::{Number, sig3};
 use crate::report::audit::Audit;
 use crate::report::cells::{latency, rounded};
 use crate::report::table::{MARK, UNKNOWN};
-use crate::report::text::{first_sentence, one_line};
+use crate::report::text::{WIDTH, first_sentence, shortened, wrap};
 use crate::stats::{Estimate, Interval};
-
-/// The maximum number of columns.
-const WIDTH: usize = 80;
 
 /// The maximum number of lines.
 const LINES: usize = 25;
@@ -275,7 +272,7 @@ fn rate(row: &Row) -> String {
     match row.ops_per_s {
         None => UNKNOWN.to_owned(),
         // The rate was set.
-        Some(rate) if row.open_loop => Number::sig3(rate.value).to_string(),
+        Some(rate) if row.open_loop => sig3(rate.value),
         Some(rate) => with_interval(rate),
     }
 }
@@ -286,39 +283,21 @@ fn with_interval(estimate: Estimate) -> String {
     let Some(Interval { low, high }) = estimate.interval.filter(|it| it.low < it.high) else {
         return value.to_string();
     };
-    let like_value = |other| Number {
-        value: other,
-        ..value
-    };
     let (below, above) = (estimate.value - low, high - estimate.value);
     if below.max(above) <= SYMMETRIC * below.min(above) {
-        format!("{value} ± {}", like_value(below.max(above)))
+        let margin = Number {
+            value: below.max(above),
+            ..value
+        };
+        format!("{value} ± {}", margin.apart_from(0.0))
     } else {
-        format!("{value} ({}–{})", like_value(low), like_value(high))
+        format!("{value} ({}–{})", sig3(low), sig3(high))
     }
 }
 
 /// Returns a name that is cut if it is too long.
 fn short(text: &str) -> String {
-    let text = one_line(text);
-    if text.chars().count() <= NAME {
-        return text;
-    }
-    let kept: String = text.chars().take(NAME - 1).collect();
-    kept + "…"
-}
-
-/// Breaks a text into lines, which all but the first start with `indent`.
-fn wrap(text: &str, indent: &str) -> Vec<String> {
-    // A unit stays on the line of its number.
-    let text = one_line(text)
-        .replace(" %", "\u{a0}%")
-        .replace(" ms", "\u{a0}ms");
-    let options = textwrap::Options::new(WIDTH)
-        .subsequent_indent(indent)
-        .word_splitter(textwrap::WordSplitter::NoHyphenation);
-    let lines = textwrap::wrap(&text, options).into_iter();
-    lines.map(|line| line.replace('\u{a0}', " ")).collect()
+    shortened(text, NAME)
 }
 
 #[cfg(test)]

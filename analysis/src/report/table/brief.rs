@@ -11,11 +11,10 @@ impl Table {
         table.usual_rows.clear();
         for at in std::mem::take(&mut table.set_rates) {
             let cells = self.columns.iter().zip(&mut table.rows[at]);
-            for (column, cell) in cells.filter(|(column, _)| column.key.contains("per_s")) {
-                *cell = match (column.kind, &*cell) {
-                    (ColumnKind::Number, Cell::Number(rate)) => Cell::number(Some(rate.value)),
-                    _ => Cell::Unknown,
-                };
+            for (column, cell) in cells {
+                if column.key.contains("per_s") && column.kind == ColumnKind::Interval {
+                    *cell = Cell::Unknown;
+                }
             }
         }
         table.keep_all_operations();

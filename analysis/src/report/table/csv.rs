@@ -242,7 +242,7 @@ mod tests {
             Column::interval("p99_95_ms", "95 %", "ms"),
         ];
         let mut table = Table::new("t", Text::default(), &columns);
-        let [value, low, high] = Number::with_interval(1234.567, 1200.0, 1300.25);
+        let [value, low, high] = [1234.567, 1200.0, 1300.25].map(Number::sig3);
         table.row(vec![
             Cell::text("a, \"b\"\n⚠"),
             Cell::Number(value),

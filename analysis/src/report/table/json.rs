@@ -139,7 +139,7 @@ mod tests {
             Column::interval("of_null_95", "95 %", ""),
         ];
         let mut table = Table::new("t", Text::parse("*Pooled* `x`"), &columns);
-        let [share, low, high] = Number::with_interval(0.5, 0.25, 0.75);
+        let [share, low, high] = [0.5, 0.25, 0.75].map(Number::sig3);
         table.row(vec![
             Cell::text("chat"),
             Cell::count(12),

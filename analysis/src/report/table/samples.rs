@@ -40,8 +40,8 @@ pub(crate) fn throughput() -> Table {
     for (workload, op, factor) in [("write-heavy", "send", 1.0), ("read-only", "read", 2.41)] {
         for (system, rate, share, trials) in systems {
             let rate: f64 = rate * factor;
-            let [typical, low, high] = Number::with_interval(rate, rate * 0.951, rate * 1.048);
-            let [of_null, least, most] = Number::with_interval(share, share * 0.93, share * 1.06);
+            let [typical, low, high] = [rate, rate * 0.951, rate * 1.048].map(Number::sig3);
+            let [of_null, least, most] = [share, share * 0.93, share * 1.06].map(Number::sig3);
             let mut cells = vec![
                 Cell::text(workload),
                 Cell::text(op),
@@ -270,7 +270,7 @@ pub(crate) fn wide() -> Table {
         .enumerate()
     {
         let x = f64::from(u32::try_from(at).unwrap_or(0) + 1);
-        let [change, low, high] = Number::with_interval(-3.1 * x, -4.2 * x, -1.9 * x);
+        let [change, low, high] = [-3.1 * x, -4.2 * x, -1.9 * x].map(Number::sig3);
         let mut cells = vec![Cell::text("telegraft-3-write-heavy-t1"), Cell::text(*stage)];
         for value in [0.41, 3.3, 0.39, 2.8, 1.38, 0.42, 12.7, 311.0] {
             cells.push(Cell::number(Some(value * x)));

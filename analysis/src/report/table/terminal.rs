@@ -23,13 +23,22 @@ const STYLE: TableStyle =
 impl Table {
     /// Returns the table without caption, notes and columns for which there is no room.
     pub(crate) fn terminal(&self) -> String {
+        self.lines(ContentArrangement::Dynamic).join("\n") + "\n"
+    }
+
+    /// Returns the heads, the rule below them, and one line for each row, however long.
+    pub(crate) fn unwrapped_lines(&self) -> Vec<String> {
+        self.lines(ContentArrangement::Disabled)
+    }
+
+    fn lines(&self, arrangement: ContentArrangement) -> Vec<String> {
         let shown: Vec<usize> = (0..self.columns.len())
             .filter(|at| !self.columns[*at].page_only)
             .collect();
         let mut table = comfy_table::Table::new();
         table
             .load_style(STYLE)
-            .set_content_arrangement(ContentArrangement::Dynamic)
+            .set_content_arrangement(arrangement)
             .set_width(TERMINAL_WIDTH)
             .set_header(shown.iter().map(|at| self.columns[*at].title()));
         for row in &self.rows {
@@ -50,8 +59,7 @@ impl Table {
                 column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
             }
         }
-        let lines: Vec<String> = table.lines().map(|l| l.trim_end().to_owned()).collect();
-        lines.join("\n") + "\n"
+        table.lines().map(|l| l.trim_end().to_owned()).collect()
     }
 
     /// Returns the width at which no number is wrapped and no word is broken.

@@ -17,7 +17,7 @@ fn document() -> Document {
     ];
     let mut table = Table::new("latency", Text::parse("*How* long."), &columns);
     for (system, p99) in [("null", 1.0), ("⚠ telegraft ×3", 1234.5)] {
-        let [value, low, high] = Number::with_interval(p99, p99 * 0.9, p99 * 1.1);
+        let [value, low, high] = [p99, p99 * 0.9, p99 * 1.1].map(Number::sig3);
         table.row(vec![
             Cell::text("chat"),
             Cell::text(system),
@@ -77,7 +77,7 @@ fn only_the_content_of_markers_changes() {
     let expected = "# A  \n\n<!-- telegraft:table latency -->\n\n**Response time.** *How* long.\n\n\
         | workload | system | p99 (ms) | 95 % (ms) | trials |\n\
         | --- | --- | ---: | ---: | --- |\n\
-        | chat | null | 1.00 | 0.90–1.10 | 3 |\n\
+        | chat | null | 1.00 | 0.900–1.10 | 3 |\n\
         | chat | ⚠ telegraft ×3 | 1,230 | 1,110–1,360 | 3 |\n\n\
         ⚠ one &lt;!-- /telegraft --> fails\n\n<!-- /telegraft -->\n\
         <!-- a comment -->\n<!-- telegraft:figure nines -->\n\n\

@@ -9,6 +9,7 @@ mod lengths;
 mod plan;
 mod programs;
 mod resume;
+mod rounds;
 mod stress;
 mod work;
 
@@ -21,6 +22,8 @@ pub use baseline::sweep_builds;
 use fresh::Planned;
 use plan::plan;
 use programs::{Found, find_programs};
+use rounds::Rounds;
+pub use rounds::{MOST_ROUNDS, MeasureWidth, precision_of};
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::Links;
@@ -51,6 +54,10 @@ pub struct Job {
     pub suite: String,
     /// The options that replace parts of the suite.
     pub overrides: Overrides,
+    /// The half width, as a fraction, down to which further rounds narrow the intervals. It replaces that of the suite.
+    pub precision: Option<f64>,
+    /// Measures that width. The statistics are in a crate that depends on this one.
+    pub measure_width: MeasureWidth,
     /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-<suite>`.
     pub out: Option<PathBuf>,
     /// The `telegraft` binary that the replicas run.
@@ -221,17 +228,24 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
 ///
 /// # Errors
 /// When the suite, a workload or an override is wrong.
-pub fn explain(name: &str, overrides: &Overrides) -> Result<String, JobError> {
+pub fn explain(job: &Job) -> Result<String, JobError> {
+    let overrides = &job.overrides;
     let Loaded {
         mut suite,
         has_duration,
+        precision,
         ..
-    } = load_suite(name, overrides)?;
+    } = load_suite(&job.suite, overrides)?;
+    let mut further = String::new();
+    if let Some(goal) = job.precision.or(precision) {
+        let rounds = Rounds::plan(&mut suite, goal)?;
+        (suite, further) = (rounds.shortest(&suite), rounds.describe() + "\n");
+    }
     let (mut runs, recordings) = plan::plan_and_describe(&suite)?;
     lengths::fit(&mut suite, &mut runs, overrides, has_duration)
         .inspect_err(|_| crate::jobs::show_span(&recordings))?;
     stress::plan(&suite, None, true)?;
-    Ok(suite::outline(&suite)? + &recordings)
+    Ok(suite::outline(&suite)? + &further + &recordings)
 }
 
 /// A result directory with the runs that it lacks.
@@ -263,6 +277,7 @@ async fn run_all(
     Loaded {
         mut suite,
         has_duration,
+        precision,
         ..
     }: Loaded,
     nonce: String,
@@ -277,6 +292,11 @@ async fn run_all(
     {
         say!("{note}");
     }
+    let rounds = job
+        .precision
+        .or(precision)
+        .map(|goal| Rounds::plan(&mut suite, goal));
+    let rounds = rounds.transpose()?;
     let mut runs = plan(&suite)?;
     recordings::check_record(job.record.as_deref(), runs.iter().map(|run| &run.workload))?;
     let replayed =
@@ -344,7 +364,10 @@ async fn run_all(
     } else {
         system_files::copy(&suite.systems, &results)?;
         replayed.write(&results)?;
-        results.write_suite(&suite::resolved_text(&suite, &nonce))?;
+        results.write_suite(&match rounds {
+            Some(rounds) => rounds.suite_text(&suite, &nonce),
+            None => suite::resolved_text(&suite, &nonce),
+        })?;
         results.write_probed(&probed)?;
     }
     let is_in_memory = machines.record(&results, &probed.environment)?;
@@ -359,6 +382,7 @@ async fn run_all(
         installed: installed.into_iter().chain(baseline).collect(),
         record: job.record,
         stress: stress.map(Box::new),
+        outlook: None,
     };
     let place = Workplace {
         machines,
@@ -369,10 +393,17 @@ async fn run_all(
         stop,
         quiet: job.quiet,
     };
-    let outcome = if place.has_generator() {
-        work.delegate(&suite, &place).await
+    let outcome = if let Some(rounds) = rounds {
+        if !job.quiet {
+            say!("{}", rounds.describe());
+        }
+        let earlier = all_runs.iter().filter(|run| finished.contains(&run.id));
+        let begun = earlier.map(|run| run.trial).max().unwrap_or(0);
+        rounds
+            .carry_out(work, (&suite, &runs), begun, &place, job.measure_width)
+            .await
     } else {
-        work.carry_out(&suite, &runs, &place).await
+        work.make(&suite, &runs, &place).await
     };
     // If the data of a run was kept, the directory is not empty and stays.
     let _ = fs::remove_dir(&place.data_dir);

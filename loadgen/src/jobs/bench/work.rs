@@ -32,15 +32,50 @@ pub(in crate::jobs) struct Work {
     pub(super) record: Option<PathBuf>,
     /// The stress run that follows them.
     pub(super) stress: Option<Box<stress::Work>>,
+    /// What the progress shows if the runs are a round that a precision has added.
+    pub(super) outlook: Option<Outlook>,
+}
+
+/// How far a suite is from its precision.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Outlook {
+    /// The estimated number of rounds that are left, with this one.
+    pub(super) rounds: usize,
+    /// For example `±7.2 % so far`.
+    pub(super) reached: String,
 }
 
 impl Work {
-    /// Lets the generator's host make the runs.
-    pub(super) async fn delegate(
-        mut self,
+    /// Splits off the work of `runs`. The stress run goes with the first part.
+    pub(super) fn next_part(&mut self, runs: &[Planned]) -> Work {
+        let part = Work {
+            ids: super::ids(runs, self.stress.as_deref()),
+            resumed: self.resumed,
+            installed: self.installed.clone(),
+            record: None,
+            stress: self.stress.take(),
+            outlook: self.outlook.take(),
+        };
+        self.resumed += part.ids.len();
+        part
+    }
+
+    /// Makes the runs, here or on the generator's host.
+    pub(super) async fn make(
+        self,
         suite: &Suite,
+        runs: &[Planned],
         place: &Workplace,
     ) -> Result<Outcome, JobError> {
+        if place.has_generator() {
+            self.delegate(suite, place).await
+        } else {
+            self.carry_out(suite, runs, place).await
+        }
+    }
+
+    /// Lets the generator's host make the runs.
+    async fn delegate(mut self, suite: &Suite, place: &Workplace) -> Result<Outcome, JobError> {
         let record = self
             .record
             .as_mut()
@@ -72,7 +107,7 @@ impl Work {
         self.carry_out(suite, &runs, place).await
     }
 
-    pub(super) async fn carry_out(
+    async fn carry_out(
         self,
         suite: &Suite,
         runs: &[Planned],
@@ -88,6 +123,13 @@ impl Work {
             ..run.lengths
         };
         let lengths: Vec<Lengths> = runs.iter().map(expected).chain(stressed).collect();
+        let (lengths, reached) = match self.outlook {
+            Some(outlook) => (
+                lengths.repeat(outlook.rounds.max(1)),
+                outlook.reached + ", ",
+            ),
+            None => (lengths, String::new()),
+        };
         let mut progress = Progress::new(place.quiet, self.resumed, Some(&lengths));
         let mut outcome = Outcome::default();
         let bench = Bench {
@@ -104,7 +146,7 @@ impl Work {
             installed: self.installed,
         };
         for run in runs {
-            progress.begin(&run.id, expected(run));
+            progress.begin(&format!("{reached}{}", run.id), expected(run));
             match bench.run(run, &mut progress).await {
                 Ok(Some(done)) => outcome.add(done),
                 Ok(None) => outcome.interrupted = true,

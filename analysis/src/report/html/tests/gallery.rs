@@ -54,7 +54,7 @@ fn runs(name: &'static str, rows: u32) -> Table {
     let mut table = Table::new(name, caption, &columns);
     for at in 0..rows {
         let value = f64::from((at * 7919) % 1000) * 3.7 + 0.4;
-        let [ops, low, high] = Number::with_interval(value, value * 0.97, value * 1.04);
+        let [ops, low, high] = [value, value * 0.97, value * 1.04].map(Number::sig3);
         let run = format!("telegraft-{}-write-heavy-t{at}", 1 + at % 5);
         let bad = at % 11 == 5;
         table.row(vec![
@@ -143,7 +143,7 @@ fn small_table() -> Table {
         ("telegraft", 3, 510.0),
         ("telegraft", 5, 362.0),
     ] {
-        let [value, low, high] = Number::with_interval(value, value * 0.98, value * 1.02);
+        let [value, low, high] = [value, value * 0.98, value * 1.02].map(Number::sig3);
         table.row(vec![
             Cell::text(system),
             Cell::count(replicas),
@@ -277,7 +277,7 @@ pub(super) fn small() -> Document {
         Column::number("p999_ms", "p99.9", "ms"),
     ];
     let mut table = Table::new("latency", Text::parse("Latency of `send`."), &columns);
-    let [value, low, high] = Number::with_interval(0.912, 0.88, 0.95);
+    let [value, low, high] = [0.912, 0.88, 0.95].map(Number::sig3);
     table.row(vec![
         Cell::text("telegraft ×3"),
         Cell::Number(value),

@@ -36,7 +36,7 @@ impl Feature {
         }
     }
 
-    /// Returns what it teaches if the throughput with less of it surely has this ratio to that with more.
+    /// Returns what it teaches if the throughput with less of it is seen to have this ratio to that with more.
     fn lesson(self, ratio: f64) -> &'static str {
         match (self, ratio) {
             (Feature::Batches, ..0.5) => "Batching is what makes an actor fast enough for Raft.",
@@ -144,9 +144,9 @@ impl Control<'_, '_> {
             conditions(self.more, Some(self.feature.setting())),
             self.subject(),
         );
-        Some(if is_chance(found) {
+        Some(if let Some(range) = found.unseen_range() {
             format!(
-                "With {load}, the trials show no effect of {} on the throughput.",
+                "With {load}, the trials show no clear effect of {} on the throughput ({range}).",
                 self.feature.name()
             )
         } else {
@@ -206,10 +206,7 @@ impl Control<'_, '_> {
             })
         };
         let (fifo, lanes) = (microseconds(self.less), microseconds(self.more));
-        let rows = overall(self.less, HEARTBEAT)? / overall(self.more, HEARTBEAT)?;
-        let delay = Shared::of([&fifo, &lanes])
-            .samples(Metric::P99)?
-            .difference(rows, Metric::P99, NOISE);
+        let delay = Shared::of([&fifo, &lanes]).difference(None, Metric::P99, NOISE)?;
         let held = match [self.less, self.more].map(elections) {
             [0, 0] => "Neither mailbox causes an election".to_owned(),
             [fifo, lanes] => format!("Elections: {fifo} with one queue, {lanes} with lanes"),
@@ -219,37 +216,28 @@ impl Control<'_, '_> {
     }
 }
 
-/// Whether there were enough trials for a test, and it shows no difference.
-fn is_chance(found: Difference) -> bool {
-    found.p.is_some() && !found.is_sure()
-}
-
 /// Gives two times of the table, and warns if the trials do not show that they differ.
 fn times(what: &str, found: Difference, [less, more]: [String; 2]) -> String {
-    let doubt = if is_chance(found) {
-        ", which may be chance".to_owned()
-    } else {
-        phrases::untested(found.ratio.trials)
-    };
+    let doubt = phrases::unseen(found).unwrap_or_else(|| phrases::untested(found.ratio.trials));
     format!(" {what} is {less} against {more} ms{doubt}.")
 }
 
 /// Returns the lesson of the control that changes the throughput most, and the rates of this control.
 pub(crate) fn lesson(context: &Context<'_>) -> Option<[String; 2]> {
     let controls = controls(context);
-    let sure = controls.iter().filter_map(|it| {
-        let found = it.difference(Metric::OkPerS).filter(Difference::is_sure)?;
+    let seen = controls.iter().filter_map(|it| {
+        let found = it.difference(Metric::OkPerS).filter(Difference::is_seen)?;
         Some((it, found.ratio.value))
     });
     let size = |ratio: f64| ratio.ln().abs();
-    if let Some((control, ratio)) = sure.max_by(|one, other| size(one.1).total_cmp(&size(other.1)))
+    if let Some((control, ratio)) = seen.max_by(|one, other| size(one.1).total_cmp(&size(other.1)))
     {
         return Some([control.feature.lesson(ratio).to_owned(), control.rates()?]);
     }
-    let names: Vec<String> = controls
-        .iter()
-        .map(|it| it.feature.name().to_owned())
-        .collect();
+    let name = |it: &Control<'_, '_>| {
+        it.feature.name().to_owned() + &phrases::range(it.difference(Metric::OkPerS))
+    };
+    let names: Vec<String> = controls.iter().map(name).collect();
     let rates = controls.first()?.rates()?;
     let lesson = format!(
         "The trials do not show that {} changes the actors' speed.",

@@ -96,12 +96,9 @@ fn overall(group: &Group<'_>, measure: Measure) -> Option<f64> {
     }
 }
 
-/// Returns that figure as readers see it. A throughput has the same digits as in other tables.
+/// Returns that figure as readers see it.
 fn shown(group: &Group<'_>, measure: Measure) -> Option<Number> {
-    match measure {
-        Measure::Throughput => group.throughput(whole(group)).map(cells::rounded),
-        _ => overall(group, measure).map(Number::sig3),
-    }
+    overall(group, measure).map(Number::sig3)
 }
 
 /// Returns the trials' values in the form whose rate is their mean.

@@ -312,17 +312,23 @@ fn local(stress: &[Stress]) -> Option<Text> {
         1 => "",
         _ => " Each figure is that of the worst run.",
     };
-    let behind = |ms| match ms {
-        0 => "missed nothing".to_owned(),
-        ms => format!("were at most {} behind", time(ms)),
+    let messages = staleness(stress, |it| it.messages)?;
+    let shares = [
+        ("99 %", messages.p99),
+        ("90 %", messages.p90),
+        ("half", messages.p50),
+    ];
+    let most = format!("99 % were at most {} behind", time(ms.p99));
+    let behind = match shares.into_iter().find(|(_, missed)| *missed == 0) {
+        Some((share, _)) if messages.p99 == 0 => format!("at least {share} missed nothing"),
+        Some((share, _)) => format!("at least {share} missed nothing, and {most}"),
+        None => format!("half were at most {} behind, and {most}", time(ms.p50)),
     };
     Some(Text::plain(format!(
-        "A local read returns what one replica has, which may be old. Of {} such reads, half {} and 99 % {}. A read \
+        "A local read returns what one replica has, which may be old. Of {} such reads, {behind}. A read \
          missed up to {} messages of its room.{several}",
         count(reads),
-        behind(ms.p50),
-        behind(ms.p99),
-        count(staleness(stress, |it| it.messages)?.max),
+        count(messages.max),
     )))
 }
 

@@ -1,0 +1,86 @@
+//! Compares how many trials of each side stalled.
+//!
+//! A stall in a few trials hardly moves a typical trial, and it widens the interval of the rate until that shows no loss. So the
+//! stalls are counted. Each trial has the figure 1 or 0, and the difference of the shares gets Student's interval like any other.
+
+use super::pairs::{Pair, Selection, Subject};
+use super::rows::second_and_first;
+use super::trial::{Trial, TrialValue};
+use crate::groups::metric::Metric;
+use crate::groups::pairing::{Difference, Shared};
+use crate::stats::{Estimate, Interval};
+
+/// The stalls of a configuration that has some.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Stalls {
+    /// The index of its pair.
+    pub(super) pair: usize,
+    /// For each side, the number of compared trials that stalled, and of all compared trials.
+    pub(super) sides: [[usize; 2]; 2],
+    /// Ratios work on logarithms, so a trial enters as e to the minus its figure. [`Stalls::rise`] undoes that.
+    pub(super) difference: Difference,
+}
+
+impl Stalls {
+    /// Returns the stalls of all systems under test. If `is_corrected`, their intervals hold together.
+    pub(super) fn of_all(
+        pairs: &[Pair],
+        selection: Selection,
+        noise: f64,
+        is_corrected: bool,
+    ) -> Vec<Stalls> {
+        let products = (0..pairs.len()).filter(|at| pairs[*at].subject == Subject::Product);
+        let tests = if is_corrected {
+            products.clone().count()
+        } else {
+            1
+        };
+        let of_pair = |at: usize| Stalls::of(at, &pairs[at], selection, noise, tests);
+        products.filter_map(of_pair).collect()
+    }
+
+    fn of(
+        at: usize,
+        pair: &Pair,
+        selection: Selection,
+        noise: f64,
+        tests: usize,
+    ) -> Option<Stalls> {
+        let (stall_us, calm) = (pair.stall_us(), TrialValue::Known(1.0));
+        let figure = |trial: &Trial| {
+            let stalled = f64::from(u8::from(trial.waits?.reach(stall_us)));
+            Some((trial.turn, TrialValue::Known((-stalled).exp())))
+        };
+        let sides = pair
+            .trials(selection)
+            .map(|side| Vec::from_iter(side.iter().filter_map(figure)));
+        let values = second_and_first(sides.each_ref().map(Vec::as_slice), pair.has_turns);
+        let shared = Shared::of(values.each_ref().map(Vec::as_slice));
+        let counts =
+            |side: &[&TrialValue]| [side.iter().filter(|it| ***it != calm).count(), side.len()];
+        let stalls = Stalls {
+            pair: at,
+            sides: [1, 0].map(|side| counts(&shared.sides[side])),
+            difference: shared.difference(None, Metric::OkPerS, noise)?.among(tests),
+        };
+        stalls
+            .sides
+            .iter()
+            .any(|[stalled, _]| *stalled > 0)
+            .then_some(stalls)
+    }
+
+    /// Returns the share of trials that stalled on the second side, minus that on the first.
+    pub(super) fn rise(&self) -> Estimate {
+        let ratio = self.difference.ratio;
+        let share = |ratio: f64| (0.0 - ratio.ln()).clamp(-1.0, 1.0);
+        Estimate {
+            value: share(ratio.value),
+            interval: ratio.interval.map(|it| Interval {
+                low: share(it.high),
+                high: share(it.low),
+            }),
+            ..ratio
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! The lines of a comparison's table, and what explains them. The terminal and the page share these.
+
+use telegraft_loadgen::results::SEEN;
+
+use crate::compare::comparison::{Compared, Comparison};
+use crate::compare::pairs::name;
+use crate::compare::rows::{MetricRow, Sample};
+use crate::compare::stalls::Stalls;
+use crate::compare::trend_rows::{Step, TrendRow};
+use crate::compare::trial::Measure;
+use crate::input::op::is_apart;
+use crate::number::{Number, plain, signed_percent};
+use crate::report::table::Cell;
+use crate::stats::{CONFIDENCE, confidence};
+
+/// One measure of one operation on all sides, of which a trend has more than two.
+pub(super) struct Line<'a> {
+    pub(super) workload: &'a str,
+    pub(super) system: &'a str,
+    pub(super) op: &'a str,
+    pub(super) measure: Measure,
+    pub(super) values: &'a [Sample],
+    /// The change from the first side to the last; `None` if one of them lacks the configuration.
+    pub(super) change: Option<&'a MetricRow>,
+    pub(super) steps: &'a [Step],
+    /// Whether the terminal has it.
+    pub(super) is_listed: bool,
+}
+
+impl Line<'_> {
+    /// Returns the figure of a side.
+    pub(super) fn value(&self, side: usize) -> Cell {
+        let sample = &self.values[side];
+        if sample.beyond_timeout > 0 {
+            return Cell::BeyondTimeout;
+        }
+        Cell::number(
+            sample
+                .estimate
+                .map(|it| self.measure.in_shown_unit(it.value)),
+        )
+    }
+}
+
+/// States the number and the length of the trials: `5 trials of 10 s`.
+pub(super) fn trials(sample: &Sample, is_paired: bool) -> String {
+    let seconds = sample.seconds.map(|it| plain(Number::sig3(it).rounded()));
+    let length = seconds.map_or(String::new(), |seconds| format!(" of {seconds} s"));
+    match sample.count() {
+        1 => format!("1 trial{length}"),
+        count if is_paired => format!("{count} pairs of trials{length}"),
+        count => format!("{count} trials{length}"),
+    }
+}
+
+impl Comparison {
+    pub(super) fn lines<'a>(&'a self) -> Vec<Line<'a>> {
+        let of_row = |(at, row): (usize, &'a MetricRow)| Line {
+            workload: &row.workload,
+            system: &row.system,
+            op: &row.op,
+            measure: row.measure,
+            values: &row.sides,
+            change: Some(row),
+            steps: &[],
+            is_listed: self.is_listed(at),
+        };
+        let of_trend = |row: &'a TrendRow| Line {
+            workload: &row.workload,
+            system: &row.system,
+            op: &row.op,
+            measure: row.measure,
+            values: &row.values,
+            change: row.change.map(|at| &self.rows[at]),
+            steps: &row.steps,
+            is_listed: row.is_total
+                || is_apart(&row.op)
+                || row.change.is_some_and(|at| self.is_listed(at)),
+        };
+        match &self.trend {
+            Some(trend) => trend.rows.iter().map(of_trend).collect(),
+            None => self.rows.iter().enumerate().map(of_row).collect(),
+        }
+    }
+
+    /// Returns the letters of all sides.
+    pub(super) fn all_letters(&self) -> Vec<&'static str> {
+        match &self.trend {
+            Some(trend) => trend.sides.iter().map(|side| side.letter).collect(),
+            None => self.letters.into(),
+        }
+    }
+
+    /// Says what the letters stand for, each in a line.
+    pub(super) fn legend(&self) -> Vec<String> {
+        let [a, b] = &self.sides;
+        let Some(trend) = &self.trend else {
+            return match self.what {
+                Compared::Setting(_) => vec![format!(
+                    "A is the baseline, {}, left of the arrow. B is right of it.",
+                    self.baseline
+                )],
+                _ => vec![format!("A: {a} (baseline)"), format!("B: {b}")],
+            };
+        };
+        let lines = trend.sides.iter().map(|side| {
+            let mut text = format!("{}: {}", side.letter, side.name);
+            if side.letter == self.letters[0] {
+                text += " (baseline)";
+            }
+            if let Some(started) = side.started {
+                text += &format!(", {} UTC", crate::compare::differs::minute(started));
+            }
+            if let Some(revision) = &side.revision {
+                text += &format!(", revision {revision}");
+            }
+            text
+        });
+        lines.collect()
+    }
+
+    /// Returns the sentences below the table.
+    pub(super) fn explanations(&self) -> Vec<String> {
+        let any = |is: fn(&MetricRow) -> bool| self.rows.iter().any(is);
+        let notes = [
+            (
+                any(|row| row.measure.is_percentile() && row.own_figures().is_some()),
+                "The columns have all trials together. Percentiles are compared by those of a typical trial.",
+            ),
+            (
+                any(|row| row.sides.iter().any(Sample::is_mean_of_percentiles)),
+                "Where a trial has no histogram, p50 and p99 are geometric means of the trials' percentiles.",
+            ),
+            (
+                any(|row| row.op == SEEN),
+                "seen: the time from a send until a member has the message, and the share that ever arrived.",
+            ),
+        ];
+        let mut lines = Vec::from_iter(self.level());
+        lines.extend(notes.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
+        lines.extend(self.stalls.iter().map(|it| self.stalls_described(it) + "."));
+        let differs = self.differs.join("; ");
+        lines.extend((!differs.is_empty()).then(|| format!("What else differs: {differs}.")));
+        lines
+    }
+
+    /// States the confidence of the ranges, if there are any.
+    fn level(&self) -> Option<String> {
+        let tested = || self.rows.iter().filter(|row| row.is_tested());
+        let tests = tested()
+            .min_by_key(|row| row.is_control())?
+            .difference?
+            .tests;
+        let percent = |share: f64| {
+            let number = Number {
+                value: share * 100.0,
+                decimals: 1,
+            };
+            plain(number.apart_from(100.0).rounded())
+        };
+        let each = format!(
+            "The range of a change has {} % confidence",
+            percent(confidence(tests))
+        );
+        let apart = if tested().any(MetricRow::is_control) {
+            " The main rows of null are corrected apart."
+        } else {
+            ""
+        };
+        Some(if tests > 1.0 {
+            format!(
+                "{each}, so that all {tests} ranges hold together with {} %.{apart}",
+                percent(CONFIDENCE)
+            )
+        } else if tested().any(|row| row.pair > 0) {
+            format!("{each}. Each stands alone, so one of many may differ by chance.")
+        } else {
+            each + "."
+        })
+    }
+
+    /// For example `chat: telegraft ×3: 0 of 30 trials stalled in A, and 6 of 30 in B (+5 to +35 % of the trials)`.
+    pub(in crate::compare) fn stalls_described(&self, stalls: &Stalls) -> String {
+        let (pair, [a, b]) = (&self.pairs[stalls.pair], self.letters);
+        let [[in_a, of_a], [in_b, of_b]] = stalls.sides;
+        let range = stalls.rise().interval.map_or(String::new(), |it| {
+            let [low, high] = [it.low, it.high].map(|share| signed_percent(1.0 + share));
+            format!(" ({low} to {high} % of the trials)")
+        });
+        let place = name(&pair.workload, &pair.system);
+        format!(
+            "{place}: {in_a} of {of_a} trials stalled in {a}, and {in_b} of {of_b} in {b}{range}"
+        )
+    }
+}

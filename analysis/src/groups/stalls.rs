@@ -1,0 +1,60 @@
+//! Finds the trials in which an operation waited very long.
+
+use telegraft_loadgen::results::{LatencyUs, RunRow};
+
+use super::settings::CLOSED;
+use crate::input::data::Data;
+use crate::input::op::ALL;
+use crate::input::run::Run;
+
+/// The shortest wait that is called a stall, in microseconds.
+const STALL_US: u64 = 100_000;
+
+/// A stall is at least so many times as long as the median response time of the best trial.
+const STALL_MEDIANS: u64 = 20;
+
+/// How long the operations of a trial waited.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Waits {
+    /// The median of the slowest kind of operation; `None` if it is unknown.
+    median_us: Option<u64>,
+    /// `None` if a closed loop got no answer at all.
+    pub(crate) longest_us: Option<u64>,
+}
+
+impl Waits {
+    /// Returns `None` if the run has faults or an overload, because these are meant to cause long waits.
+    pub(crate) fn of(run: &Run, data: &Data) -> Option<Waits> {
+        let mut workloads = data.sources[run.source].workloads.iter();
+        let is_overload = workloads.any(|it| it.overload && it.name == run.any().workload);
+        if is_overload || run.is_stress() || run.has_faults() {
+            return None;
+        }
+        let known = |latency| match latency {
+            LatencyUs::Known(us) => Some(us),
+            LatencyUs::BeyondTimeout | LatencyUs::None => None,
+        };
+        let longest =
+            |of: fn(&RunRow) -> LatencyUs| run.operations().filter_map(|row| known(of(row))).max();
+        // The row has no longest time if an operation got no answer.
+        let answered = run
+            .latencies_of(ALL, "")
+            .and_then(|it| known(it.at(1000, 0)));
+        let longest_us = longest(|row| row.response_max_us).max(answered);
+        let stood_still = run.any().arrival == CLOSED && run.total(|row| row.ok) == 0;
+        Some(Waits {
+            median_us: longest(|row| row.response_p50_us),
+            longest_us: (!stood_still).then(|| longest_us.unwrap_or(0)),
+        })
+    }
+
+    /// Returns the shortest wait that is a stall among these trials.
+    pub(crate) fn stall_us(trials: impl Iterator<Item = Waits>) -> u64 {
+        let best_us = trials.filter_map(|it| it.median_us).min().unwrap_or(0);
+        STALL_US.max(best_us.saturating_mul(STALL_MEDIANS))
+    }
+
+    pub(crate) fn reach(self, stall_us: u64) -> bool {
+        self.longest_us.is_none_or(|us| us >= stall_us)
+    }
+}

@@ -1,0 +1,94 @@
+//! Student's t on the logarithm of a figure. Every interval and every test comes from here.
+
+use super::estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS};
+use super::paired::Paired;
+use super::student;
+
+/// A positive figure or ratio whose logarithm is a mean over trials, with the error of that mean.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LogMean {
+    value: f64,
+    trials: usize,
+    /// The squared standard error of the logarithm.
+    variance: f64,
+    df: f64,
+}
+
+impl LogMean {
+    /// Takes the `deviations` of the trials from the logarithm of `value`. They add up to 0.
+    #[allow(clippy::cast_precision_loss, reason = "trials are few")]
+    pub(super) fn new(value: f64, deviations: &[f64]) -> LogMean {
+        let count = deviations.len() as f64;
+        let df = (count - 1.0).max(1.0);
+        LogMean {
+            value,
+            trials: deviations.len(),
+            variance: deviations.iter().map(|it| it * it).sum::<f64>() / count / df,
+            df,
+        }
+    }
+
+    /// Divides by a figure from other trials. The degrees of freedom are Satterthwaite's (Biometrics Bulletin 2(6), 1946).
+    pub(super) fn divided_by(self, other: LogMean) -> LogMean {
+        let variance = self.variance + other.variance;
+        let term = |it: LogMean| (it.variance / variance).powi(2) / it.df;
+        LogMean {
+            value: self.value / other.value,
+            trials: self.trials.min(other.trials),
+            variance,
+            df: if variance > 0.0 {
+                1.0 / (term(self) + term(other))
+            } else {
+                self.df + other.df
+            },
+        }
+    }
+
+    /// Returns the value with its interval, as one of so many `tests`. The intervals of all tests hold together with
+    /// [`CONFIDENCE`] (Bonferroni).
+    pub(crate) fn estimate(self, tests: f64) -> Estimate {
+        let interval = || {
+            let t = student::quantile(f64::midpoint(1.0, confidence(tests)), self.df);
+            let factor = (t * self.variance.sqrt()).exp();
+            Interval {
+                low: self.value / factor,
+                high: self.value * factor,
+            }
+        };
+        Estimate {
+            value: self.value,
+            interval: (self.trials >= MIN_TRIALS).then(interval),
+            trials: self.trials,
+        }
+    }
+
+    /// Returns how many standard errors the value is above 1.
+    pub(super) fn t(self) -> f64 {
+        match self.value.ln() {
+            // Equal trials would give 0 / 0.
+            0.0 => 0.0,
+            change => change / self.variance.sqrt(),
+        }
+    }
+
+    pub(super) fn df(self) -> f64 {
+        self.df
+    }
+
+    /// Returns the two-sided p-value of the claim that the value is not 1; `None` for a single trial.
+    pub(crate) fn p(self) -> Option<f64> {
+        (self.trials > 1).then(|| student::two_sided(self.t(), self.df))
+    }
+
+    pub(super) fn tested(self) -> Paired {
+        Paired {
+            ratio: self.estimate(1.0),
+            p: self.p(),
+        }
+    }
+}
+
+/// Returns the confidence of each interval among so many `tests`.
+pub(crate) fn confidence(tests: f64) -> f64 {
+    1.0 - (1.0 - CONFIDENCE) / tests
+}

@@ -1,0 +1,28 @@
+//! The response times of trials.
+
+use telegraft_loadgen::results::{Latencies, LatencyUs};
+
+/// The operations of one trial, or of several together.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Responses {
+    pub(crate) latencies: Latencies,
+    /// The operations that were due and did not succeed. They are slower than all others.
+    pub(crate) missed: u64,
+}
+
+impl Responses {
+    /// Adds up several trials.
+    pub(crate) fn together<'a>(trials: impl IntoIterator<Item = &'a Responses>) -> Responses {
+        let mut all = Responses::default();
+        for trial in trials {
+            all.latencies.merge(&trial.latencies);
+            all.missed = all.missed.saturating_add(trial.missed);
+        }
+        all
+    }
+
+    /// Returns the percentile `per_mille` / 10.
+    pub(crate) fn at(&self, per_mille: u64) -> LatencyUs {
+        self.latencies.at(per_mille, self.missed)
+    }
+}

@@ -1,0 +1,154 @@
+//! Checks every sentence about a difference against its interval.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use telegraft_analysis::stats::{self, Estimate, NOISE};
+
+use super::{list, numbers, text};
+
+/// The words of a sentence that sees no difference.
+const UNSEEN: [&str; 3] = [
+    "no clear ",
+    "no difference that matters",
+    "trials do not show that",
+];
+
+/// The words after a number that name a difference, with the ratio that they mean, and whether they are about a rate.
+type Claim = (&'static str, fn(f64) -> f64, bool);
+const CLAIMS: [Claim; 6] = [
+    (" % fewer", |n| 1.0 - n / 100.0, true),
+    (" % more", |n| 1.0 + n / 100.0, true),
+    (" times as many", |n| n, true),
+    (" % lower", |n| 1.0 - n / 100.0, false),
+    (" % higher", |n| 1.0 + n / 100.0, false),
+    (" times as high", |n| n, false),
+];
+
+/// A ratio of two configurations, computed from their runs.
+struct Ratio<'a> {
+    workload: &'a str,
+    is_rate: bool,
+    estimate: Estimate,
+}
+
+fn shows_difference(low: f64, high: f64) -> bool {
+    let is_noise = low >= 1.0 / (1.0 + NOISE) && high <= 1.0 + NOISE;
+    (low > 1.0 || high < 1.0) && !is_noise
+}
+
+pub(super) fn check(report: &Value, markdown: &str) {
+    let ratios = ratios(report);
+    let prose = markdown
+        .lines()
+        .filter(|line| !line.starts_with(['|', '!']));
+    for sentence in prose.flat_map(|line| line.split(". ")) {
+        check_unseen(sentence);
+        let is_named = |it: &Ratio<'_>| sentence.contains(&format!("({}", it.workload));
+        let names_workload = ratios.iter().any(is_named);
+        for (words, ratio_of, is_rate) in CLAIMS {
+            for (at, _) in sentence.match_indices(words) {
+                let digits = sentence[..at].rsplit(' ').next().unwrap();
+                let Some(number) = numbers(digits).pop() else {
+                    continue;
+                };
+                let rounding = if number < 10.0 || digits.contains('.') {
+                    0.051
+                } else {
+                    0.51
+                };
+                let [one, other] = [number - rounding, number + rounding].map(ratio_of);
+                let supports = |it: &Ratio<'_>| {
+                    let is_allowed = match it.estimate.interval {
+                        Some(ends) => shows_difference(ends.low, ends.high),
+                        None => sentence.contains("too few for a test"),
+                    };
+                    it.is_rate == is_rate
+                        && (is_named(it) || !names_workload)
+                        && (one.min(other)..=one.max(other)).contains(&it.estimate.value)
+                        && is_allowed
+                };
+                assert!(
+                    ratios.iter().any(supports),
+                    "no interval shows {digits}{words}: {sentence}"
+                );
+            }
+        }
+    }
+}
+
+/// Checks that each denial of a difference gives an interval, and that this shows none.
+fn check_unseen(sentence: &str) {
+    for (at, _) in UNSEEN
+        .iter()
+        .flat_map(|words| sentence.match_indices(words))
+    {
+        let range = sentence[at..]
+            .split_once(" %)")
+            .and_then(|it| it.0.rsplit_once('('));
+        let (low, high) = range
+            .and_then(|it| it.1.split_once(" to "))
+            .expect(sentence);
+        let [low, high] = [low, high].map(|end| {
+            let percent: f64 = end
+                .replace('−', "-")
+                .replace(',', "")
+                .parse()
+                .expect(sentence);
+            1.0 + percent / 100.0
+        });
+        assert!(!shows_difference(low, high), "{sentence}");
+    }
+}
+
+/// Returns the ratios of rates, medians and 99th percentiles between any two configurations, in the trials that both have.
+fn ratios(report: &Value) -> Vec<Ratio<'_>> {
+    let trials_of = |configuration: &Value| -> BTreeMap<u64, &Value> {
+        let is_own = |run: &&Value| {
+            list(&configuration["runs"]).contains(&run["name"]) && run["valid"] == true
+        };
+        let rows = list(&report["runs"]).iter().filter(is_own).map(|run| {
+            let rows = list(&run["operations"]);
+            rows.iter().find(|it| it["op"] == "all").unwrap_or(&rows[0])
+        });
+        rows.map(|row| (row["trial"].as_u64().unwrap(), row))
+            .collect()
+    };
+    let all: Vec<_> = list(&report["configurations"])
+        .iter()
+        .map(trials_of)
+        .collect();
+    let mut ratios = Vec::new();
+    for (of, to) in all.iter().flat_map(|of| all.iter().map(move |to| (of, to))) {
+        let shared: Vec<[&Value; 2]> = of
+            .iter()
+            .filter_map(|(trial, row)| Some([*row, *to.get(trial)?]))
+            .collect();
+        let rates = |side: usize| -> Vec<(f64, f64)> {
+            let number = |row: &Value, key| row[key].as_f64().unwrap();
+            shared
+                .iter()
+                .map(|it| (number(it[side], "ok"), number(it[side], "duration_s")))
+                .collect()
+        };
+        let percentiles = |key: &str| {
+            let pairs = shared
+                .iter()
+                .filter_map(|[of, to]| of[key].as_f64().zip(to[key].as_f64()));
+            (false, stats::paired(&pairs.collect::<Vec<_>>()))
+        };
+        let rate = (true, stats::paired_rate_ratio(&rates(0), &rates(1)));
+        for (is_rate, found) in [
+            rate,
+            percentiles("response_p50_us"),
+            percentiles("response_p99_us"),
+        ] {
+            ratios.extend(found.map(|it| Ratio {
+                workload: text(&shared[0][0]["workload"]),
+                is_rate,
+                estimate: it.ratio,
+            }));
+        }
+    }
+    ratios
+}

@@ -1,0 +1,149 @@
+//! `--precision`: adds rounds of trials until the intervals are narrow enough.
+//!
+//! A round is one trial of every configuration. Only the width of the intervals ends the rounds. If the size of a difference
+//! did, equal builds would differ more often than the intervals admit.
+
+use std::path::Path;
+
+use telegraft_cluster::say;
+
+use super::fresh::Planned;
+use super::work::Outlook;
+use super::{Outcome, Work};
+use crate::hosts::blocking;
+use crate::jobs::{JobError, Workplace};
+use crate::suite::{self, Suite, SuiteError};
+use crate::workload::bounds::MAX_RUNS;
+
+/// Fewer trials often look more alike than they are.
+const FEWEST_ROUNDS: u32 = 10;
+
+/// The most rounds, unless the suite plans more. A very busy machine needed 170 for ±5 %.
+pub const MOST_ROUNDS: u32 = 200;
+
+/// Returns half the width of the widest interval in a result directory, as a fraction; `None` if it has no interval.
+pub type MeasureWidth = fn(&Path) -> Option<f64>;
+
+/// Returns the precision that the `suite.toml` of a result directory asks for.
+pub fn precision_of(suite: &str) -> Option<f64> {
+    let table: toml::Table = toml::from_str(suite).ok()?;
+    table.get("precision")?.as_float()
+}
+
+/// The rounds of a suite with a precision.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rounds {
+    /// The half width to reach, as a fraction.
+    goal: f64,
+    fewest: u32,
+    most: u32,
+}
+
+impl Rounds {
+    /// Gives all configurations of `suite` the most trials that they may need.
+    pub(super) fn plan(suite: &mut Suite, goal: f64) -> Result<Rounds, SuiteError> {
+        let configurations = suite.configurations()?;
+        let planned = configurations.iter().map(|each| each.trials);
+        let fewest = planned.fold(FEWEST_ROUNDS, u32::max);
+        let (most, count) = (fewest.max(MOST_ROUNDS), configurations.len() as u64);
+        let refused = |why: String| Err(SuiteError::Override(why));
+        if goal <= 0.0 {
+            return refused("no number of trials reaches a precision of 0%: try 5%".to_owned());
+        }
+        if count * u64::from(most) > MAX_RUNS {
+            return refused(format!(
+                "a precision may need {most} trials of all {count} configurations, and a result directory is meant for \
+                 {MAX_RUNS} runs at most: choose fewer, for example with --workload"
+            ));
+        }
+        set_trials(suite, most);
+        Ok(Rounds { goal, fewest, most })
+    }
+
+    /// Returns the suite with the trials that it has in any case.
+    pub(super) fn shortest(self, suite: &Suite) -> Suite {
+        let mut suite = suite.clone();
+        set_trials(&mut suite, self.fewest);
+        suite
+    }
+
+    /// Returns the text of `suite.toml`, from which a resume plans the same rounds.
+    pub(super) fn suite_text(self, suite: &Suite, nonce: &str) -> String {
+        let text = suite::resolved_text(&self.shortest(suite), nonce);
+        format!("precision = {:?}\n{text}", self.goal)
+    }
+
+    pub(super) fn describe(self) -> String {
+        format!(
+            "After {} rounds, more follow until the 95 % intervals are within ±{} %, up to {} rounds.",
+            self.fewest,
+            (self.goal * 1e8).round() / 1e6,
+            self.most
+        )
+    }
+
+    /// Makes as many rounds of the missing `runs` as the goal needs. An earlier job has reached the round `begun`.
+    pub(super) async fn carry_out(
+        self,
+        mut work: Work,
+        (suite, runs): (&Suite, &[Planned]),
+        begun: u32,
+        place: &Workplace,
+        measure: MeasureWidth,
+    ) -> Result<Outcome, JobError> {
+        let (mut outcome, mut rest) = (Outcome::default(), runs);
+        for round in self.fewest.max(begun)..=self.most {
+            let (due, later) = rest.split_at(rest.partition_point(|run| run.trial <= round));
+            rest = later;
+            outcome.add_round(work.next_part(due).make(suite, due, place).await?);
+            // The exit code is decided, and further rounds would repeat the failure.
+            if outcome.interrupted || outcome.failed + outcome.violated + outcome.not_audited > 0 {
+                break;
+            }
+            let directory = place.results.path().to_owned();
+            let Some(width) = blocking(move || measure(&directory)).await else {
+                outcome.notes.push(
+                    "No rounds are added, because too few runs count for an interval.".to_owned(),
+                );
+                break;
+            };
+            if width <= self.goal {
+                if !place.quiet {
+                    say!(
+                        "The 95 % intervals are within ±{:.1} % after {round} rounds.",
+                        width * 100.0
+                    );
+                }
+                break;
+            }
+            // The width falls with the root of the number of rounds.
+            let needed = f64::from(round) * (width / self.goal).powi(2);
+            let rounds = (round..self.most).take_while(|it| f64::from(*it) < needed);
+            work.outlook = Some(Outlook {
+                rounds: rounds.count(),
+                reached: format!("±{:.1} % so far", width * 100.0),
+            });
+        }
+        Ok(outcome)
+    }
+}
+
+fn set_trials(suite: &mut Suite, trials: u32) {
+    suite.trials = trials;
+    suite
+        .short
+        .iter_mut()
+        .for_each(|short| short.trials = trials);
+    suite.also.iter_mut().for_each(|part| part.trials = trials);
+}
+
+impl Outcome {
+    fn add_round(&mut self, round: Outcome) {
+        self.runs += round.runs;
+        self.violated += round.violated;
+        self.not_audited += round.not_audited;
+        self.failed += round.failed;
+        self.interrupted |= round.interrupted;
+        self.notes.extend(round.notes);
+    }
+}
