@@ -98,7 +98,8 @@ pub(crate) fn catches(pid: u32, signal: Signal) -> io::Result<bool> {
 /// Whether a process that has received SIGSTOP runs no more of its code.
 pub(crate) fn is_stopped(pid: u32) -> io::Result<bool> {
     Ok(match stat_fields(pid)?.first().map(String::as_str) {
-        Some("T") => true,
+        // A process that is traced, as under strace, has the lower-case state.
+        Some("T" | "t") => true,
         // A thread that waits in the kernel stops when it returns. A shell waits there while the child of its vfork is stopped.
         Some("D") => status_field(pid, "Threads:")? == "1",
         _ => false,

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use rustix::io::Errno;
-use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
+use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 
 use super::LocalError;
 
@@ -25,8 +25,12 @@ pub struct DiskLimit {
 
 /// The file that fills a disk.
 const FILLER: &str = "filler";
-/// The number of attempts to fill a disk that its replica still writes to.
-const FILL_ATTEMPTS: usize = 100;
+/// The most free bytes that the filler takes. A larger disk shrinks first, because gigabytes would take seconds and much memory.
+const MOST_FILLED: u64 = 64 << 20;
+/// The bytes that the filler asks for at once. A request that finds too little room gives back all that it has taken.
+const FILL_STEP: u64 = 1 << 20;
+/// The most requests for one fill. The last ones compete with a replica that still writes.
+const FILL_ATTEMPTS: usize = 100_000;
 /// The prefix of our mounts' names. The launcher's process id follows.
 const SOURCE: &str = "telegraft-disk-";
 
@@ -49,6 +53,7 @@ pub fn can_mount() -> Result<(), LocalError> {
 #[derive(Debug)]
 pub(super) struct SmallDisk {
     path: PathBuf,
+    limit: DiskLimit,
 }
 
 impl SmallDisk {
@@ -66,6 +71,7 @@ impl SmallDisk {
             )))?;
         Ok(SmallDisk {
             path: path.to_owned(),
+            limit,
         })
     }
 
@@ -76,10 +82,16 @@ impl SmallDisk {
                 .create(true)
                 .append(true)
                 .open(self.filler())?;
+            let disk = statvfs(&self.path)?;
+            let excess = (disk.f_bavail * disk.f_frsize).saturating_sub(MOST_FILLED);
+            if excess > 0 {
+                // If the system refuses this, the filler takes all the room.
+                let _ = self.resize(disk.f_blocks * disk.f_frsize - excess);
+            }
             let mut last = Ok(());
             for _ in 0..FILL_ATTEMPTS {
                 let free = statvfs(&self.path)?;
-                let bytes = free.f_bavail * free.f_frsize;
+                let bytes = (free.f_bavail * free.f_frsize).min(FILL_STEP);
                 if bytes == 0 {
                     return Ok(());
                 }
@@ -98,12 +110,21 @@ impl SmallDisk {
 
     /// Frees the space that [`fill`](Self::fill) has taken.
     pub(super) fn free(&self) -> Result<(), LocalError> {
-        match fs::remove_file(self.filler()) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(self.cannot("free")(error))
+        let freed = || -> io::Result<()> {
+            let disk = statvfs(&self.path)?;
+            if disk.f_blocks * disk.f_frsize < self.limit.bytes {
+                self.resize(self.limit.bytes)?;
             }
-            _ => Ok(()),
-        }
+            match fs::remove_file(self.filler()) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                removed => removed,
+            }
+        };
+        freed().map_err(self.cannot("free"))
+    }
+
+    fn resize(&self, bytes: u64) -> Result<(), Errno> {
+        mount_remount(&self.path, MountFlags::empty(), format!("size={bytes}"))
     }
 
     fn filler(&self) -> PathBuf {

@@ -17,8 +17,14 @@ use crate::usage;
 /// The size in bytes above which a log file is moved aside at the next start. Replicas log little,
 /// and the latest lines matter most.
 const MAX_LOG_BYTES: u64 = 8 << 20;
-/// The largest part of a log that an error message quotes, in bytes and in lines.
-const QUOTED_LOG: (u64, usize) = (4096, 12);
+/// The end of a log that is searched for a crash, in bytes. After some crashes, Go prints the stacks of all its goroutines.
+const SEARCHED_BYTES: u64 = 1 << 20;
+/// The number of lines that an error message quotes from the end of a log, or from a crash.
+const QUOTED_LINES: usize = 12;
+/// The most characters that it quotes of a line.
+const QUOTED_CHARS: usize = 1000;
+/// How Go and Java begin the report of a crash, which goes on with the place. Python and Rust end with what matters.
+const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
 /// The interval at which a process's state is checked while waiting for its end.
 pub(super) const POLL: Duration = Duration::from_millis(5);
 /// The time limit for a killed process to disappear. Only a process that hangs in the kernel takes
@@ -144,26 +150,36 @@ impl Process {
         }
     }
 
-    /// The last lines that this process has logged.
+    /// The last lines that this process has logged, and the beginning of its crash.
     pub(super) fn last_log_lines(&self) -> String {
-        let (bytes, lines) = QUOTED_LOG;
         let read = || -> io::Result<String> {
             let mut file = File::open(&self.log)?;
             let from = self
                 .log_start
-                .max(file.metadata()?.len().saturating_sub(bytes));
+                .max(file.metadata()?.len().saturating_sub(SEARCHED_BYTES));
             file.seek(SeekFrom::Start(from))?;
             let mut text = Vec::new();
-            file.take(bytes).read_to_end(&mut text)?;
+            file.take(SEARCHED_BYTES).read_to_end(&mut text)?;
             Ok(String::from_utf8_lossy(&text).into_owned())
         };
-        let text = match read() {
-            Ok(text) => text,
+        match read() {
+            Ok(text) => excerpt(&text),
             Err(error) => format!("cannot read {}: {error}", self.log.display()),
-        };
-        let all: Vec<&str> = text.lines().collect();
-        all[all.len().saturating_sub(lines)..].join("\n")
+        }
     }
+}
+
+/// Returns the end of a log. If a crash begins before that, its beginning takes the place of most of the end.
+fn excerpt(log: &str) -> String {
+    let mut lines: Vec<&str> = log.lines().collect();
+    let end = lines.len().saturating_sub(QUOTED_LINES);
+    let is_crash = |line: &&str| CRASHES.iter().any(|start| line.starts_with(start));
+    lines.drain(..lines.iter().rposition(is_crash).unwrap_or(end).min(end));
+    if lines.len() > QUOTED_LINES + 3 {
+        lines.splice(QUOTED_LINES..lines.len() - 2, ["[…]"]);
+    }
+    let cut = |line: &str| line.chars().take(QUOTED_CHARS).collect::<String>();
+    Vec::from_iter(lines.into_iter().map(cut)).join("\n")
 }
 
 impl Drop for Process {
@@ -178,5 +194,19 @@ impl Drop for Process {
         // The guard must end before the group's id is free again.
         self.guard = None;
         self.exited();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_excerpt_has_the_end_of_a_log_and_the_beginning_of_a_crash() {
+        let (chatter, stacks) = ("tick\n".repeat(50), "goroutine\n".repeat(5000));
+        assert_eq!(excerpt(&chatter).lines().count(), QUOTED_LINES);
+        let quoted = excerpt(&format!("{chatter}panic: no\n\traft.go:7\n{stacks}end\n"));
+        assert!(quoted.starts_with("panic: no\n\traft.go:7\n"), "{quoted}");
+        assert!(quoted.ends_with("[…]\ngoroutine\nend"), "{quoted}");
     }
 }
