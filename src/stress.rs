@@ -68,7 +68,7 @@ Exit codes:
 /// between them, fills their disks, and changes the members of the cluster. Then it repairs everything, reads every room from every
 /// replica, and checks all recorded answers: for example, no acknowledged message may be missing.
 ///
-/// A run begins with a fixed course: the leader is cut off, paused and killed, a follower lags and then leads, and all
+/// A run begins with five fixed situations: the leader is cut off, paused and killed, a follower lags and then leads, and all
 /// replicas are killed. Random faults fill the rest.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
@@ -224,7 +224,11 @@ fn run_with(mut args: Args, added: Added) -> Result<Exit, Failure> {
         say!("telegraft: {lost}");
     }
     // Only the verdict is printed. The full report goes into the result directory.
-    let reported = publish::write_only(&outcome.directory);
+    let mut reported = publish::write_only(&outcome.directory);
+    if reported.is_ok() && matches!(format, Format::Text) {
+        let page = outcome.directory.join("report.html");
+        reported = output::print(&format!("Report      {}\n", page.display()));
+    }
     exit(&outcome).with_output(printed.and(reported))
 }
 

@@ -50,8 +50,8 @@ class Chat(SyncObj):  # type: ignore[misc]
             "role": "leader" if self._isLeader() else "follower",
             "term": self.raftCurrentTerm,
             "applied_index": self.raftLastApplied,
-            # The library does not say where its log ends. This is the last entry that will be applied for certain.
-            "last_index": self.raftCommitIndex,
+            # The log begins at index 1 and is never compacted, so its size is its last index, committed or not.
+            "last_index": self._getRaftLogSize(),
         }
 
 

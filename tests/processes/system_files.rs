@@ -136,7 +136,7 @@ async fn a_program_that_refuses_all_sends_under_faults_does_not_pass() {
     project.run(&stress).await.exits_with(1).says(&[
         "INCONCLUSIVE",
         "no send succeeded between the first fault and the end of the load",
-        "not reached  the leader is killed and replaced (needs 3 replicas)",
+        "not tested  the leader is killed and replaced (needs 3 replicas)",
     ]);
 }
 

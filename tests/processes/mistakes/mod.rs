@@ -37,7 +37,7 @@ fn python() -> String {
     String::from_utf8(output.expect("there is Python").stdout).expect("a path")
 }
 
-/// Returns a directory with `raft.py` and its system file.
+/// Returns a directory with `raft.py` and its system file. `mistake` may have several names, with commas between them.
 fn project(mistake: &str) -> Project {
     let command = json!([
         python(),
@@ -161,12 +161,13 @@ async fn a_correct_program_goes_through_the_course_and_is_not_accused() {
     let ended = stress("none", "kill,pause,partition", End::At(AFTER_COURSE)).await;
     ended.exits_with(105).says(&[
         "what was recorded is consistent",
-        "  reached      the leader is cut off",
-        "  reached      the leader is paused",
-        "  reached      the leader is killed",
-        "  reached      all replicas are killed",
-        "refused with 503 (allowed)",
-        " of the 19 situations that --situations tests\n",
+        "Situations  tested      the leader is cut off",
+        "  tested      the leader is paused",
+        "  tested      the leader is killed",
+        "  tested      all replicas are killed",
+        " refused with 503, ",
+        "Report      results/report.html\n",
+        " of the 19 situations of --situations\n",
         "telegraft stress --system-file mine.toml --situations all",
     ]);
 }

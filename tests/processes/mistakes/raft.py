@@ -1,6 +1,6 @@
 """A small Raft with the three routes of a system file, and with a planted mistake.
 
-Usage: raft.py MISTAKE ID HOST:PORT PEER_HOST:PORT OTHER_PEERS DATA_DIR
+Usage: raft.py MISTAKE,... ID HOST:PORT PEER_HOST:PORT OTHER_PEERS DATA_DIR
 """
 
 import asyncio
@@ -17,7 +17,8 @@ Json = dict[str, Any]
 Answer = tuple[int, Json]
 Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
-MISTAKE, ME, LISTEN, PEER_LISTEN, OTHER_PEERS, DATA_DIR = sys.argv[1:]
+MISTAKES = set(sys.argv[1].split(","))
+ME, LISTEN, PEER_LISTEN, OTHER_PEERS, DATA_DIR = sys.argv[2:]
 PEERS = dict(peer.split("=") for peer in OTHER_PEERS.split(","))
 MAJORITY = (len(PEERS) + 1) // 2 + 1
 HEARTBEAT_S = 0.05
@@ -41,12 +42,14 @@ class Replica:
         self.reset_timer()
         self.file = (Path(DATA_DIR) / "log").open("a+", buffering=1)
         self.file.seek(0)
-        for line in [] if MISTAKE == "stores-nothing" else self.file:
+        for line in [] if "stores-nothing" in MISTAKES else self.file:
             self.term, self.vote, first, entries = json.loads(line)
             self.log[first:] = entries
-        if MISTAKE == "forgets-its-vote":
+        if "crashes-at-restart" in MISTAKES and self.term:
+            sys.exit("panic: torn record" + "\nanother goroutine" * 100)
+        if "forgets-its-vote" in MISTAKES:
             self.vote = ""
-        if MISTAKE == "replays":
+        if "replays" in MISTAKES:
             for entry in self.log:
                 self.add(entry)
 
@@ -66,7 +69,7 @@ class Replica:
         now = time.monotonic()
         if self.role == "leader":
             in_touch = 1 + sum(now - heard < 2 * ELECTION_S for heard in self.heard.values())
-            if in_touch < MAJORITY and MISTAKE not in ("leader-reads-alone", "acknowledges-early"):
+            if in_touch < MAJORITY and not MISTAKES & {"leader-reads-alone", "acknowledges-early"}:
                 self.follow()
             else:
                 self.replicate()
@@ -81,8 +84,8 @@ class Replica:
         if self.role == "leader":
             self.reset_timer()
         self.role = "follower"
-        while self.waiting:
-            self.waiting.popitem()[1].set_result((503 if MISTAKE == "refuses-open-sends" else 500, {}))
+        while self.waiting and "answers-by-index" not in MISTAKES:
+            self.waiting.popitem()[1].set_result((503 if "refuses-open-sends" in MISTAKES else 500, {}))
 
     def replicate(self) -> None:
         for peer, before in self.sent.items():
@@ -100,7 +103,7 @@ class Replica:
             if kind == "append":
                 self.tell(peer, "newer-term")
         elif kind == "request-vote":
-            compared = slice(1 if MISTAKE == "votes-by-length" else 0, None)
+            compared = slice(1 if "votes-by-length" in MISTAKES else 0, None)
             own = [self.log[-1]["term"], len(self.log)]
             if self.vote in ("", peer) and message["last"][compared] >= own[compared]:
                 self.vote = peer
@@ -117,7 +120,7 @@ class Replica:
             self.heard[peer] = time.monotonic()
             (self.matched if kind == "appended" else self.sent)[peer] = message["index"]
             commit = sorted(self.matched.values())[1 - MAJORITY]
-            if self.log[commit]["term"] == self.term or MISTAKE == "commits-old-terms":
+            if self.log[commit]["term"] == self.term or "commits-old-terms" in MISTAKES:
                 self.apply(commit)
 
     def lead(self) -> None:
@@ -125,18 +128,21 @@ class Replica:
         self.sent = dict.fromkeys(PEERS, len(self.log) - 1)
         self.matched = dict.fromkeys(PEERS, 0)
         self.heard = dict.fromkeys(PEERS, time.monotonic())
-        self.propose({})
+        # This one is no mistake, because reads go through the log.
+        if "no-no-op" not in MISTAKES:
+            self.propose({})
 
     def append(self, leader: str, message: Json) -> None:
         self.follow()
         self.reset_timer()
         (before, term), entries = message["before"], message["entries"]
-        if before >= len(self.log) or (self.log[before]["term"] != term and MISTAKE != "skips-the-log-check"):
+        if before >= len(self.log) or (self.log[before]["term"] != term and "skips-the-log-check" not in MISTAKES):
             return self.tell(leader, "lacking", index=self.applied)
         last = before + len(entries)
-        if self.log[before + 1 : last + 1] != entries or MISTAKE == "always-truncates":
+        if self.log[before + 1 : last + 1] != entries or "always-truncates" in MISTAKES:
             self.store(before + 1, entries)
-        self.apply(min(message["commit"], last))
+        if entries or "heartbeats-commit-nothing" not in MISTAKES:
+            self.apply(min(message["commit"], last))
         self.tell(leader, "appended", index=last)
 
     def propose(self, fields: Json) -> asyncio.Future[Answer]:
@@ -148,7 +154,7 @@ class Replica:
     def apply(self, commit: int) -> None:
         while self.applied < commit:
             self.applied += 1
-            if MISTAKE == "followers-skip" and self.role != "leader" and self.applied % 10 == 0:
+            if "followers-skip" in MISTAKES and self.role != "leader" and self.applied % 10 == 0:
                 continue
             sent = self.add(self.log[self.applied])
             if self.applied in self.waiting:
@@ -158,23 +164,27 @@ class Replica:
         if "room" not in entry:
             return {}
         room = self.rooms.setdefault(entry["room"], [])
-        sent_at = time.time_ns() if MISTAKE == "reads-the-clock" else entry["sent_at"]
+        sent_at = time.time_ns() if "reads-the-clock" in MISTAKES else entry["sent_at"]
         room.append({"seq": len(room) + 1, "author": entry["author"], "body": entry["body"], "sent_at": sent_at})
         return {"room_id": entry["room"], "seq": len(room), "index": self.applied}
 
     async def send(self, room: int, message: Json) -> Answer:
         if self.role != "leader":
             return 503, {}
+        if "stalls-once" in MISTAKES and not (marker := Path("stalled")).exists():
+            # No mistake: a busy machine can stop a leader for longer than the election timeout.
+            marker.touch()
+            time.sleep(4 * ELECTION_S)
         answer = self.propose({"room": room, "sent_at": time.time_ns(), **message})
-        if MISTAKE == "acknowledges-early":
+        if "acknowledges-early" in MISTAKES:
             seq = sum(entry.get("room") == room for entry in self.log)
             return 201, {"room_id": room, "seq": seq, "index": len(self.log) - 1}
         return await answer
 
     async def read(self, room: int, query: dict[str, str]) -> Answer:
-        if self.role != "leader" and MISTAKE != "followers-read":
+        if self.role != "leader" and "followers-read" not in MISTAKES:
             return 503, {}
-        is_sure = MISTAKE == "leader-reads-alone" and self.log[self.applied]["term"] == self.term
+        is_sure = "leader-reads-alone" in MISTAKES and self.log[self.applied]["term"] == self.term
         if self.role == "leader" and not is_sure and (await self.propose({}))[0] != 201:
             return 503, {}
         messages, limit = self.rooms.get(room, []), int(query.get("limit", 100))
@@ -184,7 +194,7 @@ class Replica:
     async def route(self, method: str, target: str, body: bytes) -> Answer:
         url = urlsplit(target)
         if url.path == "/v1/status":
-            last = len(self.log) - 1
+            last = self.applied if "hides-open-entries" in MISTAKES else len(self.log) - 1
             return 200, {"role": self.role, "term": self.term, "applied_index": self.applied, "last_index": last}
         room = int(url.path.split("/")[3])
         if method == "POST":

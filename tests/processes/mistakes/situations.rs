@@ -7,18 +7,22 @@ use serde_json::Value;
 
 use super::project;
 use crate::harness::{slot, until};
-use crate::runs::{processes_in, run};
+use crate::runs::{Ended, processes_in, run};
 use crate::system_files::has_python;
 
 const STRESS: &str = "stress --system-file mine.toml --out results --situations";
 
-async fn finds(mistake: &str, situation: &str, named: &str) {
-    if !has_python() {
-        return;
-    }
+/// Returns nothing without Python.
+async fn play(mistake: &str, situation: &str) -> Option<Ended> {
+    has_python().then_some(())?;
     let _slot = slot().await;
-    let project = project(mistake);
-    let ended = project.run(&format!("{STRESS} {situation}")).await;
+    Some(project(mistake).run(&format!("{STRESS} {situation}")).await)
+}
+
+async fn finds(mistake: &str, situation: &str, named: &str) {
+    let Some(ended) = play(mistake, situation).await else {
+        return;
+    };
     let ended = ended.exits_with(3).says(&[
         &format!("VIOLATED    {situation} "),
         " ms  link only ",
@@ -26,7 +30,7 @@ async fn finds(mistake: &str, situation: &str, named: &str) {
         &format!("--system-file mine.toml --replicas 5 --situations {situation}\n"),
     ]);
     assert!(
-        !ended.stdout.contains("The usual cause"),
+        !ended.stdout.contains("The usual cause:"),
         "{}",
         ended.stdout
     );
@@ -40,6 +44,62 @@ async fn a_vote_by_length_is_found() {
 #[tokio::test]
 async fn a_missing_check_of_the_previous_term_is_found() {
     finds("skips-the-log-check", "two-elections", "prevLogTerm").await;
+}
+
+#[tokio::test]
+async fn figure_8_is_found_without_a_no_op() {
+    // The last mistake only keeps the sends open until their leader is elected again.
+    finds(
+        "no-no-op,commits-old-terms,answers-by-index",
+        "figure-8",
+        "by counting its copies",
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn a_correct_program_needs_no_no_op_and_may_be_deposed_during_the_opening_check() {
+    if let Some(ended) = play("no-no-op,stalls-once", "figure-8").await {
+        ended.exits_with(0).says(&["PASSED (mine): 1 passed\n"]);
+    }
+}
+
+#[tokio::test]
+async fn a_stale_read_is_not_called_a_loss() {
+    finds(
+        "leader-reads-alone",
+        "isolated-leader",
+        "The violation:\n    stale-read: ",
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn a_crash_is_quoted_and_no_mistake_is_blamed() {
+    if let Some(ended) = play("crashes-at-restart", "killed-cluster").await {
+        let ended = ended
+            .exits_with(1)
+            .says(&["FAILED      killed-cluster", "    panic: torn record\n"]);
+        assert!(!ended.stdout.contains("usual cause"), "{}", ended.stdout);
+    }
+}
+
+#[tokio::test]
+async fn a_last_index_without_the_open_entries_is_named() {
+    if let Some(ended) = play("hides-open-entries,leader-reads-alone", "open-writes").await {
+        ended
+            .exits_with(1)
+            .says(&["NOT REACHED", "a wrong last_index"]);
+    }
+}
+
+#[tokio::test]
+async fn a_heartbeat_that_commits_nothing_is_named() {
+    if let Some(ended) = play("heartbeats-commit-nothing", "killed-leader").await {
+        ended
+            .exits_with(1)
+            .says(&["A heartbeat does not advance commitIndex"]);
+    }
 }
 
 #[tokio::test]

@@ -5,10 +5,12 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::exchange::{Exchange, Question};
+use super::routes::Room;
+use super::stall::{self, Wait};
 use super::{Mistake, Wrong};
 use crate::driver::START_LIMIT;
 use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::inspector::Status;
+use crate::driver::telegraft::inspector::{Inspector, Status, Statuses};
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
 use crate::launch::Launcher as _;
 use crate::launch::local::Local;
@@ -26,6 +28,7 @@ pub(super) struct Cluster<'a> {
     routes: Routes,
     pub(super) urls: Vec<String>,
     pub(super) leader: ReplicaIndex,
+    term: u64,
 }
 
 /// Returns the first replica that has ended.
@@ -46,6 +49,7 @@ impl<'a> Cluster<'a> {
             routes,
             urls,
             leader: 0,
+            term: 0,
         };
         cluster.find_leader(Instant::now() + START_LIMIT).await?;
         Ok(cluster)
@@ -60,6 +64,17 @@ impl<'a> Cluster<'a> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let exchange = self.ask(self.leader, question).await;
+            if exchange.has_timed_out() || matches!(exchange.status(), Some(500 | 504)) {
+                let all = Inspector::new(&self.urls).statuses().await;
+                if all.values().any(|it| it.term > self.term) {
+                    let (replica, what) = (self.leader as u64 + 1, Wrong::Deposed);
+                    return Err(Mistake { replica, what });
+                }
+                let states = stall::explain(&all, &Vec::from_iter(1..=self.urls.len() as u64));
+                return Err(
+                    exchange.wrong(format_args!("success, because this replica leads{states}"))
+                );
+            }
             if exchange.status() != Some(503) || Instant::now() >= deadline {
                 return Ok(exchange);
             }
@@ -68,29 +83,33 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Waits until each replica has applied its whole log, and at least `index`. Returns the lowest applied index.
-    pub(super) async fn settle(&self, index: u64) -> Result<u64, Mistake> {
-        let deadline = Instant::now() + PATIENCE;
-        let mut lowest = u64::MAX;
-        for replica in 0..self.urls.len() {
-            loop {
-                let (exchange, status) = self.status(replica, deadline).await?;
-                if status.applied_index >= index && status.applied_index == status.last_index {
-                    lowest = lowest.min(status.applied_index);
-                    break;
-                }
-                exchange.expect(
-                    Instant::now() < deadline,
-                    format_args!(
-                        "applied_index = last_index, and at least {index}, the index of the last message. \
-                         Nothing was sent for {} s",
-                        PATIENCE.as_secs()
-                    ),
-                )?;
-                sleep(POLL).await;
+    /// Waits until each replica has applied its whole log, with the room's last message. Returns the lowest applied index.
+    pub(super) async fn settle(&self, room: &Room) -> Result<u64, Mistake> {
+        let mut wait = Wait::new(PATIENCE);
+        loop {
+            let mut all = Statuses::new();
+            for (id, replica) in (1..).zip(0..self.urls.len()) {
+                all.insert(id, self.status(replica, wait.began + PATIENCE).await?.1);
             }
+            let lags =
+                |it: &Status| it.applied_index < room.index || it.applied_index != it.last_index;
+            let Some((&replica, _)) = all.iter().find(|(_, it)| lags(it)) else {
+                return Ok(all.values().map(|it| it.applied_index).min().unwrap_or(0));
+            };
+            if wait.is_over(&all) {
+                let states = stall::explain(&all, &Vec::from_iter(all.keys().copied()));
+                let index = room.index;
+                let what =
+                    Wrong::Stalled(format!("\n  the last send got the index {index}{states}"));
+                return Err(Mistake { replica, what });
+            }
+            if let Some((id, term)) = wait.reader(&all) {
+                let leader = usize::try_from(id - 1).expect("replicas are few");
+                let answer = self.ask(leader, &room.read("limit=1")).await;
+                wait.read_in = (answer.status() == Some(200)).then_some(term);
+            }
+            sleep(POLL).await;
         }
-        Ok(lowest)
     }
 
     async fn find_leader(&mut self, deadline: Instant) -> Result<(), Mistake> {
@@ -113,8 +132,8 @@ impl<'a> Cluster<'a> {
                     ),
                 )?;
             }
-            if let Some((leader, _)) = leaders.last() {
-                self.leader = *leader;
+            if let Some((leader, (_, status))) = leaders.last() {
+                (self.leader, self.term) = (*leader, status.term);
                 return Ok(());
             }
             statuses[0].0.expect(

@@ -96,6 +96,10 @@ impl Exchange {
         matches!(self.answer, Err(Trouble::Refused))
     }
 
+    pub(super) fn has_timed_out(&self) -> bool {
+        matches!(self.answer, Err(Trouble::Timeout))
+    }
+
     /// The value of the header that names the leader.
     pub(super) fn named_leader(&self) -> Option<String> {
         let named = self.answer.as_ref().ok()?.0.headers.get(LEADER_HEADER)?;

@@ -7,16 +7,18 @@
 //! | `cluster.rs` | waiting for the replicas, and asking the leader |
 //! | `routes.rs` | the three routes that every program has |
 //! | `optional.rs` | the optional parts |
+//! | `stall.rs` | whether a cluster has stalled, and why. `stress` uses it too |
 
 mod cluster;
 mod exchange;
 mod optional;
 mod routes;
+pub(crate) mod stall;
 
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
+use std::{fs, io};
 
 use cluster::Cluster;
 use telegraft_cluster::env::BoxFuture;
@@ -28,6 +30,9 @@ use telegraft_cluster::raft::NodeId;
 use crate::driver::{Driver as _, START_LIMIT, SystemFile};
 use crate::launch::{Launcher as _, local};
 use crate::workload::printable;
+
+/// The most checks of a program. A busy machine can depose a leader, which then need not answer its open request.
+const MAX_TRIES: usize = 5;
 
 /// Why a program cannot be measured.
 #[derive(Debug, thiserror::Error)]
@@ -76,6 +81,13 @@ enum Wrong {
     )]
     NotListening(String),
     #[error(
+        "lost its leadership during a request, in each of {MAX_TRIES} tries without any fault. Its heartbeats must come well \
+         before the election timeout, and must reset the followers' timers"
+    )]
+    Deposed,
+    #[error("does not reach applied_index = last_index, although nothing is being sent:{0}")]
+    Stalled(String),
+    #[error(
         "gave a wrong answer\n  request   {request}\n  answer    {answer}\n  expected  {expected}"
     )]
     Answer {
@@ -120,6 +132,25 @@ impl Program for Unwaited {
 
 /// Checks a cluster of the file's program. `binary` is `telegraft`. The cluster's directory stays only after a mistake.
 pub(crate) async fn check(
+    file: &'static SystemFile,
+    replicas: usize,
+    links: Links,
+    binary: &Path,
+) -> Result<(), InterfaceError> {
+    for _ in 1..MAX_TRIES {
+        match check_once(file, replicas, links, binary).await {
+            Err(InterfaceError::Replica { mistake, kept, .. })
+                if matches!(mistake.what, Wrong::Deposed) =>
+            {
+                let _ = fs::remove_dir_all(kept);
+            }
+            checked => return checked,
+        }
+    }
+    check_once(file, replicas, links, binary).await
+}
+
+async fn check_once(
     file: &'static SystemFile,
     replicas: usize,
     links: Links,

@@ -62,7 +62,7 @@ pub(super) async fn check(
         let question = room.read("after=0&limit=1000&consistency=lease");
         room.whole(&cluster.ask_leader(&question).await?)?;
     }
-    let index = cluster.settle(room.index).await?;
+    let index = cluster.settle(room).await?;
     if promises.has(Promise::LocalReads) {
         let query = format!("after=0&limit=1000&consistency=local&min_index={index}");
         for replica in 0..cluster.urls.len() {

@@ -144,7 +144,7 @@ async fn followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mis
         if !is_refusal(cluster, &sent)? {
             room.sent(&sent)?;
         }
-        cluster.settle(room.index).await?;
+        cluster.settle(room).await?;
         let page = cluster
             .ask(follower, &room.read("after=0&limit=1000"))
             .await;
@@ -152,7 +152,7 @@ async fn followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mis
             room.whole(&page)?;
         }
     }
-    cluster.settle(room.index).await.map(drop)
+    cluster.settle(room).await.map(drop)
 }
 
 /// Whether a follower has refused a request, as it may.

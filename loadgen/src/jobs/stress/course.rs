@@ -1,11 +1,15 @@
 //! The course: the situations with which every run begins, because the classic mistakes of Raft show in them.
-//! `nemesis/course.rs` brings them about.
+//!
+//! Their steps are written once, in [`Verbs`]. `nemesis/course.rs` has these verbs for a cluster under load, and
+//! `situations/stage.rs` for the idle cluster of `--situations`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use telegraft_cluster::raft::NodeId;
 
+use super::situations::{Played, require};
 use crate::faults::kind::FaultKind;
 use crate::faults::schedule::{LEAD, TAIL, shortest};
 
@@ -30,7 +34,7 @@ pub enum Situation {
     KilledCluster,
 }
 
-/// Whether a run has reached each situation.
+/// Whether a run has tested each situation.
 pub type Reached = BTreeMap<Situation, bool>;
 
 impl Situation {
@@ -43,7 +47,7 @@ impl Situation {
     ];
 
     /// Describes the situation in a line.
-    pub fn text(self) -> &'static str {
+    pub const fn text(self) -> &'static str {
         match self {
             Situation::IsolatedLeader => "the leader is cut off, replaced, and asked to read",
             Situation::PausedLeader => "the leader is paused, replaced, and asked to read",
@@ -68,6 +72,91 @@ impl Situation {
         }
         let kind = self.kind();
         (!kinds.contains(&kind)).then(|| format!("needs the fault {kind}"))
+    }
+}
+
+/// What the situations do with a cluster.
+pub(super) trait Verbs {
+    /// How often all replicas are killed. A program that writes in the background may be lucky once.
+    const KILLS: usize;
+
+    fn all(&self) -> Vec<NodeId>;
+    /// Waits until the cluster is calm. Returns the leader and the followers.
+    async fn roles(&mut self) -> Played<(NodeId, Vec<NodeId>)>;
+    /// Opens writes that reach a follower, and keeps the answers from the leader.
+    async fn deafen(&mut self, leader: NodeId) -> Played;
+    /// Cuts these replicas off from the others, and ends earlier cuts.
+    async fn cut_off(&mut self, ids: &[NodeId]) -> Played;
+    /// Opens writes that the leader cannot commit.
+    async fn strand_writes(&mut self, leader: NodeId) -> Played;
+    /// Lets the leader commit more entries than one AppendEntries usually has.
+    async fn send_many(&mut self, leader: NodeId) -> Played;
+    async fn pause_leader(&mut self, leader: NodeId) -> Played;
+    /// Kills replicas just after the leader has acknowledged sends.
+    async fn kill_after_sends(&mut self, leader: NodeId, ids: &[NodeId]) -> Played;
+    async fn start(&mut self, ids: &[NodeId]) -> Played;
+    /// Waits for a leader among these replicas that serves the clients, and returns it.
+    async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId>;
+    /// Reads from a replaced leader, which need not answer. If it is paused, it wakes up to the read.
+    async fn ask_old_leader(&mut self, old: NodeId) -> Played;
+
+    /// Returns the other replicas.
+    fn without(&self, ids: &[NodeId]) -> Vec<NodeId> {
+        Vec::from_iter(self.all().into_iter().filter(|id| !ids.contains(id)))
+    }
+
+    /// Brings a situation about.
+    async fn play(&mut self, situation: Situation) -> Played {
+        let (mut leader, followers) = self.roles().await?;
+        match situation {
+            // The successor must commit the first writes, and the later ones reach nobody.
+            Situation::IsolatedLeader => {
+                self.deafen(leader).await?;
+                self.cut_off(&[leader]).await?;
+                self.strand_writes(leader).await?;
+                self.serve(&followers).await?;
+                self.ask_old_leader(leader).await
+            }
+            Situation::PausedLeader => {
+                self.pause_leader(leader).await?;
+                self.serve(&followers).await?;
+                self.ask_old_leader(leader).await
+            }
+            Situation::LaggingFollower => {
+                self.cut_off(&followers[..1]).await?;
+                self.send_many(leader).await?;
+                self.promote(followers[0], leader).await
+            }
+            Situation::KilledLeader => {
+                self.kill_after_sends(leader, &[leader]).await?;
+                self.serve(&followers).await.map(drop)
+            }
+            Situation::KilledCluster => {
+                let all = self.all();
+                for _ in 0..Self::KILLS {
+                    self.kill_after_sends(leader, &all).await?;
+                    self.start(&all).await?;
+                    leader = self.serve(&all).await?;
+                }
+                Ok(())
+            }
+        }
+    }
+
+    /// Makes `heir` the leader, because only a leader shows its state. First a minority is cut off, so that the leader needs
+    /// `heir`, which catches up and overtakes them. Then the others that have its entries are cut off, so only it may win.
+    /// With an even number of replicas, one other follower may win too.
+    async fn promote(&mut self, heir: NodeId, leader: NodeId) -> Played {
+        let few = (self.all().len() - 1) / 2;
+        let mut overtaken = self.without(&[heir, leader]);
+        let mut rivals = overtaken.split_off(few);
+        rivals.insert(0, leader);
+        rivals.truncate(few);
+        self.cut_off(&overtaken).await?;
+        self.serve(&self.without(&overtaken)).await?;
+        self.cut_off(&rivals).await?;
+        let elected = self.serve(&self.without(&rivals)).await?;
+        require(elected == heir, "the replica with the shorter log won")
     }
 }
 

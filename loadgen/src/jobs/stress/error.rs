@@ -141,7 +141,7 @@ pub enum RunFailure {
     #[error(transparent)]
     SetUp(#[from] SetUpError),
     /// The cluster did not recover after the faults.
-    #[error("it did not heal within {} s: {replicas}", limit.as_secs())]
+    #[error("it did not heal within {} s:{replicas}", limit.as_secs())]
     NotHealed {
         /// How long the run waited.
         limit: Duration,

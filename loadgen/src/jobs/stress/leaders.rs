@@ -1,4 +1,4 @@
-//! Finds two leaders in one term, from the replicas' status. The history has only what clients see.
+//! Finds two leaders in one term, and a term that goes down, from the replicas' status. The history has only what clients see.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,6 +26,8 @@ pub(super) struct Leaders {
     /// A program without terms shows the same number for ever.
     has_terms: bool,
     has_reported: bool,
+    /// The life and the term in each replica's last answer.
+    terms: BTreeMap<NodeId, (u64, u64)>,
 }
 
 /// An unbroken series of polls in which a replica has led one term.
@@ -65,6 +67,18 @@ impl Leaders {
             }
         }
         None
+    }
+
+    /// Notes a replica's term, from a request that began after its last answer. ⚠ Only terms of one process are compared,
+    /// because a correct program may show a term before it has stored it.
+    pub(super) fn compare_term(&mut self, id: NodeId, life: u64, term: u64) -> Option<String> {
+        let (earlier_life, earlier) = self.terms.insert(id, (life, term))?;
+        (earlier_life == life && term < earlier).then(|| format!(
+            "term-went-down: The status of replica {id} had term {earlier}, and later term {term}, without a restart.\n  \
+             The rule: currentTerm never decreases.\n  \
+             {USUAL_CAUSE} A replica takes the term of an old reply or request. It must compare that term with currentTerm \
+             when the message arrives (Raft paper, Figure 2)."
+        ))
     }
 }
 

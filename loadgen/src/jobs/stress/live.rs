@@ -120,11 +120,22 @@ impl LiveState {
         }
     }
 
-    /// Notes a poll of the replicas. Two leaders in one term count as a wrong answer.
-    pub(super) fn compare_leaders(&self, statuses: &Statuses) {
-        if let Some(rivals) = lock(&self.leaders).compare(statuses, Instant::now()) {
-            self.add_wrong(|| rivals);
+    /// Makes a poll of the replicas, which must begin after the last one has ended. Two leaders in one term count as a wrong
+    /// answer, and so does a term that goes down.
+    pub(super) async fn check_poll(&self, poll: impl Future<Output = Statuses>) -> Statuses {
+        let lives = lock(&self.lives).starts.clone();
+        let statuses = poll.await;
+        let mut leaders = lock(&self.leaders);
+        let mut found = leaders.compare(&statuses, Instant::now());
+        for (&id, status) in &statuses {
+            let life = lives.get(&id).copied().unwrap_or(0);
+            // ⚠ After a restart during the poll, either process may have answered.
+            if life == self.life(id) {
+                found = found.or(leaders.compare_term(id, life, status.term));
+            }
         }
+        found.into_iter().for_each(|text| self.add_wrong(|| text));
+        statuses
     }
 
     /// Notes an answer that no replica may give.
@@ -199,6 +210,35 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::driver::telegraft::inspector::Status;
+
+    #[tokio::test]
+    async fn a_term_may_go_down_only_in_a_restart() {
+        let live = LiveState::default();
+        let answer = |term| {
+            let status = Status {
+                role: "follower".to_owned(),
+                term,
+                applied_index: 0,
+                last_index: 0,
+            };
+            Statuses::from([(1, status)])
+        };
+        live.check_poll(async { answer(7) }).await;
+        let last_answer_of_old_process = async {
+            live.replica_starts(1);
+            answer(8)
+        };
+        live.check_poll(last_answer_of_old_process).await;
+        live.check_poll(async { answer(6) }).await;
+        assert!(live.wrong().is_empty());
+        live.check_poll(async { answer(5) }).await;
+        let wrong = live.wrong();
+        assert!(
+            wrong.examples()[0].contains("term 6, and later term 5"),
+            "{wrong:?}"
+        );
+    }
 
     #[test]
     fn received_checkpoints_add_up_over_restarts() {

@@ -18,7 +18,7 @@ use super::nemesis::{Nemesis, NemesisState};
 use super::plan::Plan;
 use super::progress::StressProgress;
 use super::rows::{self, pass_seconds};
-use super::settle::{Readers, settled};
+use super::settle::{HEAL, Readers};
 use super::world::{Room, StressWorld, set_up};
 use super::{RunFailure, StressError, reread, verdict};
 use crate::driver::Promise;
@@ -214,7 +214,7 @@ impl Running<'_> {
                 failures.push(failure.to_string());
             }
             let cluster_cpu_s = nemesis.injector.cluster.cpu_s();
-            let recovery = start_recovery(inspector.clone(), plan);
+            let recovery = start_recovery(readers.clone(), inspector.clone(), plan);
             // A client that waits for a replica that was down gets its answer soon.
             let last = async { while clients.join_next().await.is_some() {} };
             if timeout(LAST_OPERATIONS, last).await.is_err() {
@@ -308,27 +308,24 @@ impl Running<'_> {
             source,
         })??);
         // The clients' last operations may have come after the recovery, so wait for these, too.
-        let index = settled(
-            inspector,
-            self.plan.job.replicas,
-            self.plan.added.slowness(),
-        )
-        .await?;
+        let slowness = self.plan.added.slowness();
+        let index = readers.settled(inspector, HEAL * slowness).await?;
         self.progress.stage("reading all messages");
-        readers
-            .read_all(inspector, index, self.plan.added.slowness())
-            .await
+        readers.read_all(inspector, index, slowness).await
     }
 }
 
 /// Starts a task that waits until the replicas have recovered, and returns how long that took. The task
 /// ends when the set is dropped.
-fn start_recovery(inspector: Inspector, plan: &Plan) -> JoinSet<Result<Duration, RunFailure>> {
-    let (replicas, slowness) = (plan.job.replicas, plan.added.slowness());
-    let ended = Instant::now();
+fn start_recovery(
+    readers: Readers,
+    inspector: Inspector,
+    plan: &Plan,
+) -> JoinSet<Result<Duration, RunFailure>> {
+    let (patience, ended) = (HEAL * plan.added.slowness(), Instant::now());
     let mut recovery = JoinSet::new();
     recovery.spawn(async move {
-        settled(&inspector, replicas, slowness).await?;
+        readers.settled(&inspector, patience).await?;
         Ok(ended.elapsed())
     });
     recovery

@@ -4,14 +4,14 @@
 //! | file | subject |
 //! |---|---|
 //! | `plan.rs`, `config.rs` | the plan of a run, and its `suite.toml` |
-//! | `course.rs` | the situations with which a run begins |
+//! | `course.rs` | the situations with which a run begins, and their steps |
 //! | `situations/` | `--situations`: scripts that run alone, each on a fresh cluster |
 //! | `lifecycle.rs`, `load.rs`, `files.rs` | a run from its start to its verdict |
 //! | `world.rs`, `client.rs`, `pages.rs` | the clients, and how their answers enter the history |
 //! | `reread.rs`, `stamps.rs` | reading everything from each new leader, and comparing the messages' times |
 //! | `listener.rs` | subscriptions that move between the replicas |
 //! | `nemesis.rs`, `tally.rs` | carrying out the faults, and counting those that had an effect |
-//! | `monitor.rs`, `leaders.rs` | polling the replicas for the leader and for their digests, and finding two leaders in a term |
+//! | `monitor.rs`, `leaders.rs` | polling the replicas for the leader and for their digests, and checking their terms |
 //! | `journal.rs` | writing the history |
 //! | `settle.rs` | after the faults: waiting until all replicas have recovered, and reading everything |
 //! | `checked.rs` | whether the history has enough for a verdict |

@@ -44,8 +44,7 @@ pub(super) async fn watch(
             _ = ticks.tick() => {}
             () = stop.stopped() => break,
         }
-        let view = inspector.statuses().await;
-        live.compare_leaders(&view);
+        let view = live.check_poll(inspector.statuses()).await;
         // A row has the state at the end of its second.
         let ended = u32::try_from(from.elapsed().as_secs())
             .ok()

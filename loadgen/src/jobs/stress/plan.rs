@@ -277,13 +277,13 @@ impl Plan {
         }
         let longest = duration_text(self.course.longest);
         text.push_str(&format!(
-            "The course comes first, and may take about {longest}:\n"
+            "These situations come first, and may take about {longest}:\n"
         ));
         for situation in &self.course.situations {
             text.push_str(&format!("  {}\n", situation.text()));
         }
         text.push_str(
-            "\nRandom faults fill the rest. Their times count from the end of the course:\n",
+            "\nRandom faults fill the rest. Their times count from the end of the situations:\n",
         );
         for fault in &self.schedule.faults {
             text.push_str(&format!("{fault}\n"));

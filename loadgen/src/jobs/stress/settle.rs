@@ -13,13 +13,14 @@ use super::journal::Journal;
 use super::live::LiveState;
 use super::pages::{self, Answer};
 use super::{ReadError, RunFailure};
+use crate::check::interface::stall::{self, Wait};
 use crate::driver::telegraft::call::{Caller, Request};
 use crate::driver::telegraft::connections::Connections;
 use crate::driver::telegraft::inspector::{Inspector, leader};
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
 use crate::driver::{Limits, Promise, Promises, Tries, Trouble};
 
-/// How long the replicas may take to catch up. One that was down may have to replay the whole run.
+/// How long the replicas may show no progress after the faults. One that was down may have to replay the whole run.
 pub(super) const HEAL: Duration = Duration::from_secs(60);
 /// How long the final reads follow changes of the leader.
 const LEADER_CHANGES: Duration = Duration::from_secs(20);
@@ -30,53 +31,15 @@ const ANSWER: Limits = Limits {
     operation: Duration::from_secs(20),
     attempt: Duration::from_secs(20),
 };
+/// The time limits for a read that only makes the leader commit.
+const PROMPT: Limits = Limits {
+    operation: Duration::from_secs(2),
+    attempt: Duration::from_secs(2),
+};
 /// The number of messages on a page of small messages.
 const PAGE: u32 = 500;
 /// The number of messages on a page of large messages.
 const LARGE_PAGE: u32 = 50;
-
-/// Waits until there is a leader and all replicas have applied its whole log. Returns the last index.
-///
-/// # Errors
-/// When that takes longer than `slowness` times [`HEAL`]. The error has the state of each replica.
-pub(super) async fn settled(
-    inspector: &Inspector,
-    replicas: usize,
-    slowness: u32,
-) -> Result<u64, RunFailure> {
-    let limit = HEAL * slowness;
-    let deadline = Instant::now() + limit;
-    let mut before = None;
-    loop {
-        let view = inspector.statuses().await;
-        let leads = leader(&view);
-        let last = view.values().map(|status| status.last_index).max();
-        let caught_up = leads.is_some()
-            && view.len() == replicas
-            && view
-                .values()
-                .all(|status| Some(status.applied_index) == last);
-        // Require this twice with the same index: a write may still be in a mailbox and in no log.
-        if let Some(last) = last.filter(|_| caught_up && before == last) {
-            return Ok(last);
-        }
-        before = last.filter(|_| caught_up);
-        if Instant::now() >= deadline {
-            let each = (1..=replicas as u64).map(|id| match view.get(&id) {
-                Some(status) => format!(
-                    "replica {id} is {} in term {} and has applied {} of {}",
-                    status.role, status.term, status.applied_index, status.last_index
-                ),
-                None => format!("replica {id} does not answer"),
-            });
-            return Err(RunFailure::NotHealed {
-                limit,
-                replicas: each.collect::<Vec<_>>().join("; "),
-            });
-        }
-        sleep(POLL).await;
-    }
-}
 
 /// Reads all rooms and inboxes from all replicas.
 #[derive(Clone, Debug)]
@@ -104,19 +67,59 @@ async fn despite_elections<F>(
 where
     F: Future<Output = Result<(), RunFailure>>,
 {
-    let deadline = Instant::now() + LEADER_CHANGES * slowness;
+    // The time counts from the first failure, because a deposed leader may never answer.
+    let mut first_failure = None;
+    let mut has_time =
+        || first_failure.get_or_insert_with(Instant::now).elapsed() < LEADER_CHANGES * slowness;
     loop {
         match read().await {
             Err(RunFailure::Read {
                 reason: ReadError::Request(failed),
                 ..
-            }) if may_pass(failed.trouble) && Instant::now() < deadline => sleep(POLL).await,
+            }) if may_pass(failed.trouble) && has_time() => sleep(POLL).await,
             ended => return ended,
         }
     }
 }
 
 impl Readers {
+    /// Waits until there is a leader and all replicas have applied its whole log. Returns the last index.
+    ///
+    /// # Errors
+    /// When nothing moves for the time of `patience`. The error has the state of each replica.
+    pub(super) async fn settled(
+        &self,
+        inspector: &Inspector,
+        patience: Duration,
+    ) -> Result<u64, RunFailure> {
+        let ids = Vec::from_iter(1..=inspector.replicas());
+        let (mut wait, mut before) = (Wait::new(patience), None);
+        loop {
+            let view = inspector.statuses().await;
+            let last = view.values().map(|status| status.last_index).max();
+            let caught_up = leader(&view).is_some()
+                && view.len() == ids.len()
+                && view.values().all(|it| Some(it.applied_index) == last);
+            // Require this twice with the same index: a write may still be in a mailbox and in no log.
+            if let Some(last) = last.filter(|_| caught_up && before == last) {
+                return Ok(last);
+            }
+            before = last.filter(|_| caught_up);
+            if wait.is_over(&view) {
+                return Err(RunFailure::NotHealed {
+                    limit: wait.began.elapsed(),
+                    replicas: stall::explain(&view, &ids),
+                });
+            }
+            if let Some((id, term)) = wait.reader(&view).filter(|_| !caught_up) {
+                // The page begins after the end of the room, so it is empty.
+                let has_read = self.room_after(id, self.rooms[0], 1 << 30, PROMPT).await;
+                wait.read_in = has_read.then_some(term);
+            }
+            sleep(POLL).await;
+        }
+    }
+
     /// Reads every room and every inbox from every replica, page by page, and the digests at `index`.
     /// Writes all answers into the history.
     ///

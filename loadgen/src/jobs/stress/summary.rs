@@ -179,16 +179,12 @@ fn reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
 
 /// Adds a line for each situation of the course.
 fn course(verdict: &StressVerdict, plan: &Plan, lines: &mut Vec<String>) {
-    for (nth, (situation, is_reached)) in verdict.course.iter().enumerate() {
-        let outcome = if *is_reached {
-            "reached"
-        } else {
-            "not reached"
-        };
+    for (nth, (situation, is_tested)) in verdict.course.iter().enumerate() {
+        let outcome = if *is_tested { "tested" } else { "not tested" };
         let needs = situation.needs(verdict.replicas, &plan.kinds);
         let needs = needs.map(|needs| format!(" ({needs})")).unwrap_or_default();
-        let text = format!("{outcome:<13}{}{needs}", situation.text());
-        lines.push(field(if nth == 0 { "Course" } else { "" }, &text));
+        let text = format!("{outcome:<12}{}{needs}", situation.text());
+        lines.push(field(if nth == 0 { "Situations" } else { "" }, &text));
     }
 }
 
@@ -220,10 +216,12 @@ fn history(
         let others = match (kind, refused.get(&kind)) {
             // A send has failed only if it certainly had no effect.
             (Kind::Send, _) => format!("{failed} refused"),
-            (_, None) => format!("{failed} failed"),
-            (_, Some(refused)) => {
-                let rest = failed.saturating_sub(*refused);
-                format!("{refused} refused with 503 (allowed), {rest} failed")
+            (_, refused) => {
+                let refused = refused.copied().unwrap_or(0);
+                let rest = failed.saturating_sub(refused);
+                format!(
+                    "{refused} refused with 503, {rest} timed out or broke off (faults may cause both)"
+                )
             }
         };
         lines.push(field(name, &format!("{ok} ok, {others}{unknown}")));
@@ -257,14 +255,14 @@ pub(super) fn field(name: &str, text: &str) -> String {
 
 fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
     let name = plan.system.file().map(|_| format!("{}, ", plan.system));
-    let reached = verdict.course.values().filter(|is| **is).count();
-    let missed = match plan.course.situations.len().saturating_sub(reached) {
+    let tested = verdict.course.values().filter(|is| **is).count();
+    let missed = match plan.course.situations.len().saturating_sub(tested) {
         _ if name.is_some() => format!(
-            "; reached {reached} of the {} situations that --situations tests",
+            "; tested {tested} of the {} situations of --situations",
             situations::ALL.len()
         ),
         0 => String::new(),
-        missed => format!("; {} not reached", counted(missed, "situation")),
+        missed => format!("; {} not tested", counted(missed, "situation")),
     };
     format!(
         "{} ({}{}, {:.0} s, seed {}){missed}",

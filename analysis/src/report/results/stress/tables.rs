@@ -122,7 +122,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
                 .course
                 .iter()
                 .filter(|(_, is_reached)| !**is_reached);
-            let missed = missed.map(|(situation, _)| format!("not reached: {}", situation.text()));
+            let missed = missed.map(|(situation, _)| format!("not tested: {}", situation.text()));
             missed.chain(notes.cloned())
         });
         let notes = notes.map(|note| Text::plain(format!("{}: {note}.", stress.name)));

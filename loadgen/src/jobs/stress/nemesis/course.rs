@@ -1,4 +1,4 @@
-//! Brings about the situations of the course. Each fault lasts until its situation is reached, or its time is up.
+//! Goes through the course while the clients load the cluster. Each fault lasts until its situation is reached, or its time is up.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,8 +16,9 @@ use crate::faults::schedule::LEAD;
 use crate::faults::targets::Choice;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::client::PROBE;
-use crate::jobs::stress::course::{Course, LONGEST_SITUATION, Situation};
+use crate::jobs::stress::course::{Course, LONGEST_SITUATION, Situation, Verbs};
 use crate::jobs::stress::live::LiveState;
+use crate::jobs::stress::situations::{Miss, Played, require};
 
 /// The time that each situation has at least, unless the run is too short for that.
 const SHORTEST_SITUATION: Duration = Duration::from_millis(1_500);
@@ -33,8 +34,6 @@ const DEAF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_s
 const MISSED_SENDS: (u64, u64) = (500, 50);
 /// How long a follower falls behind, unless it has missed too few sends by then.
 const FALLING_BEHIND: Duration = Duration::from_secs(3);
-/// How long the other followers miss sends, so that only the one that has lagged may be elected.
-const OVERTAKING: Duration = Duration::from_millis(500);
 /// The number of reads for a replaced leader. One that wakes up may learn of its successor after the first.
 const OLD_LEADER_READS: usize = 3;
 /// The limits of these reads at a paused leader. If its queue of connections is full, the kernel tries again after a second.
@@ -64,16 +63,17 @@ impl Nemesis<'_> {
                 return Ok(());
             }
             let choice = self.choice(leader, situation.kind(), seed.wrapping_add(later.into()));
-            let is_reached = match situation {
-                Situation::IsolatedLeader => self.isolate_leader(&choice, until).await?,
-                Situation::PausedLeader => self.pause_leader(&choice, until).await?,
-                Situation::LaggingFollower => self.promote_laggard(&choice, until).await?,
-                Situation::KilledLeader => self.kill_leader(&choice, until).await?,
-                Situation::KilledCluster => self.kill_cluster(&choice, until).await?,
+            let mut loaded = UnderLoad {
+                nemesis: self,
+                choice,
+                until,
+                since: Instant::now(),
+                outside: Vec::new(),
             };
-            // Without a known leader, the fault has hit any replica.
+            // Without a known leader, the fault hits any replica.
             let has_hit = leader.is_some() || *situation == Situation::KilledCluster;
-            self.state.course.insert(*situation, is_reached && has_hit);
+            let is_tested = loaded.test(*situation).await? && has_hit;
+            self.state.course.insert(*situation, is_tested);
         }
         self.journal.nemesis("heal", None, "the course is over");
         Ok(())
@@ -87,147 +87,6 @@ impl Nemesis<'_> {
             .await?;
         self.rush(false).await;
         self.reached(until).await.map(drop)
-    }
-
-    /// Cuts the leader off in two steps. First it only hears nobody, so that the followers get open writes which it cannot
-    /// commit and its successor must. Then its writes reach nobody either.
-    async fn isolate_leader(
-        &mut self,
-        choice: &Choice,
-        until: Instant,
-    ) -> Result<bool, RunFailure> {
-        let old = choice.replicas(Whom::Leader);
-        self.rush(true).await;
-        self.switch_to(choice.aim(cut(Shape::LeaderDeaf))).await?;
-        let longest = Instant::now() + DEAF.1;
-        self.reached(Instant::now() + DEAF.0).await?;
-        while !self.has_open_entries(&old).await
-            && Instant::now() < longest
-            && self.reached(Instant::now() + ASK).await?
-        {}
-        let since = self.switch_to(choice.aim(cut(Shape::LeaderAlone))).await?;
-        self.rush(false).await;
-        let is_replaced = self.replaced(&old, since, until).await?;
-        if is_replaced {
-            self.ask_old_leader(&old, PROBE).await;
-            self.reread(&old, since, until).await?;
-        }
-        self.end(FaultId::Course).await?;
-        Ok(is_replaced)
-    }
-
-    async fn pause_leader(&mut self, choice: &Choice, until: Instant) -> Result<bool, RunFailure> {
-        let old = choice.replicas(Whom::Leader);
-        let since = self
-            .surprise(choice.aim(Action::Pause(Whom::Leader)))
-            .await?;
-        if !self.replaced(&old, since, until).await? {
-            self.end(FaultId::Course).await?;
-            return Ok(false);
-        }
-        // The reads wait in the leader's sockets, so they are among the first things that it sees.
-        let reads = self.ask_old_leader(&old, WAKING);
-        let waking = async {
-            sleep(ASK).await;
-            self.end(FaultId::Course).await
-        };
-        tokio::join!(reads, waking).1.map(|()| true)
-    }
-
-    /// Cuts a follower off while the clients hurry. Then it swaps places with other followers, so that the leader needs it
-    /// and it catches up. At last the leader is cut off. Only the follower has all entries then, so only it may win.
-    /// With an even number of replicas, one other follower may win too.
-    async fn promote_laggard(
-        &mut self,
-        choice: &Choice,
-        until: Instant,
-    ) -> Result<bool, RunFailure> {
-        let mut old = choice.replicas(Whom::Leader);
-        let mut followers = choice.all.clone();
-        followers.retain(|id| !old.contains(id));
-        // A replica that has not led yet goes first, because nothing has shown its state.
-        followers.sort_by_key(|id| self.live.successes().has_led(*id));
-        let few = (choice.all.len() - 1) / 2;
-        let (laggard, others) = followers.split_at(1);
-        let (overtaken, rest) = others.split_at(few);
-        old.extend(rest.iter().take(few - 1));
-
-        let apart = cut(Shape::LeaderInMajority);
-        self.switch_to(choice.cut_off(laggard, apart)).await?;
-        let before = self.live.successes().sends;
-        let missed = |live: &LiveState| live.successes().sends - before;
-        self.rush(true).await;
-        let limit = until.min(Instant::now() + FALLING_BEHIND);
-        self.wait(limit, |live| missed(live) >= MISSED_SENDS.0)
-            .await?;
-        let was_behind = self
-            .wait(until, |live| missed(live) >= MISSED_SENDS.1)
-            .await?;
-        self.rush(false).await;
-
-        let since = self.switch_to(choice.cut_off(overtaken, apart)).await?;
-        let has_sent = |live: &LiveState| live.successes().has_sent(since, overtaken);
-        let mut has_led = self.wait(until, has_sent).await?;
-        // A follower that comes back with a higher term may have won an election already.
-        if has_led && self.leader().await != Some(laggard[0]) {
-            self.reached(Instant::now() + OVERTAKING).await?;
-            let shape = if few == 1 {
-                Shape::LeaderAlone
-            } else {
-                Shape::LeaderInMinority
-            };
-            let since = self.switch_to(choice.cut_off(&old, cut(shape))).await?;
-            has_led = self.replaced(&old, since, until).await?;
-        }
-        let mut others = choice.all.clone();
-        others.retain(|id| !laggard.contains(id));
-        has_led = has_led
-            && self.leader().await == Some(laggard[0])
-            && self.reread(&others, since, until).await?;
-        self.end(FaultId::Course).await?;
-        Ok(was_behind && has_led)
-    }
-
-    async fn kill_leader(&mut self, choice: &Choice, until: Instant) -> Result<bool, RunFailure> {
-        let old = choice.replicas(Whom::Leader);
-        // On a busy machine, the next leader may be read before the kill returns.
-        let before = Instant::now();
-        let since = self
-            .surprise(choice.aim(Action::Kill(Whom::Leader)))
-            .await?;
-        sleep(LAST_ANSWERS).await;
-        let is_replaced = self.replaced(&old, since, until).await?;
-        if is_replaced {
-            self.reread(&old, before, until).await?;
-        }
-        self.end(FaultId::Course).await?;
-        Ok(is_replaced)
-    }
-
-    async fn kill_cluster(&mut self, choice: &Choice, until: Instant) -> Result<bool, RunFailure> {
-        let since = self.surprise(choice.aim(Action::Kill(Whom::All))).await?;
-        sleep(LAST_ANSWERS).await;
-        self.end(FaultId::Course).await?;
-        self.reread(&[], since, until).await
-    }
-
-    /// Begins a fault while all clients write. Returns a time at which it is in force.
-    async fn surprise(&mut self, aim: Aim) -> Result<Instant, RunFailure> {
-        self.rush(true).await;
-        let since = self.switch_to(aim).await;
-        self.rush(false).await;
-        since
-    }
-
-    /// Begins a fault, and ends the course's previous one. Links that both cut are never open in between. Returns a time at
-    /// which the fault is in force.
-    async fn switch_to(&mut self, aim: Aim) -> Result<Instant, RunFailure> {
-        let kind = aim.action.kind();
-        self.state.tallies.entry(kind).or_default().scheduled += 1;
-        let ended = self.release(FaultId::Course).await;
-        // The course ends its faults itself, so they need no length.
-        self.strike(FaultId::Course, aim, Duration::ZERO).await?;
-        ended.map(|()| Instant::now())
     }
 
     /// Makes all clients write without a pause, or ends that.
@@ -255,53 +114,6 @@ impl Nemesis<'_> {
         }
     }
 
-    /// Whether another replica has entries that the leader has not applied.
-    async fn has_open_entries(&self, leader: &[NodeId]) -> bool {
-        let statuses = self.inspector.statuses().await;
-        let (leader, others): (Vec<_>, Vec<_>) =
-            statuses.iter().partition(|(id, _)| leader.contains(id));
-        let applied = leader.first().map_or(u64::MAX, |(_, of)| of.applied_index);
-        others.iter().any(|(_, of)| of.last_index > applied)
-    }
-
-    /// Waits until a replica outside `old` leads, and a send that began after `since` is acknowledged there.
-    async fn replaced(
-        &mut self,
-        old: &[NodeId],
-        since: Instant,
-        until: Instant,
-    ) -> Result<bool, RunFailure> {
-        self.wait(until, |live| {
-            let leader = live.leader.load(Ordering::Relaxed);
-            leader != 0 && !old.contains(&leader) && live.successes().has_sent(since, old)
-        })
-        .await
-    }
-
-    /// Waits until all rooms were read after `since`, from a leader outside `old`.
-    async fn reread(
-        &mut self,
-        old: &[NodeId],
-        since: Instant,
-        until: Instant,
-    ) -> Result<bool, RunFailure> {
-        self.wait(until, |live| live.successes().has_reread(since, old))
-            .await
-    }
-
-    /// Asks the old leader for the newest message that another replica has acknowledged. The history judges the answers.
-    fn ask_old_leader(&self, old: &[NodeId], limits: Limits) -> impl Future<Output = ()> + use<> {
-        let asked = (old.first().copied()).zip(self.live.successes().newest_send(old));
-        let readers = self.readers.clone();
-        async move {
-            let Some((old, send)) = asked else {
-                return;
-            };
-            let read = |_| readers.room_after(old, send.room, send.seq.saturating_sub(1), limits);
-            join_all((0..OLD_LEADER_READS).map(read)).await;
-        }
-    }
-
     /// Waits until something is true of the clients. Returns false if the time is up or the run is stopped.
     async fn wait(
         &mut self,
@@ -323,6 +135,179 @@ impl Nemesis<'_> {
                 return Ok(false);
             }
         }
+    }
+}
+
+/// One situation of the course.
+struct UnderLoad<'a, 'b> {
+    nemesis: &'a mut Nemesis<'b>,
+    choice: Choice,
+    /// When its time is up.
+    until: Instant,
+    /// A time at which its last fault was in force.
+    since: Instant,
+    /// The replicas among which its last leader was not.
+    outside: Vec<NodeId>,
+}
+
+impl UnderLoad<'_, '_> {
+    /// Returns whether the situation came about, and all rooms were read from its last leader.
+    async fn test(&mut self, situation: Situation) -> Result<bool, RunFailure> {
+        let began = self.since;
+        let played = self.play(situation).await;
+        self.nemesis.rush(false).await;
+        let has_read = |live: &LiveState| live.successes().has_reread(began, &self.outside);
+        let is_tested = match played {
+            Ok(()) => self.nemesis.wait(self.until, has_read).await?,
+            Err(Miss::Run(failure)) => return Err(failure),
+            Err(_) => false,
+        };
+        self.nemesis.end(FaultId::Course).await.map(|()| is_tested)
+    }
+
+    /// Begins a fault, and ends the previous one. Links that both cut are never open in between.
+    async fn switch_to(&mut self, aim: Aim) -> Played {
+        let tallies = &mut self.nemesis.state.tallies;
+        tallies.entry(aim.action.kind()).or_default().scheduled += 1;
+        let ended = self.nemesis.release(FaultId::Course).await;
+        // The course ends its faults itself, so they need no length.
+        self.nemesis
+            .strike(FaultId::Course, aim, Duration::ZERO)
+            .await?;
+        self.since = Instant::now();
+        Ok(ended?)
+    }
+
+    /// Begins a fault while all clients write.
+    async fn surprise(&mut self, action: Action) -> Played {
+        self.nemesis.rush(true).await;
+        let begun = self.switch_to(self.choice.aim(action)).await;
+        self.nemesis.rush(false).await;
+        begun
+    }
+
+    async fn until(&mut self, is_true: impl Fn(&LiveState) -> bool) -> Played {
+        require(
+            self.nemesis.wait(self.until, is_true).await?,
+            "the time was up",
+        )
+    }
+}
+
+impl Verbs for UnderLoad<'_, '_> {
+    const KILLS: usize = 1;
+
+    fn all(&self) -> Vec<NodeId> {
+        self.choice.all.clone()
+    }
+
+    async fn roles(&mut self) -> Played<(NodeId, Vec<NodeId>)> {
+        let leader = self.choice.replicas(Whom::Leader);
+        let mut followers = self.without(&leader);
+        // A replica that has not led yet goes first, because nothing has shown its state.
+        followers.sort_by_key(|id| self.nemesis.live.successes().has_led(*id));
+        Ok((
+            *leader.first().ok_or(Miss::Chance("no replica runs"))?,
+            followers,
+        ))
+    }
+
+    async fn deafen(&mut self, leader: NodeId) -> Played {
+        self.nemesis.rush(true).await;
+        self.switch_to(self.choice.aim(cut(Shape::LeaderDeaf)))
+            .await?;
+        let mut pause = DEAF.0;
+        while self.nemesis.reached(Instant::now() + pause).await? && self.since.elapsed() < DEAF.1 {
+            let mut statuses = self.nemesis.inspector.statuses().await;
+            let applied = statuses
+                .remove(&leader)
+                .map_or(u64::MAX, |of| of.applied_index);
+            if statuses.values().any(|of| of.last_index > applied) {
+                break;
+            }
+            pause = ASK;
+        }
+        Ok(())
+    }
+
+    async fn cut_off(&mut self, ids: &[NodeId]) -> Played {
+        let leader = self.choice.replicas(Whom::Leader);
+        let shape = match ids {
+            _ if ids == leader => Shape::LeaderAlone,
+            _ if ids.starts_with(&leader) => Shape::LeaderInMinority,
+            _ => Shape::LeaderInMajority,
+        };
+        self.switch_to(self.choice.cut_off(ids, cut(shape))).await
+    }
+
+    /// The clients have been hurrying since the leader became deaf, so their writes are open.
+    async fn strand_writes(&mut self, _: NodeId) -> Played {
+        self.nemesis.rush(false).await;
+        Ok(())
+    }
+
+    async fn send_many(&mut self, _: NodeId) -> Played {
+        let before = self.nemesis.live.successes().sends;
+        let sent = |live: &LiveState| live.successes().sends - before;
+        self.nemesis.rush(true).await;
+        let limit = self.until.min(Instant::now() + FALLING_BEHIND);
+        self.nemesis
+            .wait(limit, |live| sent(live) >= MISSED_SENDS.0)
+            .await?;
+        let has_sent = self.until(|live| sent(live) >= MISSED_SENDS.1).await;
+        self.nemesis.rush(false).await;
+        has_sent
+    }
+
+    async fn pause_leader(&mut self, _: NodeId) -> Played {
+        self.surprise(Action::Pause(Whom::Leader)).await
+    }
+
+    async fn kill_after_sends(&mut self, _: NodeId, ids: &[NodeId]) -> Played {
+        let is_all = ids == self.choice.all;
+        let whom = if is_all { Whom::All } else { Whom::Leader };
+        self.surprise(Action::Kill(whom)).await?;
+        sleep(LAST_ANSWERS).await;
+        Ok(())
+    }
+
+    async fn start(&mut self, _: &[NodeId]) -> Played {
+        Ok(self.nemesis.end(FaultId::Course).await?)
+    }
+
+    async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
+        let (since, outside) = (self.since, self.without(among));
+        let leader = |live: &LiveState| live.leader.load(Ordering::Relaxed);
+        self.until(|live| {
+            among.contains(&leader(live)) && live.successes().has_sent(since, &outside)
+        })
+        .await?;
+        self.outside = outside;
+        Ok(leader(&self.nemesis.live))
+    }
+
+    /// Asks for the newest message that another replica has acknowledged.
+    async fn ask_old_leader(&mut self, old: NodeId) -> Played {
+        let send = self.nemesis.live.successes().newest_send(&[old]);
+        let send = send.ok_or(Miss::Chance("no other replica has acknowledged a send"))?;
+        let is_paused = self
+            .nemesis
+            .injector
+            .running()
+            .iter()
+            .all(|it| it.id != old);
+        let limits = if is_paused { WAKING } else { PROBE };
+        let readers = self.nemesis.readers.clone();
+        let read = |_| readers.room_after(old, send.room, send.seq.saturating_sub(1), limits);
+        // The reads wait in a paused leader's sockets, so they are among the first things that it sees.
+        let waking = async {
+            if is_paused {
+                sleep(ASK).await;
+                self.nemesis.end(FaultId::Course).await?;
+            }
+            Ok(())
+        };
+        tokio::join!(join_all((0..OLD_LEADER_READS).map(read)), waking).1
     }
 }
 

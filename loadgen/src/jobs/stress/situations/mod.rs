@@ -5,10 +5,11 @@
 //! |---|---|
 //! | `scripts.rs`, `mistakes.rs` | the situations, and the mistakes that they expose |
 //! | `stage.rs`, `seen.rs`, `clients.rs` | the verbs of the scripts |
-//! | `tries.rs` | trying a script until it is reached, and checking each history |
+//! | `tries.rs`, `evidence.rs` | trying a script until it is reached; the violations of a try, and the mistakes that fit them |
 //! | `report.rs` | the printed lines, and `situations.json` |
 
 mod clients;
+mod evidence;
 mod mistakes;
 mod report;
 mod scripts;
@@ -22,6 +23,7 @@ use futures_util::future::LocalBoxFuture;
 pub use report::{Report, Standing};
 pub(super) use scripts::ALL;
 use scripts::Script;
+pub(super) use stage::{Miss, Played, require};
 use telegraft_cluster::local::Links;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;

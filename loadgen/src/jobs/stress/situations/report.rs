@@ -14,7 +14,7 @@ use crate::workload::{counted, printable};
 
 /// What no situation can show.
 const NOT_TESTED: &str = "a missing fsync, because the kernel keeps what a killed process wrote (`telegraft bench` shows it); \
-                          snapshots; changes of the members; races that need load (`telegraft stress` without --situations)";
+                          snapshots, unless your program takes them after a few entries; changes of the members; races that need load (`telegraft stress` without --situations)";
 
 /// How a situation or a whole run has ended, the worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
@@ -44,11 +44,16 @@ pub(super) struct Outcome {
     pub(super) standing: Standing,
     /// Why the script did not come to its end.
     pub(super) reason: Option<String>,
+    /// Whether the reason is that a replica has ended by itself.
+    #[serde(skip)]
+    pub(super) has_crashed: bool,
     pub(super) tries: u32,
     pub(super) duration_s: f64,
     pub(super) steps: Vec<Step>,
     pub(super) violations: Vec<String>,
     exposes: &'static [Mistake],
+    /// Those of these mistakes that fit the first violation.
+    pub(super) causes: Vec<Mistake>,
     #[serde(serialize_with = "lossy")]
     pub(super) history: Option<PathBuf>,
     /// The replicas' logs and data, if something went wrong.
@@ -69,11 +74,13 @@ impl Outcome {
             text: script.text,
             standing: Standing::Skipped,
             reason: None,
+            has_crashed: false,
             tries: 0,
             duration_s: 0.0,
             steps: Vec::new(),
             violations: Vec::new(),
             exposes: script.exposes,
+            causes: Vec::new(),
             history: None,
             data: None,
         }
@@ -103,17 +110,22 @@ impl Outcome {
         lines.push("  The steps:".to_owned());
         let steps = self.steps.iter();
         lines.extend(steps.map(|step| format!("  {:>7} ms  {}", step.at_ms, step.text)));
-        let (title, text) = match (self.violations.first(), self.standing) {
-            (Some(first), _) => ("The violation", Some(first)),
-            (None, Standing::Failed) => ("The failure", self.reason.as_ref()),
-            (None, _) => ("Why the last try ended", self.reason.as_ref()),
+        let ending = match self.standing {
+            Standing::NotReached => "Why the last try ended",
+            _ => "The failure",
         };
-        lines.push(format!("  {title}:"));
-        let text = text.into_iter().flat_map(|text| text.lines());
-        lines.extend(text.map(|line| format!("    {}", printable(line))));
-        // A mistake can also stop a program before its answers show it.
-        lines.push("  This situation exposes these mistakes:".to_owned());
-        list(self.exposes, lines);
+        // A stall only follows from a violation, but a crash may show its place.
+        let reason =
+            (self.reason.as_ref()).filter(|_| self.has_crashed || self.violations.is_empty());
+        for (title, text) in [(ending, reason), ("The violation", self.violations.first())] {
+            lines.extend(text.map(|_| format!("  {title}:")));
+            let text = text.into_iter().flat_map(|text| text.lines());
+            lines.extend(text.map(|line| format!("    {}", printable(&line.replace('\t', "  ")))));
+        }
+        if !self.causes.is_empty() {
+            lines.push("  The usual causes in this situation:".to_owned());
+            list(&self.causes, lines);
+        }
         let logs = self.data.as_ref().map(|data| data.join("node-<id>.log"));
         for (name, path) in [("History", &self.history), ("Logs", &logs)] {
             lines.extend(path.iter().map(|it| format!("  {name}: {}", it.display())));
@@ -204,7 +216,7 @@ impl Report {
             self.system,
             counts.join(", ")
         ));
-        if count(Violated) > 1 {
+        if self.wrong().count() > 1 {
             let advice = "One mistake can show in several situations. Begin with the first.";
             lines.push(field("Note", advice));
         }

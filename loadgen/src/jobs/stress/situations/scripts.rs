@@ -1,20 +1,16 @@
 //! The situations. Each is a script for a fresh cluster, to be read beside the extended Raft paper.
 //!
 //! A script only brings a situation about. It asserts nothing about the program: the check of the history judges the answers.
-//! `stage.rs` has the verbs. After a script, the stage repairs everything and reads all messages.
+//! `../course.rs` has the five that an ordinary run has too, and `stage.rs` has the verbs. After a script, the stage repairs everything and reads all messages.
 
 use futures_util::future::LocalBoxFuture;
 use telegraft_cluster::local::Hold;
 use telegraft_cluster::raft::NodeId;
+use telegraft_history::USUAL_CAUSE;
 
 use super::mistakes::{self as m, Mistake};
-use super::seen::Seen;
-use super::stage::{Miss, Played, Stage, require};
-
-/// More entries than most programs put into one AppendEntries.
-const MANY: usize = 200;
-/// The entries that a cut-off leader cannot commit. They outnumber those that its successors append meanwhile.
-const UNCOMMITTED: usize = 25;
+use super::stage::{MANY, Miss, Played, Stage, UNCOMMITTED, require};
+use crate::jobs::stress::course::{Situation, Verbs as _};
 
 /// A situation, and how to bring it about.
 #[derive(Debug)]
@@ -31,31 +27,31 @@ pub(in crate::jobs::stress) struct Script {
 pub(in crate::jobs::stress) static ALL: [Script; 19] = [
     Script {
         name: "isolated-leader",
-        text: "the leader is cut off, replaced, and asked to read",
+        text: Situation::IsolatedLeader.text(),
         replicas: 3,
         exposes: &[m::READS_ALONE, m::FEW_COPIES, m::REFUSES_OPEN_WRITES],
-        play: |s| Box::pin(isolated_leader(s)),
+        play: |s| Box::pin(s.play(Situation::IsolatedLeader)),
     },
     Script {
         name: "paused-leader",
-        text: "the leader is paused, replaced, and asked to read",
+        text: Situation::PausedLeader.text(),
         replicas: 3,
         exposes: &[m::READS_ALONE],
-        play: |s| Box::pin(paused_leader(s)),
+        play: |s| Box::pin(s.play(Situation::PausedLeader)),
     },
     Script {
         name: "killed-leader",
-        text: "the leader is killed and replaced",
+        text: Situation::KilledLeader.text(),
         replicas: 3,
         exposes: &[m::FEW_COPIES, m::READS_EARLY],
-        play: |s| Box::pin(killed_leader(s)),
+        play: |s| Box::pin(s.play(Situation::KilledLeader)),
     },
     Script {
         name: "killed-cluster",
-        text: "all replicas die in the same moment",
+        text: Situation::KilledCluster.text(),
         replicas: 1,
         exposes: &[m::LOG_NOT_STORED, m::REPLAYS],
-        play: |s| Box::pin(killed_cluster(s)),
+        play: |s| Box::pin(s.play(Situation::KilledCluster)),
     },
     Script {
         name: "outdated-candidate",
@@ -66,10 +62,10 @@ pub(in crate::jobs::stress) static ALL: [Script; 19] = [
     },
     Script {
         name: "lagging-follower",
-        text: "a follower falls far behind, and then leads",
+        text: Situation::LaggingFollower.text(),
         replicas: 3,
         exposes: &[m::WRONG_CATCH_UP, m::VOTES_FOR_ANY_LOG],
-        play: |s| Box::pin(lagging_follower(s)),
+        play: |s| Box::pin(s.play(Situation::LaggingFollower)),
     },
     Script {
         name: "old-leader",
@@ -181,50 +177,6 @@ enum Reply {
     Late,
 }
 
-/// The first writes reach the followers, but their answers are lost. The next writes reach nobody.
-async fn isolated_leader(s: &mut Stage) -> Played {
-    let [old, a, b] = s.begin().await?;
-    let start = s.seen.last(old);
-    s.slow(old, a)?;
-    s.slow(old, b)?;
-    s.open_writes(old, 3).await?;
-    s.until("a follower has an open write", |now| {
-        now.last(a).max(now.last(b)) > start
-    })
-    .await?;
-    s.link_only(&[a, b])?;
-    s.open_writes(old, 3).await?;
-    s.serve(&[a, b]).await?;
-    s.ask_old_leader(old).await
-}
-
-async fn paused_leader(s: &mut Stage) -> Played {
-    let [old, a, b] = s.begin().await?;
-    s.pause(old).await?;
-    s.link_only(&[a, b])?;
-    s.serve(&[a, b]).await?;
-    s.ask_old_leader(old).await
-}
-
-async fn killed_leader(s: &mut Stage) -> Played {
-    let [old, a, b] = s.begin().await?;
-    s.send(old, UNCOMMITTED).await?;
-    s.kill(&[old]).await?;
-    s.serve(&[a, b]).await.map(drop)
-}
-
-/// A program that writes in the background may be lucky once, so all replicas die three times.
-async fn killed_cluster(s: &mut Stage) -> Played {
-    let all = s.all();
-    for _ in 0..3 {
-        let leader = s.serve(&all).await?;
-        s.send(leader, 1).await?;
-        s.kill(&all).await?;
-        s.start(&all).await?;
-    }
-    s.serve(&all).await.map(drop)
-}
-
 /// §5.4.1. The voter keeps hearing from the leader, so the outdated replica is the only candidate.
 async fn outdated_candidate(s: &mut Stage) -> Played {
     let [leader, voter, outdated] = s.begin().await?;
@@ -237,22 +189,6 @@ async fn outdated_candidate(s: &mut Stage) -> Played {
         .await?;
     s.link_only(&[voter, outdated])?;
     s.serve(&[voter, outdated]).await.map(drop)
-}
-
-async fn lagging_follower(s: &mut Stage) -> Played {
-    let [leader, other, laggard] = s.begin().await?;
-    s.link_only(&[leader, other])?;
-    s.send(leader, MANY).await?;
-    promote(s, laggard, leader, other).await
-}
-
-/// Makes `heir` the leader, because only a leader shows its state. It gets an entry that `other` lacks, so only it may win.
-async fn promote(s: &mut Stage, heir: NodeId, leader: NodeId, other: NodeId) -> Played {
-    s.link_only(&[heir, leader])?;
-    s.serve(&[heir, leader]).await?;
-    s.link_only(&[heir, other])?;
-    let elected = s.serve(&[heir, other]).await?;
-    require(elected == heir, "the replica with the shorter log won")
 }
 
 /// §5.1 and §5.4.1. The old leader has the longer log, but the follower has a committed entry of a later term.
@@ -284,9 +220,7 @@ async fn open_writes(s: &mut Stage) -> Played {
     let new = s.serve(&[a, b]).await?;
     s.send(new, 10).await?;
     s.link_only(&[old, a, b])?;
-    let end = s.seen.last(old);
-    s.until("the old leader catches up", |now| now.applied(old) >= end)
-        .await
+    s.steady(&[old, a, b]).await.map(drop)
 }
 
 /// §5.3. After the second election, nextIndex points into the old leader's uncommitted entries. After a restart, it may be
@@ -300,12 +234,12 @@ async fn two_elections(s: &mut Stage, restart: Restart) -> Played {
     s.send(second, 5).await?;
     s.kill(&[second]).await?;
     s.start(&[second]).await?;
-    let (third, follower) = s.serve_pair(a, b).await?;
+    let third = s.serve(&[a, b]).await?;
     if restart == Restart::Yes {
         s.kill(&[old]).await?;
         s.start(&[old]).await?;
     }
-    promote(s, old, third, follower).await
+    s.promote(old, third).await
 }
 
 /// §8. The next leader has an acknowledged entry, and does not know that it is committed.
@@ -382,35 +316,61 @@ async fn voter_restarts(s: &mut Stage) -> Played {
 
 /// Figure 8, with three replicas. `s1` and `s5` have the roles that they have there.
 async fn figure_8(s: &mut Stage) -> Played {
+    let first = s.elect(&s.all()).await?;
+    s.linger(s.pace.round_trips(1)).await?;
+    // If a leader appends an entry at its election, only many old entries can arrive before that one.
+    let count = if s.seen.last(first) > 0 { MANY } else { 3 };
     let [s1, a, b] = s.begin().await?;
     let start = s.seen.last(s1);
     // (a) S1 has entries that nobody else has. The others wait, so that they elect nobody meanwhile.
     s.link_only(&[])?;
-    s.open_writes(s1, MANY).await?;
+    s.open_writes(s1, count).await?;
     // (b) S5 is elected, and has another entry at the first of these indexes.
     let (s5, voter) = elect_in_vain(s, a, b).await?;
-    // (c) S1 is elected again. Its first old entries reach a majority, but the entry of its new term does not.
+    if s.seen.last(s5) == start {
+        s.open_writes(s5, 1).await?;
+    }
+    // (c) S1 is elected again. Its first old entries reach a majority, but no entry of its new term does.
+    let end = s.seen.last(s1);
     s.link_only(&[s1, voter])?;
     s.slow(s1, voter)?;
-    s.until("old entries reach the voter", |now| now.last(voter) > start)
-        .await?;
+    let has_arrived = s.within(s.patience, |now| now.last(voter) > start);
+    if !has_arrived.await? {
+        require(
+            s.seen.leader(&[s1, voter]) == Some(s1),
+            "S1 was not elected again",
+        )?;
+        return Err(Miss::Design(
+            "the leader did not send its old entries soon without a new one".to_owned(),
+        ));
+    }
     s.mute(s1, voter)?;
     let has_committed = s
-        .within(s.pace.round_trips(2), |now| now.applied(s1) > start)
+        .within(s.pace.round_trips(3), |now| now.applied(s1) > start)
         .await?;
-    if s.seen.last(voter) >= s.seen.last(s1) {
-        let old = s.seen.last(s1).saturating_sub(start + 1);
+    if s.seen.last(voter) > end {
+        let old = end.saturating_sub(start);
         return Err(Miss::Design(format!(
             "the leader sent all {old} old entries together with one of its own term"
         )));
     }
+    s.linger(s.pace.delay()).await?;
+    let has_told_nobody = has_committed && !s.has_acknowledged();
     // (d) S5 is elected again, and overwrites them.
     s.link_only(&[s5, voter])?;
-    let (leader, follower) = s.serve_pair(s5, voter).await?;
-    if has_committed {
-        promote(s, s1, leader, follower).await?;
+    let leader = s.serve(&[s5, voter]).await?;
+    if !has_told_nobody {
+        return Ok(());
     }
-    Ok(())
+    // Only the state of S1 shows its commit. It may also refuse to give up what it has applied.
+    s.promote(s1, leader).await.map_err(|miss| match miss {
+        Miss::Timeout(_) => Miss::Failure(format!(
+            "{s1} applied entries that were then overwritten, and did not recover\n  {USUAL_CAUSE} {} {}",
+            m::COMMITS_OLD_TERMS.what,
+            m::COMMITS_OLD_TERMS.rule
+        )),
+        other => other,
+    })
 }
 
 /// §5.3. Only the follower has the last acknowledged entries when an old AppendEntries reaches it.
@@ -444,51 +404,37 @@ async fn late_entries(s: &mut Stage) -> Played {
     s.serve(&[follower, outdated]).await.map(drop)
 }
 
-/// Waits until `a` or `b` stands for election, and holds the other's vote back. Returns the candidate and the voter.
-async fn hold_a_vote(s: &mut Stage, a: NodeId, b: NodeId) -> Played<(NodeId, NodeId)> {
-    s.link_only(&[a, b])?;
-    s.slow(a, b)?;
-    let mut term = s.seen.term(a);
-    // Both may stand at once, and a voter may refuse as long as it trusts its leader.
-    for _ in 0..5 {
-        let newest = |now: &Seen| now.term(a).max(now.term(b));
-        let has_leader = |now: &Seen| now.leads(a) || now.leads(b);
-        s.until("a follower stands", |now| {
-            newest(now) > term || has_leader(now)
-        })
-        .await?;
-        require(!has_leader(&s.seen), "the vote arrived before it was held")?;
-        term = newest(&s.seen);
-        let (candidate, voter) = if s.seen.term(a) == term {
-            (a, b)
-        } else {
-            (b, a)
-        };
-        if s.seen.term(voter) < term {
-            s.hold(voter, candidate, Hold::Wanted);
-            s.held(voter, candidate).await?;
-            if s.seen.has_voted(voter, term) {
-                return Ok((candidate, voter));
-            }
-            s.hold(voter, candidate, Hold::Released);
-        }
-    }
-    Err(Miss::Chance("both followers kept standing at once"))
-}
-
 /// §5.2. A vote is held back. The others commit entries, and the candidate gets the vote in a later election.
 async fn late_vote(s: &mut Stage) -> Played {
-    let [old, a, b] = s.begin().await?;
-    let (candidate, voter) = hold_a_vote(s, a, b).await?;
+    let [old, candidate, voter] = s.begin().await?;
+    let first_term = s.seen.term(old);
+    // The voter keeps hearing from the leader. So it does not stand itself, and its next message to the candidate is its vote.
+    s.link_star(voter, &[old, candidate])?;
+    s.slow(candidate, voter)?;
+    let stands = s.within(s.pace.elections(4), |now| now.term(candidate) > first_term);
+    let has_pre_vote = || {
+        Miss::Design("a candidate that is cut off begins no new term, as with pre-vote".to_owned())
+    };
+    stands.await?.then_some(()).ok_or_else(has_pre_vote)?;
+    require(
+        s.seen.term(voter) == first_term,
+        "the vote came before it could be held",
+    )?;
+    s.hold(voter, candidate, Hold::Wanted);
+    if !s
+        .within(s.pace.elections(2), |now| now.term(voter) > first_term)
+        .await?
+    {
+        return Err(Miss::Design(
+            "a voter ignores candidates while it hears from its leader".to_owned(),
+        ));
+    }
+    s.held(voter, candidate).await?;
     let term = s.seen.term(voter);
     s.link_only(&[old, voter])?;
     let leader = s.serve(&[old, voter]).await?;
     let stands_again = s.within(s.pace.elections(3), |now| now.term(candidate) > term);
-    if !stands_again.await? {
-        return Err(Miss::Design(
-            "a candidate that is cut off begins no new term, as with pre-vote".to_owned(),
-        ));
-    }
+    stands_again.await?.then_some(()).ok_or_else(has_pre_vote)?;
     s.until("the candidate passes the leader's term", |now| {
         now.term(candidate) > now.term(leader)
     })
@@ -507,7 +453,7 @@ async fn leads_twice(s: &mut Stage, reply: Reply) -> Played {
     s.link_only(&[twice, witness])?;
     s.open_writes(twice, UNCOMMITTED).await?;
     let end = s.seen.last(twice);
-    s.until("the witness has the entries", |now| {
+    s.until_led(twice, "the witness has the entries", |now| {
         now.last(witness) >= end
     })
     .await?;
@@ -532,7 +478,7 @@ async fn leads_twice(s: &mut Stage, reply: Reply) -> Played {
         let start = s.seen.last(twice);
         s.link_only(&[between, twice])?;
         s.open_writes(between, 1).await?;
-        s.until("the first leader has one more entry", |now| {
+        s.until_led(between, "the first leader has one more entry", |now| {
             now.last(twice) > start
         })
         .await?;
@@ -549,8 +495,7 @@ async fn leads_twice(s: &mut Stage, reply: Reply) -> Played {
     s.within(s.pace.elections(1), |now| now.applied(twice) >= written)
         .await?;
     // The other three lack that entry, and elect a leader.
-    let mut rest = s.all();
-    rest.retain(|id| ![twice, near].contains(id));
+    let rest = s.without(&[twice, near]);
     s.link_only(&rest)?;
     s.serve(&rest).await.map(drop)
 }

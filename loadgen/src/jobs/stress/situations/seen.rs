@@ -27,10 +27,9 @@ impl Seen {
         self.0.get(&id).is_some_and(Status::leads)
     }
 
-    /// Whether the replica has joined a term without standing in it.
-    pub(super) fn has_voted(&self, id: NodeId, term: u64) -> bool {
-        let status = self.0.get(&id);
-        status.is_some_and(|it| it.term == term && !it.role.eq_ignore_ascii_case("candidate"))
+    /// Whether the replica no longer leads this term.
+    pub(super) fn is_deposed(&self, id: NodeId, term: u64) -> bool {
+        !self.leads(id) || self.term(id) != term
     }
 
     /// Returns the one of these replicas that leads, unless another one has a later term.
@@ -40,13 +39,11 @@ impl Seen {
         ids.find(|id| self.leads(*id) && self.term(*id) == term)
     }
 
-    /// Whether these replicas have a leader, are in its term, and have applied its whole log.
-    pub(super) fn is_steady(&self, among: &[NodeId]) -> bool {
-        self.leader(among).is_some_and(|leader| {
-            let wanted = (self.term(leader), self.last(leader));
-            let mut ids = among.iter();
-            ids.all(|id| (self.term(*id), self.applied(*id)) == wanted)
-        })
+    /// Whether these replicas are in the leader's term, and have applied its whole log.
+    pub(super) fn follow(&self, leader: NodeId, among: &[NodeId]) -> bool {
+        let wanted = (self.term(leader), self.last(leader));
+        let mut ids = among.iter();
+        ids.all(|id| (self.term(*id), self.applied(*id)) == wanted)
     }
 
     /// Whether two replicas lead the same term.
@@ -85,8 +82,13 @@ impl Pace {
         self.0.div_duration_f64(Pace::ASSUMED.0).ceil().max(1.0) as u32
     }
 
-    /// How long a script waits for something that must happen. Some programs dial again only after ten seconds.
-    pub(super) fn patience(self) -> Duration {
-        Duration::from_secs(15) + self.elections(10)
+    /// How long a cluster may stand still while a script waits for it. Some programs dial again only after ten seconds. A
+    /// program that is known to be wrong gets less time, because it may stall in most situations.
+    pub(super) fn patience(self, is_wrong: bool) -> Duration {
+        if is_wrong {
+            Duration::from_secs(2) + self.elections(6)
+        } else {
+            Duration::from_secs(15) + self.elections(10)
+        }
     }
 }

@@ -1,24 +1,27 @@
 //! The verbs of the scripts. Each acts on the cluster or waits for an effect, and notes a step for the user.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{iter, slice};
 
 use futures_util::future::join_all;
 use serde::Serialize;
 use telegraft_cluster::local::{Hold, LinkCut, LinkFault, LocalCluster, LocalError};
 use telegraft_cluster::raft::NodeId;
+use telegraft_history::USUAL_CAUSE;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::clients::Clients;
 use super::seen::{Pace, Seen};
+use crate::check::interface::stall::{self, WRONG_LAST_INDEX, Wait};
 use crate::driver::START_LIMIT;
-use crate::driver::telegraft::inspector::{Inspector, Statuses};
+use crate::driver::telegraft::inspector::{Inspector, Statuses, leader};
+use crate::jobs::stress::RunFailure;
+use crate::jobs::stress::course::Verbs;
 use crate::jobs::stress::leaders::CONFIRMATION;
-use crate::jobs::stress::settle::settled;
 use crate::results::{EventKind, Word as _};
 use crate::workload::counted;
 
@@ -26,12 +29,19 @@ use crate::workload::counted;
 const POLL: Duration = Duration::from_millis(8);
 /// The most sends that begin together. A small server may have a short queue of connections.
 const BURST: usize = 40;
+/// More entries than most programs put into one AppendEntries.
+pub(super) const MANY: usize = 200;
+/// The entries that a cut-off leader cannot commit. They outnumber those that its successors append meanwhile.
+pub(super) const UNCOMMITTED: usize = 25;
+/// How long a send stays open, unless a script gives it up.
+const OPEN_SEND: Duration = Duration::from_secs(60);
+const DEPOSED: &str = "the leader was deposed during a step";
 /// A delay that no message outlasts.
 const FOR_EVER: Duration = Duration::from_secs(3600);
 
 /// Why a script has not reached its situation.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Miss {
+pub(in crate::jobs::stress) enum Miss {
     /// An election or a race went another way.
     #[error("{0}")]
     Chance(&'static str),
@@ -40,17 +50,22 @@ pub(super) enum Miss {
     /// The program works in a way that rules the situation out.
     #[error("{0}")]
     Design(String),
-    /// A replica has ended by itself, or the cluster has not recovered.
+    /// A replica has ended by itself.
+    #[error("{0}")]
+    Crash(String),
+    /// The cluster has not started, or not recovered.
     #[error("{0}")]
     Failure(String),
     #[error(transparent)]
     Cluster(#[from] LocalError),
+    #[error(transparent)]
+    Run(#[from] RunFailure),
 }
 
-pub(super) type Played<T = ()> = Result<T, Miss>;
+pub(in crate::jobs::stress) type Played<T = ()> = Result<T, Miss>;
 
 /// Gives this try up unless the situation is as planned. `otherwise` says what has happened instead.
-pub(super) fn require(is_planned: bool, otherwise: &'static str) -> Played {
+pub(in crate::jobs::stress) fn require(is_planned: bool, otherwise: &'static str) -> Played {
     is_planned.then_some(()).ok_or(Miss::Chance(otherwise))
 }
 
@@ -66,6 +81,10 @@ pub(super) struct Step {
 pub(super) struct Stage {
     pub(super) seen: Seen,
     pub(super) pace: Pace,
+    /// How long the cluster may stand still while the script waits for it.
+    pub(super) patience: Duration,
+    /// The time of the first fault, since the first line of the history.
+    pub(super) first_fault: Option<Duration>,
     /// From 1.
     pub(super) nth_try: u32,
     pub(super) steps: Vec<Step>,
@@ -75,8 +94,12 @@ pub(super) struct Stage {
     cluster: LocalCluster,
     /// One for each replica, so that a paused one delays no poll.
     inspectors: BTreeMap<NodeId, Inspector>,
+    /// The replicas that have a link.
+    linked: Vec<NodeId>,
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
+    /// The replicas that have missed the last poll.
+    silent: Vec<NodeId>,
     began: Instant,
 }
 
@@ -98,22 +121,23 @@ impl Stage {
         let mut stage = Stage {
             seen: Seen::default(),
             pace,
+            patience: pace.patience(false),
+            first_fault: None,
             nth_try: 1,
             steps: Vec::new(),
             clients,
             open: JoinSet::new(),
             inspectors: inspectors.collect(),
+            linked: cluster.replicas().iter().map(|it| it.id).collect(),
             cluster,
             down: BTreeSet::new(),
             paused: BTreeSet::new(),
+            silent: Vec::new(),
             began: Instant::now(),
         };
         stage.fault(EventKind::Start, &stage.all(), "start");
+        stage.first_fault = None;
         stage
-    }
-
-    pub(super) fn all(&self) -> Vec<NodeId> {
-        self.inspectors.keys().copied().collect()
     }
 
     fn note(&mut self, text: String) {
@@ -123,6 +147,7 @@ impl Stage {
 
     /// Notes a fault of replicas, in the history too.
     fn fault(&mut self, kind: EventKind, ids: &[NodeId], verb: &str) {
+        self.first_fault.get_or_insert(self.began.elapsed());
         for id in ids {
             (self.clients.readers.journal).nemesis(kind.name(), Some(*id), "");
             self.seen.0.remove(id);
@@ -133,13 +158,21 @@ impl Stage {
     /// Polls the replicas that run.
     pub(super) async fn look(&mut self) -> Played {
         if let Some((_, last_words)) = self.cluster.ended().into_iter().next() {
-            return Err(Miss::Failure(last_words));
+            return Err(Miss::Crash(last_words));
         }
         let is_awake = |id| !self.down.contains(id) && !self.paused.contains(id);
         let awake = self.inspectors.iter().filter(|(id, _)| is_awake(*id));
         let asked = awake.map(|(id, one)| async { Some((*id, one.statuses().await.remove(&1)?)) });
-        let statuses: Statuses = join_all(asked).await.into_iter().flatten().collect();
-        self.clients.readers.live.compare_leaders(&statuses);
+        let poll = async { Statuses::from_iter(join_all(asked).await.into_iter().flatten()) };
+        let statuses = self.clients.readers.live.check_poll(poll).await;
+        // A replica may miss a poll on a busy machine, so the scripts go on with its last status.
+        self.silent = Vec::from_iter(
+            self.seen
+                .0
+                .keys()
+                .copied()
+                .filter(|id| !statuses.contains_key(id)),
+        );
         for (id, status) in statuses {
             if status.leads() && !(self.seen.leads(id) && self.seen.term(id) == status.term) {
                 let (term, last) = (status.term, status.last_index);
@@ -176,8 +209,40 @@ impl Stage {
         what: &str,
         has_happened: impl Fn(&Seen) -> bool,
     ) -> Played {
-        let happened = self.within(self.pace.patience(), has_happened).await?;
-        happened.then_some(()).ok_or(Miss::Timeout(what.to_owned()))
+        let mut wait = Wait::new(self.patience);
+        while !self.within(POLL, &has_happened).await? {
+            self.go_on(&mut wait, what)?;
+        }
+        Ok(())
+    }
+
+    /// Waits for something that must happen while this replica leads.
+    pub(super) async fn until_led(
+        &mut self,
+        leader: NodeId,
+        what: &str,
+        has_happened: impl Fn(&Seen) -> bool,
+    ) -> Played {
+        let term = self.seen.term(leader);
+        self.until(what, |now| {
+            has_happened(now) || now.is_deposed(leader, term)
+        })
+        .await?;
+        require(has_happened(&self.seen), DEPOSED)
+    }
+
+    /// Ends a wait if the cluster has broken a promise, or has stalled.
+    fn go_on(&self, wait: &mut Wait, what: &str) -> Played {
+        let is_sound = self.clients.readers.live.wrong().is_empty();
+        require(is_sound, "a status showed a violation")?;
+        if !wait.is_over(&self.seen.0) {
+            return Ok(());
+        }
+        let (mut ids, mut statuses) = (self.linked.clone(), self.seen.0.clone());
+        ids.retain(|id| !self.down.contains(id) && !self.paused.contains(id));
+        statuses.retain(|id, _| !self.silent.contains(id));
+        let states = stall::explain(&statuses, &ids);
+        Err(Miss::Timeout(format!("{what}{states}")))
     }
 
     /// Gives messages time to travel, where no status shows that they have arrived.
@@ -192,17 +257,18 @@ impl Stage {
         Ok(self.seen.leader(among).expect("it was just seen"))
     }
 
-    /// Waits until these replicas have applied the whole log of their leader, and returns it.
+    /// Commits a message on all these replicas, and returns their leader.
     pub(super) async fn steady(&mut self, among: &[NodeId]) -> Played<NodeId> {
         let what = format!("{} have applied their leader's log", list(among));
-        self.until(&what, |now| now.is_steady(among)).await?;
-        Ok(self.seen.leader(among).expect("it was just seen"))
+        let leader = self.serve(among).await?;
+        self.until_led(leader, &what, |now| now.follow(leader, among))
+            .await?;
+        Ok(leader)
     }
 
     /// Commits a first message everywhere. Returns all replicas, the leader first.
     pub(super) async fn begin<const N: usize>(&mut self) -> Played<[NodeId; N]> {
         let mut all = self.all();
-        self.serve(&all).await?;
         let leader = self.steady(&all).await?;
         all.sort_by_key(|id| *id != leader);
         Ok(all.try_into().expect("the script names each replica"))
@@ -212,6 +278,7 @@ impl Stage {
 // Links
 impl Stage {
     fn note_links(&mut self, text: String) {
+        self.first_fault.get_or_insert(self.began.elapsed());
         (self.clients.readers.journal).nemesis(EventKind::Partition.name(), None, &text);
         self.note(text);
     }
@@ -224,6 +291,9 @@ impl Stage {
             .flat_map(|from| all.iter().map(|to| (*from, *to)));
         let pairs = pairs.filter(|(from, to)| from != to);
         let (linked, cut): (Vec<_>, Vec<_>) = pairs.partition(|(from, to)| is_linked(*from, *to));
+        self.linked = all.clone();
+        self.linked
+            .retain(|id| linked.iter().any(|(from, _)| from == id));
         let reset = LinkFault::cut(LinkCut::Reset);
         for (pairs, fault) in [(cut, reset), (linked, LinkFault::default())] {
             for (from, to) in pairs {
@@ -318,19 +388,6 @@ impl Stage {
         Ok(self.cluster.kill_together(ids).await?)
     }
 
-    /// Starts replicas, and waits until they answer.
-    pub(super) async fn start(&mut self, ids: &[NodeId]) -> Played {
-        for id in ids {
-            self.fault(EventKind::Start, &[*id], "start");
-            self.down.remove(id);
-            self.cluster.restart(*id).await?;
-        }
-        let answer = |now: &Seen| ids.iter().all(|id| now.0.contains_key(id));
-        let has_started = self.within(START_LIMIT, answer).await?;
-        let late = || Miss::Timeout(format!("the status of {} answers", list(ids)));
-        has_started.then_some(()).ok_or_else(late)
-    }
-
     pub(super) async fn pause(&mut self, id: NodeId) -> Played {
         self.fault(EventKind::Pause, &[id], "pause");
         self.paused.insert(id);
@@ -350,32 +407,35 @@ impl Stage {
 impl Stage {
     /// Sends messages, and waits until all are acknowledged.
     pub(super) async fn send(&mut self, leader: NodeId, count: usize) -> Played {
-        let (mut left, limit) = (count, self.pace.patience());
-        let mut progressed = Instant::now();
+        let (mut left, term) = (count, self.seen.term(leader));
+        let what = format!("{leader} acknowledges {}", counted(count, "send"));
+        let mut wait = Wait::new(self.patience);
+        // A burst can keep a slow leader from its heartbeats, so later tries are gentler.
+        let most = (BURST >> (self.nth_try - 1)).max(2);
         while left > 0 {
-            let sends = (0..left.min(BURST)).map(|_| self.clients.send(leader, limit));
-            let answers = join_all(sends).await;
-            let acknowledged = answers.into_iter().filter(|is| *is).count();
-            left -= acknowledged;
-            if acknowledged > 0 {
-                progressed = Instant::now();
-            } else if progressed.elapsed() >= limit {
-                return Err(Miss::Timeout(format!("{leader} acknowledges a send")));
-            } else {
-                // A new leader may refuse sends for a moment.
-                self.linger(POLL).await?;
-                require(self.seen.leads(leader), "the leader stepped down")?;
+            let mut burst = JoinSet::from_iter(
+                (0..left.min(most)).map(|_| self.clients.send(leader, OPEN_SEND)),
+            );
+            while !burst.is_empty() {
+                match timeout(self.pace.elections(1), burst.join_next()).await {
+                    Ok(Some(Ok(true))) => (left, wait) = (left - 1, Wait::new(self.patience)),
+                    // A new leader may refuse sends for a moment, and a deposed one may never answer.
+                    _ => {
+                        self.linger(POLL).await?;
+                        require(!self.seen.is_deposed(leader, term), DEPOSED)?;
+                        self.go_on(&mut wait, &what)?;
+                    }
+                }
             }
         }
-        self.note(format!("{leader} acknowledges {}", counted(count, "send")));
+        self.note(what);
         Ok(())
     }
 
     /// Opens one send after the other, without waiting, until the first is acknowledged.
     pub(super) async fn send_until_acknowledged(&mut self, leader: NodeId) -> Played {
         for _ in 0..2 * BURST {
-            self.open
-                .spawn(self.clients.send(leader, self.pace.patience()));
+            self.open.spawn(self.clients.send(leader, OPEN_SEND));
             if let Ok(answer) = timeout(self.pace.delay() / 2, self.open.join_next()).await {
                 let is_acknowledged = matches!(answer, Some(Ok(true)));
                 require(is_acknowledged, "the leader stopped acknowledging sends")?;
@@ -383,13 +443,32 @@ impl Stage {
                 return Ok(());
             }
         }
-        Err(Miss::Timeout("a send is acknowledged".to_owned()))
+        Err(Miss::Chance("the leader acknowledged none of the sends"))
     }
 
     /// Begins sends, and waits only until they are in the leader's log. A program may take fewer at a time, or join them.
     pub(super) async fn open_writes(&mut self, leader: NodeId, count: usize) -> Played {
-        let has_taken = self.offer_writes(leader, count).await?;
-        require(has_taken, "the leader took no more sends")
+        while self.open.try_join_next().is_some() {}
+        if self.offer_writes(leader, count).await? {
+            return Ok(());
+        }
+        let (term, end) = (self.seen.term(leader), self.seen.last(leader));
+        require(
+            self.open.try_join_next().is_none(),
+            "the leader took no more sends",
+        )?;
+        let has_ended = |now: &Seen| now.last(leader) > end || now.is_deposed(leader, term);
+        if self.within(self.pace.patience(true), has_ended).await? {
+            return require(self.seen.last(leader) > end, DEPOSED);
+        }
+        Err(Miss::Timeout(format!(
+            "the open sends raise the last_index of {leader} above {end}\n  {USUAL_CAUSE} {WRONG_LAST_INDEX}"
+        )))
+    }
+
+    /// Whether a send that nobody waits for was acknowledged.
+    pub(super) fn has_acknowledged(&mut self) -> bool {
+        iter::from_fn(|| self.open.try_join_next()).any(|answer| matches!(answer, Ok(true)))
     }
 
     /// Like [`open_writes`](Self::open_writes), for a leader that may refuse them. Returns whether its log has grown.
@@ -398,8 +477,7 @@ impl Stage {
         let (start, mut opened) = (self.seen.last(leader), 0);
         while opened < count {
             for _ in 0..BURST.min(count - opened) {
-                self.open
-                    .spawn(self.clients.send(leader, 2 * self.pace.patience()));
+                self.open.spawn(self.clients.send(leader, OPEN_SEND));
                 opened += 1;
             }
             let is_done =
@@ -415,32 +493,88 @@ impl Stage {
         ));
         Ok(last > start)
     }
+}
 
-    /// Waits for a leader among these replicas that answers a read and acknowledges a send, and returns it.
-    pub(super) async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
-        let deadline = Instant::now() + self.pace.patience();
+impl Verbs for Stage {
+    const KILLS: usize = 3;
+
+    fn all(&self) -> Vec<NodeId> {
+        self.inspectors.keys().copied().collect()
+    }
+
+    async fn roles(&mut self) -> Played<(NodeId, Vec<NodeId>)> {
+        let leader = self.steady(&self.all()).await?;
+        Ok((leader, self.without(&[leader])))
+    }
+
+    async fn deafen(&mut self, leader: NodeId) -> Played {
+        let (start, followers) = (self.seen.last(leader), self.without(&[leader]));
+        followers.iter().try_for_each(|id| self.slow(leader, *id))?;
+        self.open_writes(leader, 3).await?;
+        let has_one = |now: &Seen| followers.iter().any(|id| now.last(*id) > start);
+        self.until_led(leader, "a follower has an open write", has_one)
+            .await
+    }
+
+    async fn cut_off(&mut self, ids: &[NodeId]) -> Played {
+        self.link_only(&self.without(ids))
+    }
+
+    async fn strand_writes(&mut self, leader: NodeId) -> Played {
+        self.open_writes(leader, 3).await
+    }
+
+    async fn send_many(&mut self, leader: NodeId) -> Played {
+        self.send(leader, MANY).await
+    }
+
+    async fn pause_leader(&mut self, leader: NodeId) -> Played {
+        self.pause(leader).await?;
+        self.cut_off(&[leader]).await
+    }
+
+    async fn kill_after_sends(&mut self, leader: NodeId, ids: &[NodeId]) -> Played {
+        // The more sends are open, the sooner a leader that acknowledges too early is ahead of its followers.
+        let count = if ids == self.all() { 1 } else { UNCOMMITTED };
+        self.send(leader, count).await?;
+        self.kill(ids).await
+    }
+
+    /// Also waits until they answer.
+    async fn start(&mut self, ids: &[NodeId]) -> Played {
+        for id in ids {
+            self.fault(EventKind::Start, &[*id], "start");
+            self.down.remove(id);
+            self.clients.readers.live.replica_starts(*id);
+            self.cluster.restart(*id).await?;
+        }
+        let answer = |now: &Seen| ids.iter().all(|id| now.0.contains_key(id));
+        let has_started = self.within(START_LIMIT, answer).await?;
+        let late = || Miss::Timeout(format!("the status of {} answers", list(ids)));
+        has_started.then_some(()).ok_or_else(late)
+    }
+
+    async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
+        let what = format!("a leader among {} answers a read and a send", list(among));
+        let mut wait = Wait::new(self.patience);
         // A leader that was deposed meanwhile may never answer.
         let limit = self.pace.elections(2) + Duration::from_secs(1);
-        while Instant::now() < deadline {
-            let leader = self.elect(among).await?;
-            if self.clients.read(leader, limit).await && self.clients.send(leader, limit).await {
-                self.note(format!("{leader} answers a read, and acknowledges a send"));
-                return Ok(leader);
+        loop {
+            self.look().await?;
+            self.go_on(&mut wait, &what)?;
+            if let Some(leader) = self.seen.leader(among) {
+                // A leader without an entry of its own term may refuse reads until it gets a send.
+                let has_read = self.clients.read(leader, limit).await;
+                if self.clients.send(leader, limit).await && has_read {
+                    self.note(format!("{leader} answers a read, and acknowledges a send"));
+                    return Ok(leader);
+                }
             }
             sleep(POLL).await;
         }
-        let what = format!("a leader among {} answers a read and a send", list(among));
-        Err(Miss::Timeout(what))
     }
 
-    /// Like [`serve`](Self::serve). Returns the leader and the follower.
-    pub(super) async fn serve_pair(&mut self, a: NodeId, b: NodeId) -> Played<(NodeId, NodeId)> {
-        let leader = self.serve(&[a, b]).await?;
-        Ok((leader, if leader == a { b } else { a }))
-    }
-
-    /// Reads from a replaced leader, which need not answer. If it is paused, it wakes up to the read.
-    pub(super) async fn ask_old_leader(&mut self, old: NodeId) -> Played {
+    async fn ask_old_leader(&mut self, old: NodeId) -> Played {
         self.note(format!("ask {old} to read"));
         let read = self
             .clients
@@ -462,6 +596,13 @@ impl Stage {
         self.within(3 * CONFIRMATION, is_clear).await.map(drop)
     }
 
+    /// Reads from the newest leader, without waiting for a recovery that may never come. This tells a stale read from a loss.
+    pub(super) async fn read_leader(&mut self) {
+        if let Some((id, _)) = leader(&self.seen.0) {
+            self.clients.read(id, self.pace.patience(true)).await;
+        }
+    }
+
     /// Ends all faults, waits until the replicas have caught up, and reads everything.
     pub(super) async fn repair_and_read(&mut self) -> Played {
         self.link_only(&self.all())?;
@@ -476,19 +617,23 @@ impl Stage {
             }
         }
         self.start(&Vec::from_iter(self.down.clone())).await?;
+        // The final reads would wait long for a leader that does not serve.
+        self.serve(&self.all()).await.map_err(|miss| match miss {
+            Miss::Timeout(_) => Miss::Failure(format!("it did not heal: {miss}")),
+            other => other,
+        })?;
         let urls: Vec<String> = (self.cluster.replicas().into_iter().map(|it| it.url)).collect();
         let (inspector, readers) = (Inspector::new(&urls), self.clients.readers.clone());
-        let slowness = self.pace.slowness();
+        let (slowness, patience) = (self.pace.slowness(), self.patience);
         let reading = async {
-            let index = settled(&inspector, urls.len(), slowness).await?;
+            let index = readers.settled(&inspector, patience).await?;
             readers.read_all(&inspector, index, slowness).await
         };
-        let read = tokio::select! {
-            read = reading => read,
+        tokio::select! {
+            read = reading => read?,
             // This notices a replica that dies, and a second leader.
             Err(miss) = self.linger(FOR_EVER) => return Err(miss),
-        };
-        read.map_err(|failure| Miss::Failure(failure.to_string()))?;
+        }
         self.note("read all messages".to_owned());
         Ok(())
     }

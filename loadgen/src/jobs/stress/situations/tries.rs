@@ -6,18 +6,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::local::LocalCluster;
-use telegraft_history::{Rule, USUAL_CAUSE};
 use tokio::time::Instant;
 
 use super::clients::Clients;
+use super::evidence::Evidence;
 use super::report::{Outcome, Standing};
 use super::scripts::Script;
 use super::seen::Pace;
 use super::stage::{Miss, Played, Stage};
 use super::{LINKS, Request, USUAL_REPLICAS};
 use crate::engine::Stop;
+use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
-use crate::jobs::stress::{StressError, verdict};
 use crate::launch::Spec;
 use crate::results::ResultsError;
 
@@ -33,6 +33,8 @@ pub(super) struct Runner<'a> {
     histories: PathBuf,
     data: PathBuf,
     pace: Pace,
+    /// Whether a situation was violated or has failed.
+    is_wrong: bool,
 }
 
 impl<'a> Runner<'a> {
@@ -48,6 +50,7 @@ impl<'a> Runner<'a> {
             histories,
             data,
             pace: Pace::ASSUMED,
+            is_wrong: false,
         }
     }
 
@@ -93,10 +96,15 @@ impl<'a> Runner<'a> {
         let (history, data) = self.files("pace");
         let mut stage = self.stage(USUAL_REPLICAS, &history, &data).await?;
         let mut times = Vec::new();
-        while times.len() < 2
-            && let Ok(time) = time_election(&mut stage).await
-        {
-            times.push(time);
+        for _ in 0..MAX_TRIES {
+            match time_election(&mut stage).await {
+                Ok(time) => times.push(time),
+                Err(Miss::Chance(_)) => {}
+                Err(_) => break,
+            }
+            if times.len() == 2 {
+                break;
+            }
         }
         drop(stage);
         let _ = (fs::remove_file(history), fs::remove_dir_all(data));
@@ -106,7 +114,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Tries a script until it has an outcome.
-    pub(super) async fn outcome(&self, script: &Script) -> Result<Outcome, StressError> {
+    pub(super) async fn outcome(&mut self, script: &Script) -> Result<Outcome, StressError> {
         let (mut outcome, began) = (Outcome::skipped(script), Instant::now());
         if script.replicas > self.request.job.replicas {
             outcome.reason = Some(format!("it needs --replicas {}", script.replicas));
@@ -118,7 +126,10 @@ impl<'a> Runner<'a> {
             outcome.tries += 1;
             let (history, data) = self.files(&format!("{}-{}", script.name, outcome.tries));
             let played = match self.stage(replicas, &history, &data).await {
-                Ok(stage) => play(script, stage, &history, &mut outcome).await?,
+                Ok(mut stage) => {
+                    stage.patience = self.pace.patience(self.is_wrong);
+                    play(script, stage, &history, &mut outcome).await?
+                }
                 // The outcomes so far must not get lost.
                 Err(error @ (StressError::Start(_) | StressError::Run(_))) => {
                     outcome.steps.clear();
@@ -132,7 +143,9 @@ impl<'a> Runner<'a> {
             outcome.standing = match played {
                 _ if !outcome.violations.is_empty() => Standing::Violated,
                 Ok(()) => Standing::Passed,
-                Err(Miss::Failure(_) | Miss::Cluster(_)) => Standing::Failed,
+                Err(Miss::Crash(_) | Miss::Failure(_) | Miss::Cluster(_) | Miss::Run(_)) => {
+                    Standing::Failed
+                }
                 Err(_) if designs == MAX_HOPELESS => Standing::Skipped,
                 Err(_) if timeouts == MAX_HOPELESS || outcome.tries == MAX_TRIES => {
                     Standing::NotReached
@@ -143,6 +156,7 @@ impl<'a> Runner<'a> {
                     continue;
                 }
             };
+            self.is_wrong |= outcome.standing <= Standing::Failed;
             if outcome.needs_attention() {
                 outcome.data = Some(data);
             } else {
@@ -175,33 +189,21 @@ async fn play(
     let mut played = (script.play)(&mut stage).await;
     played = stage.confirm_rivals().await.and(played);
     // A cluster that has broken a promise may never recover, so check before waiting for that.
-    if matches!(played, Ok(()) | Err(Miss::Timeout(_)))
-        && violations(&stage, history).await?.is_empty()
-    {
+    if !Evidence::of(&stage, history).await?.is_empty() {
+        stage.read_leader().await;
+    } else if matches!(played, Ok(()) | Err(Miss::Timeout(_))) {
         played = stage.repair_and_read().await.and(played);
     }
     stage.give_up().await;
-    outcome.violations = violations(&stage, history).await?;
+    let evidence = Evidence::of(&stage, history).await?;
+    // The place of a crash tells more than the situation.
+    outcome.has_crashed = matches!(played, Err(Miss::Crash(_)));
+    let exposes = if outcome.has_crashed {
+        &[]
+    } else {
+        script.exposes
+    };
+    (outcome.violations, outcome.causes) = evidence.explain(exposes);
     outcome.steps = std::mem::take(&mut stage.steps);
     Ok(played)
-}
-
-/// Explains the first violation of each rule in the history so far, and the answers that no replica may give.
-async fn violations(stage: &Stage, history: &Path) -> Result<Vec<String>, StressError> {
-    let readers = &stage.clients.readers;
-    (readers.journal.flush()).map_err(ResultsError::io("write", history))?;
-    let mut found = verdict::check(history).await?.violations;
-    // The order of the rules begins with those that are easiest to understand.
-    found.sort_by_key(|it| it.rule.parse::<Rule>().ok());
-    found.dedup_by(|later, first| later.rule == first.rule);
-    let found = found.iter().map(|it| format!("{}: {}", it.rule, it.text));
-    let wrong = readers.live.wrong();
-    let all = wrong.examples().iter().cloned().chain(found);
-    Ok(all.map(|text| without_guess(&text)).collect())
-}
-
-/// Removes the cause that the check guesses from the history. The situation tells more.
-fn without_guess(explanation: &str) -> String {
-    let is_fact = |line: &&str| !line.trim_start().starts_with(USUAL_CAUSE);
-    Vec::from_iter(explanation.lines().filter(is_fact)).join("\n")
 }
