@@ -100,6 +100,8 @@ class Replica:
             self.store(len(self.log), [])
             self.follow()
         if message["term"] < self.term:
+            if kind == "vote" and "takes-old-terms" in MISTAKES:
+                self.term = message["term"]
             if kind == "append":
                 self.tell(peer, "newer-term")
         elif kind == "request-vote":

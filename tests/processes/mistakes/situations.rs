@@ -75,6 +75,15 @@ async fn a_stale_read_is_not_called_a_loss() {
 }
 
 #[tokio::test]
+async fn a_term_that_goes_down_is_a_violation() {
+    if let Some(ended) = play("takes-old-terms", "late-vote").await {
+        ended
+            .exits_with(3)
+            .says(&["term-went-down: ", "the term of an old reply"]);
+    }
+}
+
+#[tokio::test]
 async fn a_crash_is_quoted_and_no_mistake_is_blamed() {
     if let Some(ended) = play("crashes-at-restart", "killed-cluster").await {
         let ended = ended

@@ -28,7 +28,7 @@ var (
 
 func findLab(checkout string) (lab, error) {
 	if info, err := os.Stat(checkout); err != nil || !info.IsDir() {
-		return lab{}, fmt.Errorf("%s is no directory", checkout)
+		return lab{}, fmt.Errorf("the directory %s does not exist", checkout)
 	}
 	found := raftDirectories(checkout)
 	if len(found) == 0 {

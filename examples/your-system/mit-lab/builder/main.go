@@ -77,7 +77,7 @@ func parse(adapter string, words []string) (options, error) {
 	switch {
 	case len(paths) == 0:
 		return chosen, errors.New("the path of your checkout is missing")
-	case len(paths) > 2:
+	case len(paths) > 2 || chosen.lastIndex == "return":
 		return chosen, errors.New("there are too many arguments. Put the line of Go into single quotes")
 	case strings.TrimSpace(chosen.lastIndex) == "":
 		return chosen, errors.New("--last-index is missing")
@@ -93,7 +93,7 @@ func run(chosen options) error {
 	if err != nil {
 		return err
 	}
-	if isWithin(chosen.out, chosen.checkout) || isWithin(chosen.out, lab.root) {
+	if isWithin(chosen.out, chosen.checkout) || lab.goMod != "" && isWithin(chosen.out, lab.root) {
 		return fmt.Errorf("%s is inside your checkout. Name another directory as the last argument", chosen.out)
 	}
 	if err := lab.checkGoVersion(); err != nil {
@@ -163,7 +163,7 @@ func compile(out string) error {
 	if err == nil {
 		return nil
 	}
-	said := strings.TrimSpace(string(output))
+	said := strings.TrimSpace(string(output)) + "\n\nThere is no system file until a build succeeds."
 	if strings.Contains(said, lastIndexFile) {
 		said = regexp.MustCompile(`(?m)^.*`+lastIndexFile+`[:\d]*`).ReplaceAllString(said, "--last-index:")
 		return fmt.Errorf("the line of --last-index does not compile:\n\n%s\n\n%s", said, lastIndexHelp)

@@ -98,10 +98,26 @@ func (c *chat) advance(index int) {
 }
 
 // applyAll reads ApplyMsg by the names of its fields, because each year and many students have a type of their own.
-func (c *chat) applyAll(rf raft, applyCh reflect.Value) {
+func (c *chat) applyAll(applyCh reflect.Value, made <-chan raft) {
+	// Make may replay entries before it returns.
+	var rf raft
+	var early []reflect.Value
+	for rf == nil {
+		chosen, received, isOpen := reflect.Select([]reflect.SelectCase{
+			{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(made)},
+			{Dir: reflect.SelectRecv, Chan: applyCh},
+		})
+		if chosen == 0 {
+			rf = received.Interface().(raft)
+		} else if isOpen {
+			early = append(early, received)
+		}
+	}
 	for {
-		received, isOpen := applyCh.Recv()
-		if !isOpen {
+		received, isOpen := reflect.Value{}, true
+		if len(early) > 0 {
+			received, early = early[0], early[1:]
+		} else if received, isOpen = applyCh.Recv(); !isOpen {
 			fail("the Raft has closed the apply channel")
 		}
 		field := func(name string) interface{} {
@@ -127,7 +143,12 @@ func (c *chat) applyAll(rf raft, applyCh reflect.Value) {
 				c.apply(index, nil)
 			}
 		} else if snapshot := c.apply(index, field("Command")); snapshot != nil {
-			rf.(interface{ Snapshot(int, []byte) }).Snapshot(index, snapshot)
+			// Some students let it return a value.
+			take := reflect.ValueOf(rf).MethodByName("Snapshot")
+			if !take.IsValid() {
+				fail("the Raft has no method Snapshot. Set the last number in lab.toml to 0")
+			}
+			take.Call([]reflect.Value{reflect.ValueOf(index), reflect.ValueOf(snapshot)})
 		}
 	}
 }

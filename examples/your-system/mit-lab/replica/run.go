@@ -63,10 +63,12 @@ func Run(lab Lab) {
 	}
 	maker := reflect.ValueOf(lab.Make)
 	applyCh := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, maker.Type().In(3).Elem()), 0)
-	made := maker.Call([]reflect.Value{reflect.ValueOf(peers), reflect.ValueOf(me), reflect.ValueOf(lab.Persister), applyCh})
-	rf := made[0].Interface().(raft)
+	made := make(chan raft)
+	go c.applyAll(applyCh, made)
+	results := maker.Call([]reflect.Value{reflect.ValueOf(peers), reflect.ValueOf(me), reflect.ValueOf(lab.Persister), applyCh})
+	rf := results[0].Interface().(raft)
+	made <- rf
 
-	go c.applyAll(rf, applyCh)
 	go func() { must(labrpc.Serve(peerListener, rf)) }()
 	must(http.ListenAndServe(listen, routes{rf, c, lab.LastIndex}))
 }

@@ -66,8 +66,10 @@ impl<'a> Cluster<'a> {
             let exchange = self.ask(self.leader, question).await;
             if exchange.has_timed_out() || matches!(exchange.status(), Some(500 | 504)) {
                 let all = Inspector::new(&self.urls).statuses().await;
-                if all.values().any(|it| it.term > self.term) {
-                    let (replica, what) = (self.leader as u64 + 1, Wrong::Deposed);
+                let replica = self.leader as u64 + 1;
+                let has_stepped_down = all.get(&replica).is_some_and(|it| !it.leads());
+                if has_stepped_down || all.values().any(|it| it.term > self.term) {
+                    let what = Wrong::Deposed;
                     return Err(Mistake { replica, what });
                 }
                 let states = stall::explain(&all, &Vec::from_iter(1..=self.urls.len() as u64));

@@ -111,7 +111,8 @@ impl Exchange {
             Ok((head, body)) => format!("{} {}", head.status.as_u16(), excerpt(body)),
             Err(Trouble::Refused) => "none: the connection was refused".to_owned(),
             Err(Trouble::Timeout) => format!(
-                "none within {} s. An answer needs Content-Length, and a server must serve several connections at once",
+                "none within {} s. The replica may wait for a lock or a commit. Or its answer lacks Content-Length, or it serves \
+                 only one connection at a time",
                 ATTEMPT_LIMIT.as_secs()
             ),
             Err(_) => "none: the connection was closed, or what came was not HTTP".to_owned(),

@@ -18,6 +18,7 @@ pub(crate) mod stall;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
+use std::time::Duration;
 use std::{fs, io};
 
 use cluster::Cluster;
@@ -33,6 +34,9 @@ use crate::workload::printable;
 
 /// The most checks of a program. A busy machine can depose a leader, which then need not answer its open request.
 const MAX_TRIES: usize = 5;
+
+/// How long a crashed replica may take to end.
+const DYING: Duration = Duration::from_millis(100);
 
 /// Why a program cannot be measured.
 #[derive(Debug, thiserror::Error)]
@@ -176,7 +180,8 @@ async fn check_once(
     let Err(mistake) = checked.await else {
         return Ok(launcher.kill_all().await?);
     };
-    // A replica that has crashed explains the answers of the others.
+    // A replica that has crashed explains the answers. Its connections may close a moment before it has ended.
+    tokio::time::sleep(DYING).await;
     let mistake = cluster::ended(&launcher).unwrap_or(mistake);
     Err(InterfaceError::Replica {
         output: launcher.cluster.last_log_lines(mistake.replica),

@@ -15,8 +15,8 @@ const LONGEST_EXTENSION: Duration = Duration::from_secs(60);
 /// How long a cluster must stand still before its leader is asked to read.
 const BEFORE_READ: Duration = Duration::from_secs(1);
 
-pub(crate) const WRONG_LAST_INDEX: &str = "The status has a wrong last_index, or the replica has lost entries. It must be the \
-                                           index of the log's last entry, committed or not, and count a snapshot's entries too.";
+pub(crate) const WRONG_LAST_INDEX: &str = "The status has a wrong last_index, or the replica has lost entries. last_index is the \
+                                           index of the log's last entry, committed or not, and counts a snapshot's entries too.";
 const OUTDATED_LEADER: &str = "The leader lacks entries that a follower has applied. It took a higher term and did not step \
                                down, or it won votes with an outdated log (Raft paper, Figure 2 and §5.4.1).";
 

@@ -219,9 +219,7 @@ fn history(
             (_, refused) => {
                 let refused = refused.copied().unwrap_or(0);
                 let rest = failed.saturating_sub(refused);
-                format!(
-                    "{refused} refused with 503, {rest} timed out or broke off (faults may cause both)"
-                )
+                format!("{refused} refused with 503, {rest} got no result (faults may cause both)")
             }
         };
         lines.push(field(name, &format!("{ok} ok, {others}{unknown}")));

@@ -146,7 +146,7 @@ struct UnderLoad<'a, 'b> {
     until: Instant,
     /// A time at which its last fault was in force.
     since: Instant,
-    /// The replicas among which its last leader was not.
+    /// The replicas whose sends and readings do not count.
     outside: Vec<NodeId>,
 }
 
@@ -156,6 +156,12 @@ impl UnderLoad<'_, '_> {
         let began = self.since;
         let played = self.play(situation).await;
         self.nemesis.rush(false).await;
+        // A lagging follower may lead before the last fault, but a restart needs a new reading.
+        let began = if situation == Situation::KilledCluster {
+            self.since
+        } else {
+            began
+        };
         let has_read = |live: &LiveState| live.successes().has_reread(began, &self.outside);
         let is_tested = match played {
             Ok(()) => self.nemesis.wait(self.until, has_read).await?,

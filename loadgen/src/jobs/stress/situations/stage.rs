@@ -521,7 +521,8 @@ impl Verbs for Stage {
     }
 
     async fn strand_writes(&mut self, leader: NodeId) -> Played {
-        self.open_writes(leader, 3).await
+        // A leader may append nothing more until its earlier entries are committed.
+        self.offer_writes(leader, 3).await.map(drop)
     }
 
     async fn send_many(&mut self, leader: NodeId) -> Played {

@@ -33,7 +33,7 @@ pub(super) struct Runner<'a> {
     histories: PathBuf,
     data: PathBuf,
     pace: Pace,
-    /// Whether a situation was violated or has failed.
+    /// Whether the program has stalled for the whole patience in a situation that went wrong.
     is_wrong: bool,
 }
 
@@ -139,6 +139,10 @@ impl<'a> Runner<'a> {
             };
             timeouts += u32::from(matches!(played, Err(Miss::Timeout(_))));
             designs += u32::from(matches!(played, Err(Miss::Design(_))));
+            let has_stalled = matches!(
+                played,
+                Err(Miss::Timeout(_) | Miss::Failure(_) | Miss::Run(_))
+            );
             outcome.reason = played.as_ref().err().map(Miss::to_string);
             outcome.standing = match played {
                 _ if !outcome.violations.is_empty() => Standing::Violated,
@@ -156,7 +160,7 @@ impl<'a> Runner<'a> {
                     continue;
                 }
             };
-            self.is_wrong |= outcome.standing <= Standing::Failed;
+            self.is_wrong |= has_stalled && outcome.standing <= Standing::Failed;
             if outcome.needs_attention() {
                 outcome.data = Some(data);
             } else {
