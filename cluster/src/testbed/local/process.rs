@@ -24,7 +24,7 @@ const QUOTED_LINES: usize = 12;
 /// The most characters that it quotes of a line.
 const QUOTED_CHARS: usize = 1000;
 /// How Go and Java begin the report of a crash, which goes on with the place. Python and Rust end with what matters.
-const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
+const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread \""];
 /// The interval at which a process's state is checked while waiting for its end.
 pub(super) const POLL: Duration = Duration::from_millis(5);
 /// The time limit for a killed process to disappear. Only a process that hangs in the kernel takes
@@ -169,14 +169,14 @@ impl Process {
     }
 }
 
-/// Returns the end of a log. If a crash begins before that, its beginning takes the place of most of the end.
+/// Returns the end of a log. If a crash begins before that, its beginning comes first.
 fn excerpt(log: &str) -> String {
     let mut lines: Vec<&str> = log.lines().collect();
     let end = lines.len().saturating_sub(QUOTED_LINES);
     let is_crash = |line: &&str| CRASHES.iter().any(|start| line.starts_with(start));
     lines.drain(..lines.iter().rposition(is_crash).unwrap_or(end).min(end));
-    if lines.len() > QUOTED_LINES + 3 {
-        lines.splice(QUOTED_LINES..lines.len() - 2, ["[…]"]);
+    if lines.len() > 2 * QUOTED_LINES {
+        lines.splice(QUOTED_LINES..lines.len() - QUOTED_LINES, ["[…]"]);
     }
     let cut = |line: &str| line.chars().take(QUOTED_CHARS).collect::<String>();
     Vec::from_iter(lines.into_iter().map(cut)).join("\n")
@@ -207,6 +207,7 @@ mod tests {
         assert_eq!(excerpt(&chatter).lines().count(), QUOTED_LINES);
         let quoted = excerpt(&format!("{chatter}panic: no\n\traft.go:7\n{stacks}end\n"));
         assert!(quoted.starts_with("panic: no\n\traft.go:7\n"), "{quoted}");
-        assert!(quoted.ends_with("[…]\ngoroutine\nend"), "{quoted}");
+        assert!(quoted.ends_with("goroutine\nend"), "{quoted}");
+        assert_eq!(quoted.lines().count(), 2 * QUOTED_LINES + 1);
     }
 }
