@@ -162,7 +162,8 @@ struct SuiteArgs {
     /// Add trials until the ratios are this precise, such as 5%.
     ///
     /// After the planned trials, and at least 10, everything runs again and again until the 95 % intervals of the ratios
-    /// are within ± this much. These are the ratios of rates, or in open loops of medians. After 200 rounds it stops anyway.
+    /// are within ± this much. These are the ratios of rates, or in open loops of medians. A configuration that is compared
+    /// with no other counts with its own rate or median. After 200 rounds it stops anyway.
     #[arg(long, value_name = "PERCENT", value_parser = percent, conflicts_with = "record")]
     precision: Option<Percent>,
 }

@@ -145,7 +145,7 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
     }
     if regressions.without_baseline > 0 {
         let count = regressions.without_baseline;
-        say!("Not judged: {count} rows without a value in the first directory");
+        say!("Not judged: {count} rows without a value in the baseline");
     }
     let limit = Percent(regressions.limit);
     let found = regressions.found.len();

@@ -8,7 +8,7 @@ use crate::groups::stalls::Waits;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
-use crate::number::plain;
+use crate::number::{plain, spread};
 use telegraft_loadgen::results::{NOTHING, RunLine};
 use telegraft_loadgen::settings::Setting;
 
@@ -57,34 +57,56 @@ pub(super) enum Subject {
     Mixed,
 }
 
+/// A trial stands out from its side if its slowest percentile is so many times that of the median trial.
+const OUTLIER: f64 = 5.0;
+
 /// Which trials a comparison uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Selection {
     Counted,
     /// Also the trials that do not count.
     All,
-    /// The trials that count, did not stall, and have no percentile beyond the timeout.
+    /// The trials that count, did not stall, and are no [`OUTLIER`].
     WithoutStalls,
 }
 
 impl Pair {
-    /// Returns the shortest wait that is a stall. It is the same for both sides, or the faster one would stall sooner.
+    /// Returns the shortest wait that is a stall. It is the same for both sides, or the faster one would stall sooner. It is
+    /// also well above the longest wait of a usual trial, so that a small change of that wait makes no stalls.
     pub(super) fn stall_us(&self) -> u64 {
-        Waits::stall_us(self.sides.iter().flatten().filter_map(|it| it.waits))
+        let usual = |side: &Vec<Trial>| {
+            let mut longest = Vec::from_iter(side.iter().filter_map(|it| it.waits?.longest_us));
+            longest.sort_unstable();
+            longest.get(longest.len() / 2).copied()
+        };
+        let usual_us = self.sides.iter().filter_map(usual).min().unwrap_or(0);
+        let waits = self.sides.iter().flatten().filter_map(|it| it.waits);
+        Waits::stall_us(waits).max(usual_us.saturating_mul(2))
     }
 
     pub(super) fn trials(&self, selection: Selection) -> [Vec<Trial>; 2] {
         let stall_us = self.stall_us();
-        let is_selected = |trial: &&Trial| match selection {
-            Selection::All => true,
-            _ if trial.is_invalid => false,
-            Selection::Counted => true,
-            Selection::WithoutStalls => {
-                let mut figures = trial.readings.iter().filter_map(|it| it.value.own());
-                figures.all(f64::is_finite) && !trial.waits.is_some_and(|it| it.reach(stall_us))
-            }
+        let slowest = |trial: &Trial| {
+            let percentiles = trial
+                .readings
+                .iter()
+                .filter(|it| it.measure.is_percentile());
+            percentiles
+                .filter_map(|it| it.value.own())
+                .fold(0.0, f64::max)
         };
-        let selected = |side: &Vec<Trial>| side.iter().filter(is_selected).cloned().collect();
+        let selected = |side: &Vec<Trial>| {
+            let most = spread(side.iter().map(slowest)).map_or(0.0, |it| it.median * OUTLIER);
+            let is_selected = |trial: &&Trial| match selection {
+                Selection::All => true,
+                _ if trial.is_invalid => false,
+                Selection::Counted => true,
+                Selection::WithoutStalls => {
+                    slowest(trial) <= most && !trial.waits.is_some_and(|it| it.reach(stall_us))
+                }
+            };
+            side.iter().filter(is_selected).cloned().collect()
+        };
         let mut sides = self.sides.each_ref().map(selected);
         trial::make_alike(&mut sides);
         sides

@@ -60,7 +60,7 @@ pub(super) enum Untestable {
     Missing(usize),
     /// Too many operations of a trial have no answer, so its percentile is unknown.
     BeyondTimeout,
-    /// The figure of all trials is known, but that of a single one is 0 or beyond the timeout.
+    /// The figure of all trials is known, but that of single ones is 0 or beyond the timeout.
     NoTypicalTrial,
     /// The figure is 0, or a percentile without a histogram is 0 in a trial. So there is no ratio.
     Zero(usize),

@@ -48,7 +48,13 @@ impl<'a> Shared<'a> {
     /// A suite that lists a configuration twice has two trials in a turn, which make no independent pairs.
     pub(crate) fn of(sides: [&'a [(Turn, TrialValue)]; 2]) -> Self {
         let with_value = |side: &'a [(Turn, TrialValue)]| -> Vec<_> {
-            side.iter().filter(|it| it.1.own().is_some()).collect()
+            // A percentile beyond the timeout has no logarithm. A few such trials must not cost the others their ratio.
+            let unknown = side.iter().filter(|it| it.1.own() == Some(f64::INFINITY));
+            let are_few = unknown.count() * 5 <= side.len();
+            let is_kept = |own: f64| own.is_finite() || !are_few;
+            side.iter()
+                .filter(|it| it.1.own().is_some_and(is_kept))
+                .collect()
         };
         let mut sides = sides.map(with_value);
         let [one, other] = sides

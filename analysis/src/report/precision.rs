@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use telegraft_loadgen::jobs::bench::{MOST_ROUNDS, precision_of};
+use telegraft_loadgen::results::RunVerdict;
 
 use super::context::Context;
 use super::phrases::whole;
@@ -69,21 +70,25 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
     let shortfall = |at: usize| {
         let goal = precision_of(data.sources[at].suite.as_ref()?)?;
         let width = widest(&Context::new(data), at).filter(|width| *width > goal)?;
-        let runs = data.runs.iter().filter(|run| run.source == at);
+        let runs = data.runs.iter();
+        let runs =
+            runs.filter(|run| run.source == at && run.any().verdict != RunVerdict::Interrupted);
         let rounds = runs.map(|run| run.any().trial).max()?;
-        let is_unfinished = rounds < MOST_ROUNDS;
+        let is_unfinished = rounds < MOST_ROUNDS.max(data.sources[at].planned_trials.unwrap_or(0));
         let (name, width, goal) = (
             &data.sources[at].name,
             percent_off(1.0 + width),
             plain(goal * 100.0),
         );
         let end = if is_unfinished {
-            format!("after {rounds} rounds; finish it with `telegraft bench --resume`")
+            format!("after {rounds} rounds; finish it with `telegraft bench --resume DIR`")
         } else {
             format!("because the bound of {rounds} rounds came first")
         };
         Some(Shortfall {
-            text: format!("{name} reaches a precision of ±{width} % instead of ±{goal} %, {end}"),
+            text: format!(
+                "the results in {name} reach a precision of ±{width} % instead of ±{goal} %, {end}"
+            ),
             is_unfinished,
         })
     };

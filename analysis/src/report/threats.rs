@@ -59,7 +59,7 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
         )));
     }
     let imprecise = super::precision::shortfalls(context.data).into_iter();
-    found.extend(imprecise.map(|it| warning(it.text + ".")));
+    found.extend(imprecise.map(|it| warning(super::phrases::sentence(&it.text) + ".")));
     found.extend(runs.iter().filter_map(apart));
     found.extend(no_fail_over(runs));
     found.extend(delivery::missed(context));

@@ -116,7 +116,7 @@ impl Numbers {
             ] {
                 let is_rate = column == "ok_per_s";
                 let has = |side: &BTreeMap<u64, Value>, trial| {
-                    side.get(trial).is_some_and(|it| !it[column].is_null())
+                    side.get(trial).is_some_and(|it| it[column].is_number())
                 };
                 let shared: Vec<&u64> = of
                     .keys()

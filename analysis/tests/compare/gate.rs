@@ -73,7 +73,7 @@ fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
     let caveat = "They cannot exclude a rate that is 16 % lower, a median that is";
     assert_judged(&before, &after, Judgement::Passed, caveat);
     let text = words(&compared(&before, &after));
-    let level = "has 99.7 % confidence, so that all 15 ranges hold together with 95 %";
+    let level = "has 99.7 % confidence, so that the 15 ranges together have 95 %";
     assert!(
         text.contains(level) && text.contains("no difference seen (−16 to +"),
         "{text}"
@@ -419,6 +419,48 @@ fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
     let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
     assert_eq!(json["regressions"][0]["metric"], "stalled_share");
     assert_eq!(json["regressions"][0]["b"]["value"], 0.25);
+}
+
+#[test]
+fn a_small_change_of_the_usual_longest_wait_is_no_stall() {
+    let waiting = |change| {
+        [Made {
+            trials: 10,
+            change,
+            ..steady()
+        }]
+    };
+    // The bound for these medians is just below 180 ms.
+    let below = waiting(|row| row.response_max_us = LatencyUs::Known(170_000));
+    let above = waiting(|row| row.response_max_us = LatencyUs::Known(190_000));
+    assert_judged(&below, &above, Judgement::Passed, "");
+}
+
+#[test]
+fn a_slow_trial_below_the_bound_of_stalls_hides_no_regression() {
+    let fast = Made {
+        p50_us: 2_000.0,
+        p99_us: 4_000.0,
+        ..steady()
+    };
+    let before = Made {
+        change: |row| {
+            if row.trial == 1 {
+                row.response_p99_us = LatencyUs::Known(85_000);
+            }
+        },
+        ..fast
+    };
+    let after = Made {
+        p99_us: 40_000.0,
+        ..fast
+    };
+    assert_judged(
+        &[before],
+        &[after],
+        Judgement::Incomplete,
+        "p99 ms: 10 times as long",
+    );
 }
 
 /// Lets a few operations wait for 0.9 s in the trials up to `LAST`.

@@ -40,8 +40,12 @@ impl Comparison {
                 format!("The check against {baseline} is incomplete: {why}.")
             }
             Judgement::Passed => format!(
-                "The trials show no regression of more than {limit} % against {baseline}. {}.",
-                self.not_excluded()
+                "The trials show no regression of more than {limit} % against {baseline}. {}.{}",
+                self.not_excluded(),
+                match found.without_baseline {
+                    0 => String::new(),
+                    rows => format!(" The baseline has no figure to judge in {rows} of the rows."),
+                }
             ),
         }
     }
@@ -63,7 +67,18 @@ impl Comparison {
                 percent_off(worst)
             ))
         });
-        match losses.collect::<Vec<_>>().as_slice() {
+        let rises = self.stalls.iter().filter_map(|it| it.rise().interval);
+        let most = rises
+            .map(|it| it.high)
+            .filter(|it| *it > 0.0)
+            .reduce(f64::max);
+        let stalls = most.map(|it| {
+            format!(
+                "stalls in another {} % of the trials",
+                percent_off(1.0 + it)
+            )
+        });
+        match losses.chain(stalls).collect::<Vec<_>>().as_slice() {
             [] => "They exclude any loss".to_owned(),
             losses => format!("They cannot exclude {}", listed(losses, "or")),
         }

@@ -94,7 +94,7 @@ impl Comparison {
     #[allow(clippy::cast_precision_loss, reason = "trials are few")]
     fn stalls_row(&self, stalls: &Stalls) -> Value {
         let (pair, found) = (&self.pairs[stalls.pair], stalls.difference);
-        let share = |[stalled, all]: [usize; 2]| json!({"value": stalled as f64 / all as f64, "trials": all});
+        let share = |[stalled, all]: [usize; 2]| json!({"value": stalled as f64 / all as f64, "low": null, "high": null, "trials": all});
         json!({
             "workload": pair.workload,
             "system": pair.system,
@@ -102,6 +102,10 @@ impl Comparison {
             "metric": "stalled_share",
             "a": share(stalls.sides[0]),
             "b": share(stalls.sides[1]),
+            "ratio": null,
+            "ratio_from": null,
+            "noise": found.noise,
+            "why": null,
             "rise": estimate(stalls.rise()),
             "paired": found.is_paired,
             "p": found.p(),

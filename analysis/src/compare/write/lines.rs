@@ -169,7 +169,7 @@ impl Comparison {
         };
         Some(if tests > 1.0 {
             format!(
-                "{each}, so that all {tests} ranges hold together with {} %.{apart}",
+                "{each}, so that the {tests} ranges together have {} %.{apart}",
                 percent(CONFIDENCE)
             )
         } else if tested().any(|row| row.pair > 0) {

@@ -36,7 +36,7 @@ impl Comparison {
         if !self.is_empty() {
             let (lines, mut explanations) = (self.lines(), self.explanations());
             if lines.iter().any(|line| !line.is_listed) {
-                let hidden = "Single operations are listed only if they differ and their total does not; --out \
+                let hidden = "Single operations are listed only if they regress, or differ while their total does not; --out \
                               FILE.md has all rows.";
                 explanations.push(hidden.to_owned());
             }

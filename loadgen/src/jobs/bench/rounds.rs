@@ -74,6 +74,9 @@ impl Rounds {
     }
 
     pub(super) fn describe(self) -> String {
+        if self.fewest == self.most {
+            return format!("The precision adds no rounds to {} trials.", self.most);
+        }
         format!(
             "After {} rounds, more follow until the 95 % intervals are within ±{} %, up to {} rounds.",
             self.fewest,
@@ -102,9 +105,9 @@ impl Rounds {
             }
             let directory = place.results.path().to_owned();
             let Some(width) = blocking(move || measure(&directory)).await else {
-                outcome.notes.push(
-                    "No rounds are added, because too few runs count for an interval.".to_owned(),
-                );
+                outcome
+                    .notes
+                    .push("No rounds are added, because no figure has an interval.".to_owned());
                 break;
             };
             if width <= self.goal {
