@@ -176,7 +176,7 @@ class Replica:
         if "stalls-once" in MISTAKES and not (marker := Path("stalled")).exists():
             # No mistake: a busy machine can stop a leader for longer than the election timeout.
             marker.touch()
-            time.sleep(4 * ELECTION_S)
+            time.sleep(4 * ELECTION_S)  # noqa: ASYNC251
         answer = self.propose({"room": room, "sent_at": time.time_ns(), **message})
         if "acknowledges-early" in MISTAKES:
             seq = sum(entry.get("room") == room for entry in self.log)
