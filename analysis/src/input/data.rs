@@ -74,7 +74,7 @@ impl Data {
 
     /// Names the files that a spreadsheet has damaged, and the directories whose replicas synced their logs to a shared folder.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let damaged = self.problems.iter().filter(|it| it.is_of_spreadsheet());
+        let damaged = self.problems.iter().filter(|it| it.is_spreadsheet_damage());
         let files = BTreeSet::from_iter(damaged.map(|it| &it.file)).into_iter();
         let damaged = files.map(|file| {
             format!("{file} is damaged, so figures are missing. A spreadsheet has probably dropped decimal points or cut a cell: use the original file.")

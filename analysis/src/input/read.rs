@@ -257,7 +257,7 @@ impl Directory {
         match self.dir.for_each(|line, row| rows.push((line, row))) {
             Ok(problems) => {
                 // The rest would be no fair sample: an election without a winner has no number that could be damaged.
-                if problems.iter().any(Problem::is_of_spreadsheet) {
+                if problems.iter().any(Problem::is_spreadsheet_damage) {
                     rows.clear();
                 }
                 self.problems.extend(problems);

@@ -30,7 +30,7 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         text += "\nRound trips in use\n";
     }
     for ([one, other], time) in pairs {
-        text += &format!("  {one} – {other}: {} ms\n", time.as_micros() as f64 / 1e3);
+        text += &format!("  {one} – {other}: {} ms\n", time.as_nanos() as f64 / 1e6);
     }
     text += "\nIn turn, trial by trial\n";
     let widths = configurations.iter().map(|each| each.name.len());

@@ -9,7 +9,7 @@ use crate::csv_reader::number::{self, DecimalMark};
 use crate::csv_reader::{Cause, shown};
 use crate::workload::units::parse_duration;
 
-/// What may stand between cells. The first one that the line of sites has counts.
+/// What may stand between cells. The first of these in the line of sites separates the cells.
 const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
 
 /// What tables have in the place of a round trip that they lack.
@@ -33,19 +33,21 @@ pub enum MatrixError {
     #[error("a second table begins with the line {0:?}: keep one table, or join them into one")]
     SecondTable(String),
     /// A row's name, its number of cells, and that of the line of sites.
-    #[error("the row {0:?} has {1} cells, and the first line has {2}")]
+    #[error(
+        "the row {0:?} has {1} cells, and the first line has {2}: give each row a cell for each site, and put notes above the table"
+    )]
     Width(String, usize, usize),
     /// The words that may name a unit, and a number without one.
     #[error(
-        "the first cell or the caption perhaps names the unit {0}, but {1} has none: name only one unit there, as ms, microseconds or seconds"
+        "the first cell or the caption perhaps names the unit {0}, but {1} could count another one: write (ms), (µs) or (seconds) there instead"
     )]
     Unit(String, String),
     /// The two sites of a cell, and its text.
     #[error("from {0:?} to {1:?}: {2:?} is no round trip: write it as 85.3 or 85.3ms")]
     NoTime(String, String, String),
-    /// The same for a number whose comma may separate thousands.
+    /// The same for a number whose mark may separate thousands.
     #[error(
-        "from {0:?} to {1:?}: the comma in {2} may mark a fraction or thousands: write it as 1.234 or 1234"
+        "from {0:?} to {1:?}: the mark in {2} may separate a fraction or thousands: write it as 1.2340 or 1234"
     )]
     Ambiguous(String, String, String),
 }
@@ -69,9 +71,13 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
         return Err(MatrixError::SecondTable(shown(lines[at + 1].trim())));
     }
     matrix.check_rows()?;
-    let unit = unit::named_in(caption.iter().copied().chain([matrix.head[0]]));
-    let mark = matrix.decimal_mark();
-    let read = |(sites, text)| Ok((sites, time(sites, text, &unit, mark)?));
+    let unit = unit::named_in(caption.iter().copied().chain(matrix.labels()));
+    let shown_mark = matrix.decimal_mark();
+    // A point marks a fraction, unless other numbers have a comma for that. But a spreadsheet that writes semicolons may
+    // also put points between the thousands of a small unit.
+    let is_grouped = matrix.separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
+    let mark = |text: &str| shown_mark.or((!is_grouped && !text.contains(',')).then_some('.'));
+    let read = |(sites, text)| Ok((sites, time(sites, text, &unit, mark(text))?));
     matrix.values().map(read).collect()
 }
 
@@ -101,7 +107,23 @@ impl<'a> Matrix<'a> {
     }
 
     fn names_sites(&self, cells: &[&str]) -> bool {
-        cells[1..].iter().any(|cell| self.names.contains(cell))
+        let is_number = |cell: &&str| cell.parse::<f64>().is_ok();
+        cells[1..].iter().any(|cell| self.names.contains(cell)) && !cells.iter().any(is_number)
+    }
+
+    /// Returns the cells that may name the unit: the first one, sites such as `north (µs)`, and notes in a row of their own.
+    fn labels(&self) -> impl Iterator<Item = &'a str> {
+        let has_unit = |site: &&str| {
+            site.split(['(', ')'])
+                .nth(1)
+                .and_then(unit::symbol)
+                .is_some()
+        };
+        let is_note =
+            |row: &&Vec<&str>| row[0].contains(' ') && row[1..].iter().all(|it| it.is_empty());
+        let notes = self.rows.iter().filter(is_note).map(|row| row[0]);
+        let sites = self.head[1..].iter().copied().filter(has_unit);
+        sites.chain(notes).chain([self.head[0]])
     }
 
     /// Checks that each cell is below its site. A row may end early only if the whole table explains it, because a cell
@@ -111,7 +133,12 @@ impl<'a> Matrix<'a> {
         let diagonal = |row: &Vec<&str>| columns.get(row[0]).copied();
         let diagonals = || (self.rows.iter()).filter_map(|row| Some((row, diagonal(row)?)));
         // All rows of a lower triangle end before the diagonal, or all end on it.
-        let is_triangle = (0..=1).any(|more| diagonals().all(|(row, at)| row.len() == at + more));
+        let all_end = |more| diagonals().all(|(row, at)| row.len() == at + more);
+        // A missing corner or a split decimal comma would move round trips onto the diagonal.
+        let has_first_row = self.head[0].is_empty() && diagonals().any(|(_, at)| at == 1);
+        let is_zero = |cell: &str| is_gap(cell) || cell.trim_matches(['0', '.', ',']).is_empty();
+        let is_triangle = all_end(0)
+            || (all_end(1) && (has_first_row || diagonals().all(|(row, at)| is_zero(row[at]))));
         // Editors trim tabs at the end of a line. The empty diagonal shows that the cells are still in their places.
         let may_be_trimmed = self.separator == '\t'
             && diagonals().all(|(row, at)| row.get(at).is_none_or(|cell| cell.is_empty()));
@@ -120,8 +147,8 @@ impl<'a> Matrix<'a> {
                 return Err(MatrixError::NoCorner(shown(row[0])));
             }
             let fewest = match diagonal(row) {
+                Some(_) if may_be_trimmed && row.len() == 1 => 1,
                 Some(at) if is_triangle || may_be_trimmed => at,
-                None if may_be_trimmed => 2,
                 _ => self.head.len(),
             };
             if !(fewest..=self.head.len()).contains(&row.len()) {
@@ -180,8 +207,6 @@ fn time(
 ) -> Result<Duration, MatrixError> {
     let no_time = || MatrixError::NoTime(shown(from), shown(to), shown(text));
     let digits = without_unit(text);
-    // A point marks a fraction, unless the other numbers have a comma for that.
-    let mark = mark.or((!digits.contains(',')).then_some('.'));
     let number = match number::real(digits, mark) {
         Ok(number) if number.is_finite() && number >= 0.0 => number,
         Err(Cause::Ambiguous(text)) => {

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+/// Words that show a text to be about times.
+const TIME_WORDS: [&str; 6] = ["rtt", "latenc", "ping", "time", "trip", "delay"];
+
 /// What a number without a unit counts.
 pub(super) enum BareUnit {
     /// The unit's symbol.
@@ -15,7 +18,8 @@ pub(super) fn symbol(word: &str) -> Option<&'static str> {
     let word = word.to_lowercase().replace(['µ', 'μ'], "micro");
     match word.replace('k', "c").as_str() {
         "ms" | "msec" | "msecs" | "millis" => Some("ms"),
-        "usec" | "usecs" | "micros" => Some("us"),
+        "usec" | "usecs" => Some("us"),
+        name if name.ends_with("micros") => Some("us"),
         "ns" | "nsec" | "nsecs" | "nanos" => Some("ns"),
         "sec" | "secs" | "seconds" | "secunden" | "secondes" | "segundos" => Some("s"),
         long => [("millise", "ms"), ("microse", "us"), ("nanose", "ns")]
@@ -28,28 +32,49 @@ pub(super) fn symbol(word: &str) -> Option<&'static str> {
 pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
     let (mut certain, mut possible) = (BTreeSet::new(), BTreeSet::new());
     for text in texts {
-        if text.contains("(us)") || text.contains("[us]") || text.ends_with("_us") {
+        let lower = text.to_lowercase();
+        let is_about_time = TIME_WORDS.iter().any(|word| lower.contains(word));
+        let ends_with_us = text.ends_with("_us") || text.ends_with("Us");
+        if text == "us"
+            || text.contains("(us)")
+            || text.contains("[us]")
+            || (ends_with_us && is_about_time)
+        {
             certain.insert("us");
         }
         let words = text.split(|c: char| !c.is_alphanumeric() && !"'’".contains(c));
         let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
         for (at, word) in words.iter().enumerate() {
-            let follows_number = at > 0 && words[at - 1].parse::<u64>().is_ok();
-            let is_country = *word == "US" && at + 1 < words.len();
-            match symbol(word) {
-                // `Mean of 60 seconds` says nothing about the cells, but `May 2024 (seconds)` does.
-                Some(symbol) if follows_number && symbol != "ms" => possible.insert(symbol),
-                Some(symbol) => certain.insert(symbol),
-                // These also occur in `Region(s)` and `us-east`.
-                None if word.eq_ignore_ascii_case("s") => possible.insert("s"),
-                None if word.eq_ignore_ascii_case("us") && !is_country => possible.insert("us"),
-                None => false,
+            let before = if at == 0 { "" } else { words[at - 1] };
+            let is_last = at + 1 == words.len();
+            // `With microsecond precision` and `Mean of 60 seconds` say nothing about the cells.
+            let is_label = before.eq_ignore_ascii_case("in")
+                || ['(', '[']
+                    .iter()
+                    .any(|it| text.contains(&format!("{it}{word}")))
+                || (is_last && at < 3 && !before.ends_with(char::is_numeric));
+            let unit = match symbol(word) {
+                Some("s") => symbol(&format!("{before}{word}")).or(Some("s")),
+                other => other,
+            };
+            // `us` also occurs in `us-east` and `US regions`, and `s` in `Region(s)`.
+            let may_be_us = match *word {
+                "us" => !text.contains("us-"),
+                "US" => is_last && is_about_time,
+                _ => false,
+            };
+            match unit {
+                Some(unit) if is_label => certain.insert(unit),
+                Some(unit) => unit != "ms" && possible.insert(unit),
+                None if may_be_us => possible.insert("us"),
+                None => word.eq_ignore_ascii_case("s") && possible.insert("s"),
             };
         }
     }
-    match (Vec::from_iter(certain), Vec::from_iter(possible)) {
-        (certain, _) if certain.len() == 1 => BareUnit::Known(certain[0]),
-        (certain, possible) if certain.is_empty() && possible.is_empty() => BareUnit::Known("ms"),
-        (certain, possible) => BareUnit::Doubtful([certain, possible].concat().join(" or ")),
+    let all = Vec::from_iter(certain.union(&possible).copied());
+    match certain.first() {
+        Some(unit) if certain.len() == 1 => BareUnit::Known(unit),
+        _ if all.is_empty() => BareUnit::Known("ms"),
+        _ => BareUnit::Doubtful(all.join(" or ")),
     }
 }

@@ -15,7 +15,7 @@ pub(super) const WIDE_SLACK: f64 = 100.0;
 /// A number with three decimals has at least four digits once it has lost its point.
 pub(super) const THREE_DIGITS: f64 = 999.0;
 
-/// The most cores that are believed of a number without decimals.
+/// A whole number of cores above this has probably lost its point.
 pub(super) const MANY_CORES: f64 = 99.0;
 
 /// A column, and the largest value that it can have in a row.
@@ -34,7 +34,8 @@ pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), Wrong> {
         let (Ceiling::Certain(column, most) | Ceiling::Likely(column, most)) = ceiling;
         let text = cells.column(column);
         let is_excess = |value: f64| {
-            let lacks_decimals = value.fract() == 0.0 && !text.ends_with(".0");
+            let lacks_decimals =
+                value.fract() == 0.0 && !text.trim_end_matches('0').ends_with(['.', ',']);
             value.abs() > most && (lacks_decimals || matches!(ceiling, Ceiling::Certain(..)))
         };
         if cells.real_in(text).is_ok_and(is_excess) {

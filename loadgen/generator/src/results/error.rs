@@ -125,7 +125,7 @@ impl Problem {
 
     /// Whether a spreadsheet has probably changed the file.
     #[doc(hidden)]
-    pub fn is_of_spreadsheet(&self) -> bool {
+    pub fn is_spreadsheet_damage(&self) -> bool {
         matches!(&self.reason, Reason::Other(text) if text.ends_with(USE_ORIGINAL))
     }
 
