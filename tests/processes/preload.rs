@@ -62,6 +62,16 @@ int fdatasync(int fd) {
 }
 "#;
 
+/// Follows [`HANGING_FDATASYNC`], and lets reads of files hang in the same way.
+pub(crate) const HANGING_READS: &str = r#"
+ssize_t pread64(int fd, void *to, size_t length, off64_t at) {
+    const char *trigger = getenv("TELEGRAFT_TEST_TRIGGER");
+    while (trigger && must_hang(trigger, fd))
+        usleep(2000);
+    return syscall(SYS_pread64, fd, to, length, at);
+}
+"#;
+
 /// The program with a preloaded library.
 pub(crate) struct Preloaded {
     /// The program to start.

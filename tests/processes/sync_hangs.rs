@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use crate::chat::{Chat, Load, metric};
 use crate::harness::{Cluster, options, slot, until};
-use crate::preload::{HANGING_FDATASYNC, Preloaded};
+use crate::preload::{HANGING_FDATASYNC, HANGING_READS, Preloaded};
 
 /// The time limit that the clients here give the server.
 const DEADLINE: Duration = Duration::from_secs(2);
@@ -27,8 +27,12 @@ struct Hanging {
 
 impl Hanging {
     async fn start(replicas: usize, programs: &Path) -> Option<Hanging> {
+        Hanging::with(HANGING_FDATASYNC, replicas, programs).await
+    }
+
+    async fn with(library: &str, replicas: usize, programs: &Path) -> Option<Hanging> {
         let slot = slot().await;
-        let program = Preloaded::compile(HANGING_FDATASYNC, programs)?;
+        let program = Preloaded::compile(library, programs)?;
         let dir = TempDir::new().expect("a directory for the cluster");
         let options = LocalOptions {
             binary: program.binary.clone(),
@@ -261,5 +265,52 @@ async fn a_single_replica_with_a_hanging_disk_answers_in_time_and_stops() {
     let started = hanging.cluster.local.restart(1).await;
     started.expect("it starts again");
     sent.push(chat.send(&key, text).await);
+    chat.holds_exactly(&sent).await;
+}
+
+/// The leader's syncs and reads hang, and a follower returns that lacks more than the leader keeps in memory. No write can be
+/// committed until the other follower leads.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_whose_reads_hang_gives_way_to_a_sound_majority() {
+    let programs = TempDir::new().expect("a directory");
+    let library = format!("{HANGING_FDATASYNC}{HANGING_READS}");
+    let Some(mut hanging) = Hanging::with(&library, 3, programs.path()).await else {
+        return;
+    };
+    let chat = Chat::new(hanging.cluster.urls()).await;
+    let mut session = chat.session().await;
+    let away = hanging.cluster.follower().await;
+    hanging
+        .cluster
+        .local
+        .terminate(away)
+        .await
+        .expect("it ends");
+    let (mut sent, padding) = (Vec::new(), "m".repeat(60_000));
+    for nth in 0..350 {
+        sent.push(
+            chat.send(&session.next_key(), &format!("{nth} {padding}"))
+                .await,
+        );
+    }
+    let leader = hanging.cluster.leader().await;
+    let steady = (1..=3).find(|id| ![leader, away].contains(id));
+    let url = hanging
+        .cluster
+        .replica(steady.expect("there are three"))
+        .url;
+    hanging.hang(leader);
+    hanging
+        .cluster
+        .local
+        .restart(away)
+        .await
+        .expect("it starts again");
+
+    let key = session.next_key();
+    let is_stored = async || (send_in_time(&chat, &url, &key, "later").await == 201).then_some(());
+    until("the sound replicas store a message", is_stored).await;
+    hanging.mend(leader);
+    sent.push(chat.send(&key, "later").await);
     chat.holds_exactly(&sent).await;
 }

@@ -3,7 +3,6 @@
 use std::sync::atomic::Ordering;
 
 use super::Applier;
-use crate::env::blocking;
 use crate::raft::LogIndex;
 
 /// The distance between two checkpoints is at least this fraction of the number of messages, so that writing them takes
@@ -43,8 +42,7 @@ impl Applier {
             return;
         };
         let reader = self.reader.clone();
-        let spawner = self.context.env.spawner.as_ref();
-        match blocking(spawner, move || reader.holds(needed)).await {
+        match self.context.read_disk(move || reader.holds(needed)).await {
             Some(Ok(true)) => {
                 self.needs = None;
                 self.context.shared.has_texts.store(true, Ordering::Relaxed);

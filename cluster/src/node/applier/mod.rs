@@ -21,7 +21,6 @@ use super::shared::metrics::{gauge_value, observe_writes};
 use super::shared::state::{Applied, Phase};
 use crate::chat::{Chat, Digest, Image, Outcome};
 use crate::codec::DecodeError;
-use crate::env::blocking;
 use crate::http::{Refusal, WriteResult};
 use crate::log::{LogError, LogReader};
 use crate::raft::{Entry, LogIndex, NodeId, Term};
@@ -224,11 +223,8 @@ impl Applier {
                 return true;
             }
             let reader = self.reader.clone();
-            let read = blocking(self.context.env.spawner.as_ref(), move || {
-                reader.read(first, last, REPLAY_CHUNK_BYTES)
-            })
-            .await;
-            match read {
+            let read = move || reader.read(first, last, REPLAY_CHUNK_BYTES);
+            match self.context.read_disk(read).await {
                 Some(Ok(entries)) => {
                     for entry in &entries {
                         if !self.apply_and_answer(entry, writes, at) {

@@ -1,11 +1,9 @@
 //! What the consensus actor does besides handling requests: timeouts, reports to the leader, transfers of
 //! leadership, reading the log for followers, and work for a slow applier.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::Consensus;
-use crate::env::blocking;
 use crate::log::LogError;
 use crate::node::mailboxes::applier::Work;
 use crate::node::mailboxes::consensus::Input;
@@ -66,13 +64,9 @@ impl Consensus {
             last,
             max_bytes,
         } = fetch;
-        let reader = self.reader.clone();
-        let spawner = Arc::clone(&self.context.env.spawner);
-        let lane = self.context.lanes.peers.clone();
+        let (reader, context) = (self.reader.clone(), self.context.clone());
         let task = async move {
-            let read = blocking(spawner.as_ref(), move || {
-                reader.read(first, last, max_bytes)
-            });
+            let read = context.read_disk(move || reader.read(first, last, max_bytes));
             if let Some(entries) = read.await {
                 let fetched = Input::Fetched {
                     peer,
@@ -80,7 +74,7 @@ impl Consensus {
                     entries,
                 };
                 // Sending fails if the node has stopped.
-                let _ = lane.send(fetched).await;
+                let _ = context.lanes.peers.send(fetched).await;
             }
         };
         drop(self.context.env.spawner.spawn(Box::pin(task)));
@@ -138,6 +132,9 @@ impl Consensus {
             self.offer_checkpoint();
             if self.handing_over {
                 self.hand_over(now, Why::Stops);
+            } else if self.context.shared.health.read_hangs(now) {
+                // Its own applier waits for the read, or a follower without which there may be no majority.
+                self.hand_over_unless_recent(now, Why::CannotRead);
             }
         } else if let Some(leader) = view.leader {
             let Applied { index, digest } = *self.channels.applied.borrow();

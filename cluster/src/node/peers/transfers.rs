@@ -144,7 +144,7 @@ impl Transfers {
             .remove(&peer)
             .filter(|file| file.index == index);
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
-        let read = self.blocking(move || {
+        let read = self.context.read_disk(move || -> io::Result<_> {
             let file = match begun {
                 Some(file) => Some(file),
                 None => CheckpointFile::open(disk.as_ref(), &directory)?,
@@ -160,7 +160,7 @@ impl Transfers {
             let bytes = file.read(offset, PIECE_BYTES)?;
             Ok(Some((file, offset, bytes)))
         });
-        let Some((file, offset, bytes)) = read.await? else {
+        let Some((file, offset, bytes)) = read.await.unwrap_or(Ok(None))? else {
             return Ok(());
         };
         let piece = Piece {

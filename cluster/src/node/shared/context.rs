@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::metrics::{LastingCounters, Metrics};
 use super::state::{Fatal, Life, Shared};
-use crate::env::Env;
+use crate::env::{Env, blocking};
 use crate::node::mailboxes::consensus::Lanes;
 use crate::raft::NodeId;
 use crate::time::Time;
@@ -34,6 +34,15 @@ impl Context {
             life: Life::default(),
             fatal: Fatal::new(),
         }
+    }
+
+    /// Reads the disk on another thread; none if the node is stopping. If the read hangs, this replica counts as stalled.
+    pub(crate) async fn read_disk<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
+        let _open = self.shared.health.begin_read(self.now());
+        blocking(self.env.spawner.as_ref(), read).await
     }
 
     /// Reads the node's monotonic clock.

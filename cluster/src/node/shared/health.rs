@@ -17,12 +17,12 @@ pub(crate) const BEHIND_AFTER: Duration = Duration::from_secs(3);
 
 const NO_PANIC: &str = "no holder of this lock panics";
 
-/// Why a replica cannot store entries.
+/// Why a replica cannot use its disk.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum DiskTrouble {
     #[error("its disk is full")]
     Full,
-    #[error("its disk hangs: a write has taken {} s so far", .0.as_secs())]
+    #[error("its disk hangs: a read or a write has taken {} s so far", .0.as_secs())]
     Hangs(Duration),
 }
 
@@ -33,6 +33,8 @@ pub(crate) struct OwnHealth {
     is_full: AtomicBool,
     /// When the current write began; none between writes.
     writing_since: RwLock<Option<Time>>,
+    /// When each read began that Raft or the state machine waits for. There is about one for each follower, and one for the applier.
+    reading_since: RwLock<Vec<Time>>,
     /// What the leader had committed [`BEHIND_AFTER`] ago; 0 if that is not known. The consensus actor sets it.
     fresh_from: AtomicU64,
 }
@@ -52,9 +54,31 @@ impl OwnHealth {
         *self.writing_since.write().expect(NO_PANIC) = since;
     }
 
-    /// Checks that this replica can store entries.
+    /// Records that a read begins at this time. It lasts until the result is dropped.
+    pub(crate) fn begin_read(&self, since: Time) -> OpenRead<'_> {
+        self.reading_since.write().expect(NO_PANIC).push(since);
+        OpenRead(self, since)
+    }
+
+    fn oldest_read(&self) -> Option<Time> {
+        self.reading_since
+            .read()
+            .expect(NO_PANIC)
+            .iter()
+            .copied()
+            .min()
+    }
+
+    /// Whether a read has taken [`STALLED_AFTER`].
+    pub(crate) fn read_hangs(&self, now: Time) -> bool {
+        self.oldest_read()
+            .is_some_and(|since| now.since(since) >= STALLED_AFTER)
+    }
+
+    /// Checks that this replica's disk answers, and has room.
     pub(crate) fn check_disk(&self, now: Time) -> Result<(), DiskTrouble> {
         let since = *self.writing_since.read().expect(NO_PANIC);
+        let since = since.into_iter().chain(self.oldest_read()).min();
         match since.map(|since| now.since(since)) {
             Some(taken) if taken >= STALLED_AFTER => Err(DiskTrouble::Hangs(taken)),
             _ if self.is_full() => Err(DiskTrouble::Full),
@@ -74,5 +98,17 @@ impl OwnHealth {
             committed if applied < committed => Err(Behind::Lacks { applied, committed }),
             _ => Ok(()),
         }
+    }
+}
+
+/// A read of the disk that has not ended.
+#[derive(Debug)]
+pub(crate) struct OpenRead<'a>(&'a OwnHealth, Time);
+
+impl Drop for OpenRead<'_> {
+    fn drop(&mut self) {
+        let mut open = self.0.reading_since.write().expect(NO_PANIC);
+        let own = open.iter().position(|since| *since == self.1);
+        open.swap_remove(own.expect("it was added when the read began"));
     }
 }
