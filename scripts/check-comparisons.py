@@ -21,8 +21,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import numpy as np
-from scipy import stats  # type: ignore[import-untyped]
+# The type checker runs without these two packages.
+import numpy as np  # type: ignore[import-not-found, unused-ignore]
+from scipy import stats  # type: ignore[import-not-found, import-untyped, unused-ignore]
 
 EXAM = Path(__file__).parent.parent / "results/20261228T092451Z-exam"
 # The number of replicas of each side, and the trials that get a stall.
