@@ -542,9 +542,10 @@ mod tests {
             (
                 "200ms",
                 "default",
-                "timeout=200 --heartbeat-interval=33 Some(198ms..=396ms)",
+                "timeout=200 --heartbeat-interval=33 Some(198ms..=363ms)",
             ),
-            ("3s", "default", "interval=200 Some(3s..=6s)"),
+            ("3s", "default", "interval=200 Some(3s..=5.8s)"),
+            ("1s", "200ms", "Some(1s..=1.8s)"),
             ("20ms", "default", "timeout=20 --heartbeat-interval=2 "),
             ("3s", "510ms", "would have 2.55s instead of 3s"),
             ("default", "200ms", "timeout=1000 --heartbeat-interval=200"),
