@@ -166,8 +166,8 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
             "the check for regressions failed, because nothing could be judged",
         )),
         Judgement::Incomplete => Err(Failure::failed(format!(
-            "the check for regressions failed, because not everything could be judged; {judged} could, \
-             without a regression of more than {limit}"
+            "the check for regressions failed, because not everything could be judged; it judged {judged}, \
+             and found no regression of more than {limit} there"
         ))),
     }
 }

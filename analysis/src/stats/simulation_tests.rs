@@ -190,7 +190,7 @@ fn intervals_of_percentiles_mostly_hold_the_truth() {
     for (per_mille, n, least) in [
         (500, 3, 92.0),
         (500, 20, 92.0),
-        (990, 3, 65.0),
+        (990, 3, 78.0),
         (990, 20, 65.0),
     ] {
         let LatencyUs::Known(truth) = together.at(per_mille) else {

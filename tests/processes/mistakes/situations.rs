@@ -157,7 +157,11 @@ async fn an_interruption_keeps_the_outcomes_so_far_and_leaves_no_replica() {
         .ended()
         .await
         .exits_with(105)
-        .says(&["passed      isolated-leader ", "INTERRUPTED (telegraft): "]);
+        .says(&[
+            "passed      isolated-leader ",
+            "INTERRUPTED (telegraft): ",
+            " --situations paused-leader,",
+        ]);
     assert_eq!(processes_in(project.path()), Vec::<String>::new());
 }
 

@@ -117,7 +117,7 @@ pub fn run<'a>(
         fs::create_dir(&histories).map_err(ResultsError::io("make", &histories))?;
         let data = create_data_dir(&results)?;
         let mut runner = Runner::new(request, new_nonce()?, histories, data.clone());
-        let mut report = Report::new(request, results.path());
+        let mut outcomes = Vec::new();
         let playing = async {
             if let Some(election) = runner.measure_pace().await?.filter(|_| !job.quiet) {
                 say!("an election takes about {} ms", election.as_millis());
@@ -125,7 +125,7 @@ pub fn run<'a>(
             for script in &request.scripts {
                 let outcome = runner.outcome(script).await?;
                 show(&outcome.line());
-                report.add(request, outcome);
+                outcomes.push(outcome);
             }
             Ok::<(), StressError>(())
         };
@@ -134,6 +134,8 @@ pub fn run<'a>(
             played = playing => Some(played),
             () = interrupt => None,
         };
+        let mut report = Report::new(request, results.path());
+        report.set(request, outcomes);
         report.interrupted = played.is_none();
         // These stay only if they have something.
         for directory in [data, results.path().join("latency")] {

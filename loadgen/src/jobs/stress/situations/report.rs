@@ -160,7 +160,7 @@ pub struct Report {
     system: String,
     pub(super) interrupted: bool,
     situations: Vec<Outcome>,
-    /// The command that repeats the situations that went wrong.
+    /// The command that runs the situations that went wrong or did not end.
     again: Option<String>,
     directory: String,
 }
@@ -177,9 +177,12 @@ impl Report {
         }
     }
 
-    pub(super) fn add(&mut self, request: &Request, outcome: Outcome) {
-        self.situations.push(outcome);
-        let names: Vec<&str> = self.wrong().map(|it| it.name).collect();
+    /// Takes the outcomes of the request's first situations. The others did not end.
+    pub(super) fn set(&mut self, request: &Request, outcomes: Vec<Outcome>) {
+        self.situations = outcomes;
+        let rest = request.scripts[self.situations.len()..].iter();
+        let wrong = self.wrong().map(|it| it.name);
+        let names: Vec<&str> = wrong.chain(rest.map(|it| it.name)).collect();
         self.again = (!names.is_empty()).then(|| request.command(&names));
     }
 
