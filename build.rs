@@ -1,13 +1,12 @@
 //! Records the source revision and the compiler of a build. Result files name both.
 
-use std::env;
-use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::{env, fs};
 
 /// The program's sources. If one of them changes, the revision may become "dirty". Tests are not among them, so
 /// that a changed test does not build the program again.
-const SOURCES: [&str; 18] = [
+const SOURCES: [&str; 20] = [
     "Cargo.lock",
     "Cargo.toml",
     "analysis/Cargo.toml",
@@ -20,7 +19,9 @@ const SOURCES: [&str; 18] = [
     "history/Cargo.toml",
     "history/src",
     "loadgen/Cargo.toml",
-    "loadgen/build.rs",
+    "loadgen/formats/Cargo.toml",
+    "loadgen/formats/build.rs",
+    "loadgen/formats/src",
     "loadgen/generator/Cargo.toml",
     "loadgen/generator/src",
     "loadgen/src",

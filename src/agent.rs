@@ -2,14 +2,13 @@
 
 use std::path::PathBuf;
 
+use telegraft_formats::suite::HostList;
 use telegraft_loadgen::jobs::generator::serve_as_agent;
-use telegraft_loadgen::suite::HostList;
 
-use crate::args;
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
 use crate::runtime::{self, Interrupts};
-use crate::tracing_setup;
+use crate::{args, tracing_setup};
 
 const EXAMPLE: &str = "\
 Examples:

@@ -8,12 +8,14 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::local;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-use telegraft_loadgen::results::BuildInfo;
-use telegraft_loadgen::settings::Setting;
-pub(crate) use telegraft_loadgen::settings::{count, rate};
-use telegraft_loadgen::suite::{Overrides, System, load_system};
-use telegraft_loadgen::workload::trace::{Columns, DateOrder};
-use telegraft_loadgen::workload::units::parse_duration;
+use telegraft_formats::results::BuildInfo;
+use telegraft_formats::settings::Setting;
+pub(crate) use telegraft_formats::settings::{count, rate};
+use telegraft_formats::suite::{Overrides, load_system};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::trace::{Columns, DateOrder};
+use telegraft_formats::workload::units::parse_duration;
+use telegraft_generator::driver;
 
 use crate::exit::Failure;
 use crate::help::heading;
@@ -157,7 +159,7 @@ pub(crate) fn system() -> impl TypedValueParser<Value = System> {
     among(
         System::ALL
             .into_iter()
-            .filter(|system| system.driver().package().is_none()),
+            .filter(|system| driver::of(*system).package().is_none()),
     )
 }
 
@@ -167,8 +169,7 @@ pub(crate) fn all_systems() -> impl TypedValueParser<Value = System> {
 }
 
 fn among(systems: impl IntoIterator<Item = System>) -> impl TypedValueParser<Value = System> {
-    let described =
-        |system: System| PossibleValue::new(system.name()).help(system.driver().description());
+    let described = |system: System| PossibleValue::new(system.name()).help(system.description());
     let names = systems.into_iter().map(described);
     PossibleValuesParser::new(names).try_map(|name| name.parse::<System>())
 }

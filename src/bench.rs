@@ -4,11 +4,12 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use telegraft_analysis::report::precision_reached;
-use telegraft_loadgen::driver::Programs;
+use telegraft_formats::results::ResultsError;
+use telegraft_formats::suite::Overrides;
+use telegraft_formats::systems::System;
+use telegraft_generator::driver::Programs;
 use telegraft_loadgen::jobs::JobError;
-use telegraft_loadgen::jobs::bench::{self, Job, Outcome};
-use telegraft_loadgen::results::ResultsError;
-use telegraft_loadgen::suite::{Overrides, System};
+use telegraft_loadgen::jobs::bench::{self, Job, SuiteTotals};
 
 use crate::agent::HostArgs;
 use crate::args::{self, LoadArgs};
@@ -22,8 +23,7 @@ use crate::options::{
 };
 use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
-use crate::runtime;
-use crate::tracing_setup;
+use crate::{runtime, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -239,7 +239,7 @@ fn with_advice(error: JobError, files: &str) -> Failure {
 }
 
 /// Returns what the user should know beside the report. `files` are the options that name programs and hosts.
-fn notes(outcome: &Outcome, files: &str, quiet: bool) -> Vec<String> {
+fn notes(outcome: &SuiteTotals, files: &str, quiet: bool) -> Vec<String> {
     let mut notes = outcome.notes.clone();
     notes.extend(
         outcome
@@ -279,7 +279,7 @@ fn notes(outcome: &Outcome, files: &str, quiet: bool) -> Vec<String> {
 }
 
 /// The exit code of the worst thing that happened.
-fn exit(outcome: &Outcome) -> Exit {
+fn exit(outcome: &SuiteTotals) -> Exit {
     if outcome.violated > 0 {
         Exit::Inconsistent
     } else if outcome.lost_host.is_some() {

@@ -2,10 +2,11 @@
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::testbed::conditions::Conditions;
-use telegraft_loadgen::places::{WORLD, WORLD_SOURCE};
-use telegraft_loadgen::settings::{Setting, Value};
-use telegraft_loadgen::suite::{self, Distance, Overrides};
-use telegraft_loadgen::workload::units::duration_text;
+use telegraft_formats::settings::sites::{WORLD, WORLD_SOURCE};
+use telegraft_formats::settings::{Setting, Value};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Distance, Overrides};
+use telegraft_formats::workload::units::duration_text;
 
 use crate::help::heading;
 use crate::options::ConditionOptions;

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use telegraft_analysis::report::Draft;
 use telegraft_cluster::tls::Right;
-use telegraft_loadgen::driver::telegraft::target::parse_target;
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::units::parse_duration;
+use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs::find_max::Limit;
-use telegraft_loadgen::jobs::find_max::job::{self, Job, Outcome};
-use telegraft_loadgen::suite::System;
-use telegraft_loadgen::workload::units::parse_duration;
+use telegraft_loadgen::jobs::find_max::job::{self, Job, SearchResult};
 
 use crate::agent::HostArgs;
 use crate::args::{self, Format, RunArgs};
@@ -19,8 +19,7 @@ use crate::help::{self, heading};
 use crate::options::{ConditionOptions, ReplicaOptions, TuningOptions};
 use crate::output::OutputArgs;
 use crate::publish::{self, ReportArgs};
-use crate::tracing_setup;
-use crate::{certs, runtime};
+use crate::{certs, runtime, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -166,7 +165,7 @@ fn joined(first: &str, second: &str) -> String {
 }
 
 /// The exit code of the worst thing that happened.
-fn exit(outcome: &Outcome) -> Exit {
+fn exit(outcome: &SearchResult) -> Exit {
     match &outcome.found {
         _ if outcome.violated => Exit::Inconsistent,
         _ if outcome.lost_host.is_some() => Exit::Failed,

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use telegraft_loadgen::suite::{BuiltIn, built_in_suites, built_in_workloads};
+use telegraft_formats::suite::{BuiltIn, built_in_suites, built_in_workloads};
 
 /// The widest terminal that help is written for. Texts that are not wrapped must fit, too.
 pub(crate) const COLUMNS: usize = 80;

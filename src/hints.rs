@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{Command, CommandFactory as _};
-use telegraft_loadgen::suite::{built_in_suites, built_in_workloads};
+use telegraft_formats::suite::{built_in_suites, built_in_workloads};
 
 use crate::cli::Cli;
 

@@ -4,22 +4,21 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use telegraft_cluster::tls::Right;
-use telegraft_loadgen::check::audit;
-use telegraft_loadgen::driver::telegraft::target::parse_target;
+use telegraft_formats::results::utc;
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::Share;
+use telegraft_generator::audit;
+use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs;
 use telegraft_loadgen::jobs::goals::Standing;
 use telegraft_loadgen::jobs::load::{self, Job, Outcome};
-use telegraft_loadgen::results::utc;
-use telegraft_loadgen::suite::System;
-use telegraft_loadgen::workload::plan::Share;
 
 use crate::args::{self, LoadArgs};
 use crate::exit::{Exit, Failure};
 use crate::help::{self, heading};
 use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
-use crate::tracing_setup;
-use crate::{certs, runtime};
+use crate::{certs, runtime, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:

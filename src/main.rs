@@ -42,9 +42,8 @@ mod tracing_setup;
 use std::process::ExitCode;
 
 use clap::Parser;
-use telegraft_cluster::say;
-
 use cli::Cli;
+use telegraft_cluster::say;
 
 fn main() -> ExitCode {
     let cli = Cli::try_parse().unwrap_or_else(|mut error| {

@@ -1,8 +1,7 @@
 //! `telegraft man`: manual pages, made from the help texts.
 
-use std::fs;
-use std::io;
 use std::path::PathBuf;
+use std::{fs, io};
 
 use clap::{Command, CommandFactory as _};
 use clap_mangen::Man;

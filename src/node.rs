@@ -12,20 +12,18 @@ use telegraft_cluster::log::{Durability, LogError};
 use telegraft_cluster::node::{self, Mailbox, NodeError, NodeOptions, RunBuilder, StartOptions};
 use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_cluster::tls::{ReplicaCerts, Right};
-use telegraft_loadgen::driver::telegraft::target::parse_target;
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::workload::units::parse_duration;
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::units::parse_duration;
+use telegraft_generator::driver::telegraft::target::parse_target;
 
 use crate::admin::{Remote, RequestError};
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
-use crate::options;
 use crate::retention::RetentionArgs;
 use crate::runtime::{self, Interrupts};
 use crate::timing::TimingArgs;
-use crate::tracing_setup;
-use crate::{args, certs};
+use crate::{args, certs, options, tracing_setup};
 
 /// How often a replica that joins asks a cluster that is not up yet.
 const JOIN_INTERVAL: Duration = Duration::from_millis(250);

@@ -9,9 +9,10 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, Command};
 use telegraft_cluster::say;
-use telegraft_loadgen::places::Form;
-use telegraft_loadgen::settings::{self, Added, Kind, Setting, Topic, Value};
-use telegraft_loadgen::suite::Overrides;
+use telegraft_formats::settings;
+use telegraft_formats::settings::sites::Form;
+use telegraft_formats::settings::{Added, Kind, Setting, Topic, Value};
+use telegraft_formats::suite::Overrides;
 
 use crate::exit::Failure;
 use crate::help::heading;

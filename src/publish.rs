@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{self, Draft};
 use telegraft_cluster::say;
-use telegraft_loadgen::results::ResultsError;
+use telegraft_formats::results::ResultsError;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};

@@ -6,8 +6,7 @@ use telegraft_cluster::log::IdentityError;
 use telegraft_cluster::node::{NodeError, Survivor};
 
 use crate::exit::{Exit, Failure};
-use crate::output;
-use crate::tracing_setup;
+use crate::{output, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:

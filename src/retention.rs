@@ -1,7 +1,7 @@
 //! The options that say how many messages a cluster keeps.
 
 use telegraft_cluster::node::Retention;
-use telegraft_loadgen::workload::units::{ValueError, parse_count, parse_size};
+use telegraft_formats::workload::units::{ValueError, parse_count, parse_size};
 
 /// How many messages a cluster keeps.
 #[derive(Clone, Copy, Debug, clap::Args)]

@@ -6,12 +6,12 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::node::{ElectionTimeout, Mailbox};
 use telegraft_cluster::say;
+use telegraft_formats::results::stress::{FaultKind, Judgement};
+use telegraft_formats::settings::Added;
+use telegraft_formats::workload::units::parse_duration;
+use telegraft_loadgen::jobs::stress;
 use telegraft_loadgen::jobs::stress::situations::{self, Standing};
-use telegraft_loadgen::jobs::stress::{
-    self, FaultKind, Job, Judgement, MoreOptions, Outcome, StressError, UsageError,
-};
-use telegraft_loadgen::settings::Added;
-use telegraft_loadgen::workload::units::parse_duration;
+use telegraft_loadgen::jobs::stress::{Job, MoreOptions, StressError, StressResult, UsageError};
 
 use crate::agent::HostArgs;
 use crate::args::{self, Format};
@@ -19,9 +19,8 @@ use crate::exit::{Exit, Failure};
 use crate::help::heading;
 use crate::options::TuningOptions;
 use crate::output::{self, OutputArgs};
-use crate::publish;
 use crate::runtime::{self, Interrupts};
-use crate::tracing_setup;
+use crate::{publish, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -258,7 +257,7 @@ fn run_situations(request: &situations::Request, format: Format) -> Result<Exit,
     exit.with_output(printed.and(output::print(&format!("{text}\n"))))
 }
 
-fn exit(outcome: &Outcome) -> Exit {
+fn exit(outcome: &StressResult) -> Exit {
     match outcome.verdict.judgement {
         Judgement::Violated => Exit::Inconsistent,
         _ if outcome.lost_host.is_some() => Exit::Failed,

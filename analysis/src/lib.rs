@@ -1,6 +1,6 @@
 //! Turns the result files of the load generator into reports.
 //!
-//! A report needs only the files of a result directory, which `telegraft_loadgen::results`
+//! A report needs only the files of a result directory, which `telegraft_formats::results`
 //! describes. So it can be made again later and on another machine.
 //!
 //! Each module uses only modules above it:
@@ -42,7 +42,7 @@ pub mod write_up;
 
 use std::path::PathBuf;
 
-use telegraft_loadgen::results::{Problem, ResultsError};
+use telegraft_formats::results::{Problem, ResultsError};
 
 /// Why there is no report.
 ///

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-pub(crate) use telegraft_loadgen::workload::with_commas as group;
+pub(crate) use telegraft_formats::workload::with_commas as group;
 
 /// The significant digits of a measurement, wherever it stands.
 const DIGITS: i32 = 3;

@@ -22,9 +22,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::{self, Report};
-use telegraft_loadgen::jobs::find_max::ProbeRow;
-use telegraft_loadgen::results::{
-    ClusterRow, EventKind, EventRow, LatencyUs, ResultDir, SCHEMA_VERSION, StageRow,
+use telegraft_formats::results::{
+    ClusterRow, EventKind, EventRow, LatencyUs, ProbeRow, ResultDir, SCHEMA_VERSION, StageRow,
 };
 
 /// A run of the committed directory.

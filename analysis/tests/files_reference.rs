@@ -10,14 +10,14 @@ use std::path::Path;
 
 use serde::Serialize;
 use serde_json::Value;
-use telegraft_history::{Completion, Consistency, Op, Writer};
-use telegraft_loadgen::jobs::stress::{Situation, StressVerdict};
-use telegraft_loadgen::plan::{Kind, Step};
-use telegraft_loadgen::results::{
+use telegraft_formats::results::stress::{Situation, StressVerdict};
+use telegraft_formats::results::{
     ClusterRow, ElectionRow, Environment, EventRow, IntervalRow, LaterEnvironment, ProbeRow, Row,
     RunLine, RunRow, StageRow,
 };
-use telegraft_loadgen::workload::trace::Recording;
+use telegraft_formats::workload::trace::Recording;
+use telegraft_formats::workload::{Kind, Step};
+use telegraft_history::{Completion, Consistency, Op, Writer};
 
 /// A file of the project.
 fn read(path: &str) -> String {

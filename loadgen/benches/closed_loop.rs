@@ -27,17 +27,19 @@ use hyper_util::rt::TokioIo;
 use telegraft_cluster::http::api::IDEMPOTENCY_HEADER;
 use telegraft_cluster::http::{HttpOptions, Null, serve};
 use telegraft_cluster::local::cpu_seconds;
-use telegraft_loadgen::driver::Endpoint;
-use telegraft_loadgen::driver::telegraft::call::key;
-use telegraft_loadgen::engine::client::Client;
-use telegraft_loadgen::engine::recorder::Window;
-use telegraft_loadgen::engine::world::Checks;
-use telegraft_loadgen::engine::{DRAIN, Stop};
-use telegraft_loadgen::jobs::run::{Run, Scenario, Site};
-use telegraft_loadgen::results::{LogStorage, ReplicaMailbox, ResultDir};
-use telegraft_loadgen::settings::Added;
-use telegraft_loadgen::suite::{Overrides, System, load_workload};
-use telegraft_loadgen::workload::plan::Share;
+use telegraft_formats::results::{LogStorage, ReplicaMailbox, ResultDir};
+use telegraft_formats::settings::Added;
+use telegraft_formats::suite::{Overrides, load_workload};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::Share;
+use telegraft_generator::driver::Endpoint;
+use telegraft_generator::driver::telegraft::call::key;
+use telegraft_generator::engine::client::Client;
+use telegraft_generator::engine::recorder::Window;
+use telegraft_generator::engine::world::Checks;
+use telegraft_generator::engine::{DRAIN, Stop};
+use telegraft_generator::plan::Scenario;
+use telegraft_loadgen::jobs::run::{Run, Site};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
@@ -153,7 +155,7 @@ impl Setting {
             cluster_conditions: None,
             delay_by: None,
             client_rtt: Duration::ZERO,
-            tls: telegraft_loadgen::suite::Tls::Off,
+            tls: telegraft_formats::workload::Tls::Off,
             hosts: Vec::new(),
             added: Added::default(),
             clock_offset_s: None,

@@ -10,14 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use telegraft_loadgen::driver::Tries;
-use telegraft_loadgen::engine::Stop;
-use telegraft_loadgen::engine::client::Outcome;
-use telegraft_loadgen::engine::recorder::{Recorder, Times, Window};
-use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::suite::{Overrides, load_workload};
-use telegraft_loadgen::workload::plan::{Kind, StepSource, Timeline};
-use telegraft_loadgen::workload::trace::{Recording, Trace};
+use telegraft_formats::suite::{Overrides, load_workload};
+use telegraft_formats::workload::Kind;
+use telegraft_formats::workload::trace::{Recording, Trace};
+use telegraft_generator::driver::Tries;
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::client::Ending;
+use telegraft_generator::engine::recorder::{Recorder, Times, Window};
+use telegraft_generator::plan::{Scenario, StepSource, Timeline};
 use tokio::time::Instant;
 
 /// An open workload with sends, reads and inboxes.
@@ -88,7 +88,7 @@ fn generator(criterion: &mut Criterion) {
                 taken: from,
                 done: from + Duration::from_micros(micros),
             };
-            recorder.record(Kind::Send, times, Outcome::Ok, &tries);
+            recorder.record(Kind::Send, times, Ending::Ok, &tries);
         });
     });
     group.finish();

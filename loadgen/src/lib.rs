@@ -16,17 +16,16 @@
 //!
 //! # Modules
 //!
-//! The crate `telegraft-generator` has all that is on the way of a request: workloads, drivers, clients and their
-//! measurements. It also has the [`results`]. The modules here decide what to run, and start the clusters. They are not
-//! optimised. Each uses only those above it in this table. `ARCHITECTURE.md` follows a run through both crates.
+//! The crate `telegraft-formats` reads and writes the files, and `telegraft-generator` makes and times the load. The modules here
+//! decide what to run, and start the clusters. Each uses only those above it in this table. `released.rs` has the paths for other
+//! programs, which this workspace does not use. `ARCHITECTURE.md` follows a run through all three crates.
 //!
 //! | module | subject |
 //! |---|---|
 //! | `launch` | the processes of a cluster, and their links |
-//! | [`suite`] | the files that say which systems run which workloads |
 //! | `hosts` | clusters on other machines, through an agent on each |
 //! | `scrape` | the replicas' metrics during a load |
-//! | `check` | the audit, the sync check, steadiness and SLOs |
+//! | `check` | a system file's interface, the sync check and steadiness |
 //! | `faults` | schedules of faults, and the injector |
 //! | `jobs` | the lifecycle of a run; `bench`, `load`, `find-max` and `stress` |
 
@@ -43,44 +42,8 @@ pub mod hosts;
 #[doc(hidden)]
 pub mod jobs;
 mod launch;
+mod released;
 #[doc(hidden)]
 pub mod scrape;
-pub mod suite;
 
-#[doc(inline)]
-pub use telegraft_generator::results;
-use telegraft_generator::stop;
-#[doc(hidden)]
-pub use telegraft_generator::{driver, engine, places, settings, workload};
-
-/// The result of the audit after a load.
-pub mod audit {
-    pub use crate::check::audit::Verdict;
-    pub use crate::engine::findings::Findings;
-}
-
-/// The errors of a load.
-pub mod job {
-    pub use crate::jobs::JobError;
-}
-
-/// One run on a cluster that is already up.
-pub mod load {
-    pub use crate::jobs::load::{Job, Outcome, run};
-}
-
-/// The operations of a workload.
-pub mod plan {
-    pub use crate::workload::plan::{Kind, Share, Step, Timeline};
-}
-
-/// A workload that is ready to run, and the verdict of a run.
-pub mod run {
-    pub use crate::jobs::run::{Flaw, Judgement, RunError};
-    pub use crate::workload::{Scenario, ScenarioError};
-}
-
-/// Recordings of chat traffic.
-pub mod trace {
-    pub use crate::workload::trace::{Columns, DateOrder, Selection, Trace, TraceError};
-}
+pub use released::{audit, job, load, plan, results, run, suite, trace};

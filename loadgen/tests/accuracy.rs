@@ -10,6 +10,8 @@
     reason = "tests and their helpers may panic"
 )]
 
+#[path = "loadgen/fit.rs"]
+mod fit;
 #[path = "accuracy/harness.rs"]
 mod harness;
 #[path = "accuracy/server.rs"]
@@ -22,9 +24,10 @@ use std::time::Duration;
 use harness::{OtherProcesses, Plan, Ran, SleepProbe, alone, due, run, scenario};
 use hdrhistogram::Histogram;
 use server::Server;
-use telegraft_loadgen::results::LatencyUs;
-use telegraft_loadgen::workload::draw::fit::{ks_distance, ks_p_value};
-use telegraft_loadgen::workload::plan::Step;
+use telegraft_formats::results::LatencyUs;
+use telegraft_formats::workload::Step;
+
+use crate::fit::{ks_distance, ks_p_value};
 
 const SEED: u64 = 42;
 /// How long open operations may take after the window. No test here needs longer.

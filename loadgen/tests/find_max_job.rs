@@ -12,11 +12,12 @@ use telegraft_cluster::http::{
     Backend, Consistency, HttpOptions, LeaderInfo, NodeStatus, Null, ReadResult, Refusal, serve,
 };
 use telegraft_cluster::raft::LogIndex;
+use telegraft_formats::results::{BuildInfo, ProbeRow, ResultDir};
+use telegraft_formats::suite::Overrides;
+use telegraft_formats::systems::System;
 use telegraft_loadgen::jobs::JobError;
-use telegraft_loadgen::jobs::find_max::job::{Job, Outcome, run};
-use telegraft_loadgen::jobs::find_max::{Limit, ProbeRow};
-use telegraft_loadgen::results::{BuildInfo, ResultDir};
-use telegraft_loadgen::suite::{Overrides, System};
+use telegraft_loadgen::jobs::find_max::Limit;
+use telegraft_loadgen::jobs::find_max::job::{Job, SearchResult, run};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -180,7 +181,7 @@ fn job(dir: &TempDir, workload: &str, url: &str, duration: Duration) -> Job {
 }
 
 /// Asserts that `find-max.csv` has one row for each probe.
-fn assert_recorded(outcome: &Outcome) {
+fn assert_recorded(outcome: &SearchResult) {
     let results = ResultDir::open(&outcome.directory).unwrap();
     let read = results.read_probes().unwrap();
     assert_eq!(read.problems, []);
@@ -191,7 +192,7 @@ fn assert_recorded(outcome: &Outcome) {
 }
 
 /// Searches the capacity of a server that serves 200 messages a second, with one estimate.
-async fn search_known_capacity() -> Outcome {
+async fn search_known_capacity() -> SearchResult {
     let url = start_server(200.0).await;
     let dir = TempDir::new().unwrap();
     let job = job(

@@ -7,7 +7,7 @@ use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::{FullStatus, MemberWanted, StatusAnswer};
 use telegraft_cluster::say;
-use telegraft_loadgen::workload::units::parse_duration;
+use telegraft_formats::workload::units::parse_duration;
 
 use super::change::{BUSY_TIMEOUT, Change};
 use super::remote::{Remote, RequestError};

@@ -9,23 +9,22 @@ mod table;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use change::{BUSY_TIMEOUT, Change};
 use clap::Subcommand;
+use digest::Comparison;
+pub(crate) use remote::{Remote, RequestError};
 use serde::Serialize;
+use table::Members;
 use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::http::{MemberStatus, NodeStatus};
 use telegraft_cluster::say;
 use telegraft_cluster::tls::Right;
-use telegraft_loadgen::driver::telegraft::target::parse_target;
+use telegraft_generator::driver::telegraft::target::parse_target;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
-use crate::runtime;
-use crate::{certs, output};
-use change::{BUSY_TIMEOUT, Change};
-use digest::Comparison;
-pub(crate) use remote::{Remote, RequestError};
-use table::Members;
+use crate::{certs, output, runtime};
 
 /// How long the replicas take to try a new address, and to show the outcome in their status.
 const REDIAL_TIME: Duration = Duration::from_millis(700);

@@ -7,13 +7,15 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use keeper::Keeper;
+use page::Page;
 use telegraft_cluster::http::Origin;
 use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replica, System};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
 use telegraft_cluster::tls::{ClientCerts, ReplicaCerts, Right};
-use telegraft_loadgen::settings::check_delays;
+use telegraft_formats::settings::check_delays;
 use tokio::sync::{mpsc, watch};
 
 use crate::args::{self, Format};
@@ -24,8 +26,6 @@ use crate::options::TuningOptions;
 use crate::retention::RetentionArgs;
 use crate::runtime::{self, Interrupts};
 use crate::tracing_setup;
-use keeper::Keeper;
-use page::Page;
 
 const EXAMPLES: &str = "\
 Examples:

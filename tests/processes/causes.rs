@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use rustix::process::Signal;
-use telegraft_loadgen::results::{Measure, ResultDir, RunLine};
+use telegraft_formats::results::{Measure, ResultDir, RunLine};
 use tempfile::TempDir;
 
 use crate::harness::{slot, until};

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::testbed::conditions::{Conditions, Network};
-use telegraft_loadgen::results::LatencyUs;
+use telegraft_formats::results::LatencyUs;
 use tempfile::TempDir;
 
 use crate::chat::Chat;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use telegraft_loadgen::results::{ElectionRow, Row as _};
+use telegraft_formats::results::{ElectionRow, Row as _};
 
 use crate::harness::slot;
 use crate::runs::{Results, due, path_in, run};

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use telegraft_loadgen::results::{EventKind, OrOther, ReplicaRole};
+use telegraft_formats::results::{EventKind, OrOther, ReplicaRole};
 use tempfile::TempDir;
 
 use crate::harness::slot;

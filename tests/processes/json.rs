@@ -7,10 +7,10 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use telegraft_analysis::export;
-use telegraft_loadgen::jobs::find_max::job::Outcome;
+use telegraft_formats::results::LatencyUs;
+use telegraft_formats::systems::System;
+use telegraft_loadgen::jobs::find_max::job::SearchResult;
 use telegraft_loadgen::jobs::find_max::{FoundMax, Limit, Probe};
-use telegraft_loadgen::results::LatencyUs;
-use telegraft_loadgen::suite::System;
 
 const REFERENCE: &str = include_str!("../../docs/json.md");
 
@@ -109,7 +109,7 @@ fn search() -> String {
         valid: true,
         why: String::new(),
     };
-    let outcome = Outcome {
+    let outcome = SearchResult {
         lost_host: None,
         directory: PathBuf::from("results"),
         title: String::new(),

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-use telegraft_loadgen::results::ResultDir;
+use telegraft_formats::results::ResultDir;
 use tempfile::TempDir;
 
 use crate::check::history;

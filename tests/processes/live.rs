@@ -1,6 +1,6 @@
 //! Loads on WebSockets, and the time until a message is seen.
 
-use telegraft_loadgen::results::LatencyUs;
+use telegraft_formats::results::LatencyUs;
 use tempfile::TempDir;
 
 use crate::harness::slot;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use rustix::process::Signal;
-use telegraft_loadgen::results::ReplicaRole;
+use telegraft_formats::results::ReplicaRole;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, until};

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use telegraft_cluster::local::{
     LinkCounts, LinkCut, LinkFault, Links, LocalCluster, can_count_cuts, can_use_namespaces,
 };
-use telegraft_loadgen::jobs::stress::{FaultKind, Judgement, StressVerdict};
+use telegraft_formats::results::stress::{FaultKind, Judgement, StressVerdict};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Load};

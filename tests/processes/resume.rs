@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::path::Path;
 
 use rustix::process::Signal;
-use telegraft_loadgen::results::RunRow;
+use telegraft_formats::results::RunRow;
 use tempfile::TempDir;
 
 use crate::harness::{slot, until};

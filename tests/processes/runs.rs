@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread::{self, JoinHandle};
 
 use rustix::process::Signal;
-use telegraft_loadgen::results::{LatencyUs, ResultDir, RunRow};
+use telegraft_formats::results::{LatencyUs, ResultDir, RunRow};
 
 use crate::harness::{BINARY, until};
 use crate::launched::kill;
@@ -244,7 +244,7 @@ impl Results {
             .filter(|row| row.run_id == run && row.op.as_str() != "all")
             .collect();
         for row in &ops {
-            let count = |hlog: &telegraft_loadgen::results::Hlog| {
+            let count = |hlog: &telegraft_formats::results::Hlog| {
                 hlog.merged(row.op.as_str())
                     .map_or(0, |histogram| histogram.len())
             };

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use telegraft_loadgen::results::RunRow;
+use telegraft_formats::results::RunRow;
 use tempfile::TempDir;
 
 use crate::launched::Launched;

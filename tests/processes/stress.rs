@@ -7,8 +7,8 @@ use std::process::Command;
 
 use rustix::process::Signal;
 use telegraft_cluster::local::can_mount;
+use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict};
 use telegraft_history::{CheckOptions, check_file};
-use telegraft_loadgen::jobs::stress::{FaultKind, Judgement, Situation, StressVerdict};
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use rustix::process::Signal;
 use serde_json::json;
-use telegraft_loadgen::jobs::stress::StressVerdict;
-use telegraft_loadgen::results::AuditResult;
+use telegraft_formats::results::AuditResult;
+use telegraft_formats::results::stress::StressVerdict;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};

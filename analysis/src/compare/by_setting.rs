@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_loadgen::results::{NOTHING, RunLine};
-use telegraft_loadgen::settings::{Setting, Topic};
+use telegraft_formats::results::{NOTHING, RunLine};
+use telegraft_formats::settings::{Setting, Topic};
 
 use super::pairs::{
     Configuration, Names, Pair, RowWithSettings, arrow, distinction, system, with_settings,

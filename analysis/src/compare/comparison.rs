@@ -1,7 +1,8 @@
 //! The result of a comparison.
 
-use telegraft_loadgen::results::{Problem, RunLine, RunVerdict};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{Problem, RunLine, RunVerdict};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
 use super::judgement::Regressions;
 use super::pairs::{Pair, Selection};
@@ -14,7 +15,6 @@ use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
 use crate::report::lists::distinct;
 use crate::report::precision::shortfalls;
-use telegraft_loadgen::workload::counted;
 
 /// What the two sides of a comparison are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

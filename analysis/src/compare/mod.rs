@@ -39,21 +39,19 @@ mod write;
 
 use std::path::PathBuf;
 
-use telegraft_loadgen::results::SAME_BUILD;
+pub use comparison::Comparison;
+use comparison::{A_AND_B, Compared};
+use differs::BothSides;
+pub use judgement::{Judgement, Regressions};
+use side::Side;
+use telegraft_formats::results::SAME_BUILD;
+#[doc(inline)]
+pub use telegraft_formats::settings::Setting;
+pub use trend::{MOST_SIDES, trend};
 
 use crate::AnalysisError;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use comparison::{A_AND_B, Compared};
-use differs::BothSides;
-
-use side::Side;
-
-pub use comparison::Comparison;
-pub use judgement::{Judgement, Regressions};
-#[doc(inline)]
-pub use telegraft_loadgen::settings::Setting;
-pub use trend::{MOST_SIDES, trend};
 
 /// Compares `b` with `a`. Each side is a list of result directories (or of directories that contain
 /// some), or of files with the output of YCSB, `hey`, `oha` or etcd's `benchmark`. `noise`

@@ -1,7 +1,9 @@
 //! Selects the configurations that are compared with each other.
 
-use super::trial::{self, Trial};
+use telegraft_formats::results::{NOTHING, RunLine};
+use telegraft_formats::settings::Setting;
 
+use super::trial::{self, Trial};
 use crate::groups::group::as_planned;
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
@@ -9,8 +11,6 @@ use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
 use crate::number::{plain, spread};
-use telegraft_loadgen::results::{NOTHING, RunLine};
-use telegraft_loadgen::settings::Setting;
 
 /// A configuration and its trials. Without any that count, it remains, so that the comparison can name it.
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@
 //! side measured must be judged, and whatever could hide a regression makes the check incomplete; see
 //! [`Regressions::not_judged`].
 
-use telegraft_loadgen::results::{Reason, Row as _, RunRow};
+use telegraft_formats::results::{Reason, Row as _, RunRow};
 
 use super::comparison::{Compared, Comparison};
 use super::judgement::{Judgement, Regressions};

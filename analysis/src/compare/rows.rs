@@ -330,10 +330,10 @@ impl Sample {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use telegraft_formats::results::latency_histogram;
 
+    use super::*;
     use crate::compare::trial::Reading;
-    use telegraft_loadgen::results::latency_histogram;
 
     /// Compares five identical trials of `a_us` with five of `b_us`, without a noise threshold.
     #[allow(clippy::cast_precision_loss, reason = "they are far below 2^52")]

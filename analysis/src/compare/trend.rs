@@ -15,7 +15,6 @@ use std::time::SystemTime;
 
 use super::comparison::{Compared, Comparison};
 use super::differs::{self, BothSides};
-
 use super::names;
 use super::pairs::{self, Configuration, Pair};
 use super::rows::{self, MetricRow, Sample};

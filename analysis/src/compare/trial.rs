@@ -1,6 +1,6 @@
 //! The measurements of one trial.
 
-use telegraft_loadgen::results::SEEN;
+use telegraft_formats::workload::SEEN;
 
 use crate::groups::metric::Metric;
 pub(super) use crate::groups::metric::TrialValue;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use hdrhistogram::Histogram;
-use telegraft_loadgen::results::latency_histogram;
+use telegraft_formats::results::latency_histogram;
 
 /// The number of steps in each half of the remaining distance to 100 %, as in the Java library's
 /// shorter method.

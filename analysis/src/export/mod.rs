@@ -10,11 +10,11 @@ mod percentiles;
 
 use std::path::PathBuf;
 
-use crate::{AnalysisError, report};
-
 pub use percentiles::{Exported, hdr_percentiles};
 #[doc(hidden)]
 pub use percentiles::{FileNames, LogDistributions, LogTag, hdr_percentiles_of_log};
+
+use crate::{AnalysisError, report};
 
 /// Returns the whole report of the result directories `paths` as JSON.
 ///

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_loadgen::results::{Hlog, Latencies, ResultsError, SERVICE_SUFFIX};
+use telegraft_formats::results::{Hlog, Latencies, ResultsError, SERVICE_SUFFIX};
 
 use super::distribution::Distribution;
 use crate::AnalysisError;

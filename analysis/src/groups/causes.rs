@@ -1,7 +1,7 @@
 //! What disturbed several runs.
 
-use telegraft_loadgen::results::ArrivalModel;
-use telegraft_loadgen::results::cause::Cause;
+use telegraft_formats::results::ArrivalModel;
+use telegraft_formats::results::cause::Cause;
 
 use crate::input::run::Run;
 

@@ -1,7 +1,7 @@
 //! Finds configurations that differ in few settings.
 
-use telegraft_loadgen::results::NOTHING;
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::NOTHING;
+use telegraft_formats::settings::Setting;
 
 use crate::groups::group::Group;
 use crate::groups::settings::Aspect;

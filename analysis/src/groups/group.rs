@@ -6,9 +6,9 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
-use telegraft_loadgen::results::{Latencies, LatencyUs, OrOther, RunLine, RunRow, SERVICE_SUFFIX};
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::suite::System;
+use telegraft_formats::results::{Latencies, LatencyUs, OrOther, RunLine, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::System;
 
 use super::metric::{Figure, Metric};
 use super::settings::{CLOSED, Settings, settings};

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::results::cause::{Cause, SCARCE, processors_used};
-use telegraft_loadgen::results::{Promise, RunVerdict};
+use telegraft_formats::results::RunVerdict;
+use telegraft_formats::results::cause::{Cause, SCARCE, processors_used};
+use telegraft_formats::systems::Promise;
 
 use crate::groups::settings::CLOSED;
 use crate::input::hosts;
@@ -141,7 +142,8 @@ fn network(run: &Run) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_loadgen::results::{ArrivalModel, Promises, RunRow};
+    use telegraft_formats::results::{ArrivalModel, RunRow};
+    use telegraft_formats::systems::Promises;
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use telegraft_loadgen::results::{LatencyUs, RunRow};
+use telegraft_formats::results::{LatencyUs, RunRow};
 
 use crate::groups::settings::CLOSED;
 use crate::input::op::Op;
@@ -183,8 +183,9 @@ fn percentile(
 
 #[cfg(test)]
 mod tests {
+    use telegraft_formats::results::latency_histogram;
+
     use super::*;
-    use telegraft_loadgen::results::latency_histogram;
 
     #[test]
     #[allow(clippy::cast_precision_loss, reason = "they are far below 2^52")]

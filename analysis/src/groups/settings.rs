@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use telegraft_loadgen::results::{ArrivalModel, NOTHING, RunLine};
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::workload::AS_NEEDED;
+use telegraft_formats::results::{ArrivalModel, NOTHING, RunLine};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::AS_NEEDED;
 
 use crate::number::plain;
 

@@ -1,6 +1,6 @@
 //! Finds the trials in which an operation waited very long.
 
-use telegraft_loadgen::results::{LatencyUs, RunRow};
+use telegraft_formats::results::{LatencyUs, RunRow};
 
 use super::settings::CLOSED;
 use crate::input::data::Data;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::results::{ClusterRow, ReplicaRole};
+use telegraft_formats::results::{ClusterRow, ReplicaRole};
 
 /// Sums over all seconds of a run.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -6,7 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use telegraft_loadgen::results::{Problem, Row as _, RunRow};
+use telegraft_formats::results::{Problem, Row as _, RunRow};
 
 use crate::input::op::{ALL, Op};
 use crate::input::run::{ConfigurationKey, Run};
@@ -50,7 +50,7 @@ pub(crate) fn problem(run: &Run) -> Option<Problem> {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_loadgen::results::{RunVerdict, Word as _};
+    use telegraft_formats::results::{RunVerdict, Word as _};
 
     use super::*;
     use crate::input::shards::tests::run;

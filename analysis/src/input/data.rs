@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     Environment, LogStorage, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
 };
-use telegraft_loadgen::suite::Workload;
+use telegraft_formats::workload::Workload;
 
 use crate::AnalysisError;
 use crate::input::run::Run;

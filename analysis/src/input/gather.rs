@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-use telegraft_loadgen::results::{Problem, ResultDir};
-use telegraft_loadgen::suite::Suite;
+use telegraft_formats::results::{Problem, ResultDir};
+use telegraft_formats::suite::Suite;
 
 use crate::AnalysisError;
 use crate::input::data::{Data, Source};

@@ -1,6 +1,6 @@
 //! What the hosts of a run mean for its writes.
 
-use telegraft_loadgen::results::{RunRow, Testbed};
+use telegraft_formats::results::{RunRow, Testbed};
 
 /// The measured times that a write needs at least, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -1,7 +1,7 @@
 //! The machine and the build of a measurement. Trials of one configuration must have the same.
 
-pub(crate) use telegraft_loadgen::results::{BUILD, HOST, MACHINE, OfEnvironment};
-use telegraft_loadgen::results::{Environment, Testbed};
+pub(crate) use telegraft_formats::results::{BUILD, HOST, MACHINE, OfEnvironment};
+use telegraft_formats::results::{Environment, Testbed};
 
 /// Whether two directories have equal machines and the same build. A directory without an
 /// environment differs from all others.
@@ -22,8 +22,9 @@ pub(crate) fn same_hosts(one: Option<&Testbed>, other: Option<&Testbed>) -> bool
 
 #[cfg(test)]
 mod tests {
+    use telegraft_formats::results::{SCHEMA_VERSION, SyncTimes};
+
     use super::*;
-    use telegraft_loadgen::results::{SCHEMA_VERSION, SyncTimes};
 
     fn environment() -> Environment {
         Environment {

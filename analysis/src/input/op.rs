@@ -1,7 +1,7 @@
 //! The operations of runs, which are the keys of most tables and plots.
 
-use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{ELECTION, FIRST_WRITE, Operation, OrOther, SEEN};
+use telegraft_formats::results::{ELECTION, FIRST_WRITE, Operation, OrOther};
+use telegraft_formats::workload::{Kind, SEEN};
 
 /// An operation, or all operations of a run together.
 pub(crate) type Op = OrOther<Operation>;

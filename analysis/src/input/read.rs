@@ -9,12 +9,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     ClusterRow, ElectionRow, Environment, EventRow, IntervalRow, ProbeRow, Problem,
     ReadConsistency, RefusalRow, ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow,
     SyncStalls, Testbed, is_mac_companion,
 };
-use telegraft_loadgen::suite::{self, Overrides, Suite};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite};
 
 use crate::input::machine_and_build;
 use crate::input::run::Run;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use telegraft_loadgen::results::cause::{Cause, causes};
-use telegraft_loadgen::results::{
+use telegraft_formats::results::cause::{Cause, causes};
+use telegraft_formats::results::{
     AuditResult, ElectionRow, EventKind, EventRow, LAST_WRITE, Latencies, LogStorage, OrOther,
     RefusalRow, RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
 };
-use telegraft_loadgen::suite::System;
+use telegraft_formats::systems::System;
 
 use crate::input::cluster::Cluster;
 use crate::input::hosts::WritePath;

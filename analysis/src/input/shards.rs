@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use telegraft_loadgen::plan::Share;
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     ArrivalModel, AuditResult, Latencies, LatencyUs, OrOther, Problem, Row as _, RunRow,
     RunVerdict, SERVICE_SUFFIX, SloResult, Word,
 };
+use telegraft_formats::workload::Share;
 
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};

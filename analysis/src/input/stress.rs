@@ -1,6 +1,6 @@
 //! Runs of `telegraft stress` and their verdicts.
 
-use telegraft_loadgen::jobs::stress::{FaultKind, Judgement, StressVerdict};
+use telegraft_formats::results::stress::{FaultKind, Judgement, StressVerdict};
 
 use crate::input::run::sum;
 

@@ -1,7 +1,7 @@
 //! What a row says about its system. Reports decide by this, and never by a system's name.
 
-use telegraft_loadgen::results::{DelayBy, Promise, ReadConsistency, RunLine, RunRow, Word as _};
-use telegraft_loadgen::suite::System;
+use telegraft_formats::results::{DelayBy, ReadConsistency, RunLine, RunRow, Word as _};
+use telegraft_formats::systems::{Promise, System};
 
 /// Whether the system stores nothing. It measures the machine, HTTP and the load generator.
 pub(crate) fn is_baseline(row: &RunRow) -> bool {

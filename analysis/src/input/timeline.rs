@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::results::{IntervalRow, LatencyUs, Tenths};
+use telegraft_formats::results::{IntervalRow, LatencyUs, Tenths};
 
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::Op;

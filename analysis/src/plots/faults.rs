@@ -1,18 +1,17 @@
 //! Plots a stress run over time: lanes for its replicas and its faults, above the throughput.
 
-use super::stack::{SECONDS, Stack};
-use crate::number::plain;
-
 use super::canvas::{WIDTH, line};
 use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
 use super::panel::{Frame, HEAD, Panel, Runs, values};
 use super::replica_lanes::{self, Replica};
 use super::scale::Scale;
+use super::stack::{SECONDS, Stack};
 use super::style::{Marker, Paint, Role, looks};
 use super::text::{SIZE, fit, float, list, sane, three_digits, width};
 use super::time::{COARSE, FINE, extent, greatest, mean, rate};
 use super::{Colour, Heading, Plot};
+use crate::number::plain;
 
 /// The height of the lane for one kind of fault, in pixels.
 const LANE: f64 = 22.0;

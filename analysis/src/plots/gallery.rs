@@ -7,12 +7,11 @@ use super::floor::{self, Floor};
 use super::lag::{self, Lag};
 use super::offered::{self, Offered};
 use super::percentiles::{self, Percentiles};
-use super::saturation;
 use super::stages::{self, StageMeans, Stages};
 use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
 use super::text::escape;
 use super::timeline::{self, TimelinePlot};
-use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
+use super::{Colour, Heading, Latency, Mark, MarkKind, Plot, saturation};
 
 fn heading(name: &str, title: &str) -> Heading {
     Heading {

@@ -1,8 +1,6 @@
 //! Plots how far followers are behind the leader over time: entries missing in their logs, and
 //! committed entries that they have not applied.
 
-use crate::number::plain;
-
 use super::legend::{Legend, MOST_SERIES, of_series};
 use super::panel::{Frame, HEAD, Runs, runs, values};
 use super::scale::Scale;
@@ -11,6 +9,7 @@ use super::style::looks;
 use super::text::{SIZE, list, sane, three_digits, width};
 use super::time::{Marks, extent, greatest, in_buckets, mean};
 use super::{Colour, Heading, Mark, Plot};
+use crate::number::plain;
 
 /// The input.
 #[derive(Clone, Debug, Default)]

@@ -8,6 +8,7 @@ mod font;
 #[cfg(test)]
 pub(super) mod read;
 
+use font::Font;
 use pdf_writer::types::LineJoinStyle;
 use pdf_writer::{Content, Finish as _, Pdf, Rect, Ref, Str, TextStr};
 
@@ -15,7 +16,6 @@ use super::canvas::WIDTH;
 use super::drawing::{Anchor, Element, Ink, Label, Position, Shape, TENTHS};
 use super::style::{Paint, Role};
 use super::{PDF_PRODUCER, text};
-use font::Font;
 
 /// The width of the page in points: that of a text line in LaTeX's `article`. Text has 8.6 points.
 /// If the plot is scaled to a column of 8.6 cm, text has 6 points.

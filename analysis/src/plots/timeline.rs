@@ -1,7 +1,5 @@
 //! Plots the throughput and p99 of a run over time, with its events.
 
-use crate::number::plain;
-
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
 use super::panel::{Frame, HEAD, Panel, Runs, runs, values};
 use super::scale::Scale;
@@ -10,6 +8,7 @@ use super::style::{Marker, Paint, looks};
 use super::text::{list, sane, three_digits};
 use super::time::{COARSE, FINE, Marks, extent, greatest, in_buckets, mean, rate};
 use super::{Colour, Heading, Latency, Mark, Plot};
+use crate::number::plain;
 
 /// The input.
 #[derive(Clone, Debug, Default)]

@@ -1,6 +1,6 @@
 //! Cells, phrases and numbers that several parts of a report share.
 
-use telegraft_loadgen::results::{LatencyUs, RunVerdict, Word as _};
+use telegraft_formats::results::{LatencyUs, RunVerdict, Word as _};
 
 use super::table::{Cell, MARK};
 use super::text::Text;

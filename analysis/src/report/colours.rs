@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{Operation, OrOther};
+use telegraft_formats::results::{Operation, OrOther};
+use telegraft_formats::workload::Kind;
 
 use super::context::Context;
 use super::lists::distinct;

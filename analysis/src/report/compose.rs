@@ -1,14 +1,14 @@
 //! Composes the sections of a report.
 
 use super::cells::warning;
-use super::conditions;
 use super::context::Context;
 use super::document::{Block, Document, Section};
 use super::results::{consistency, stress};
 use super::summary::Summary;
 use super::text::Text;
 use super::{
-    design, hosts, not_counted, over_time, reproduce, runs, sweep_figures, threats, topics,
+    conditions, design, hosts, not_counted, over_time, reproduce, runs, sweep_figures, threats,
+    topics,
 };
 use crate::input::data::Data;
 use crate::input::run::Run;

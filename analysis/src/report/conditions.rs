@@ -1,7 +1,7 @@
 //! The conditions under which numbers were measured, in a line or two.
 
-use telegraft_loadgen::results::{Environment, NOTHING};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{Environment, NOTHING};
+use telegraft_formats::settings::Setting;
 
 use super::hosts;
 use super::lists::listed;

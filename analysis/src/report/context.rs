@@ -1,7 +1,7 @@
 //! The data that all parts of a report are made from.
 
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::suite::Workload;
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::Workload;
 
 use super::cells::why_not;
 use super::conditions::conditions;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_loadgen::results::{Environment, NOTHING};
+use telegraft_formats::results::{Environment, NOTHING};
 
 use super::conditions::{each_once, processor};
 use super::context::Context;

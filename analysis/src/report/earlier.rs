@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use telegraft_loadgen::results::{Problem, ResultsError, Row as _, RunRow};
+use telegraft_formats::results::{Problem, ResultsError, Row as _, RunRow};
 
 use super::own_files;
 use super::table::MARK;

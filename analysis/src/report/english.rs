@@ -1,7 +1,7 @@
 //! Settings as a sentence names them. Tables keep the short labels, which are keys for write-ups.
 
-use telegraft_loadgen::results::RunLine;
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::RunLine;
+use telegraft_formats::settings::Setting;
 
 use super::lists::listed;
 use super::phrases::sentence;

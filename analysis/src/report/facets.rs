@@ -1,6 +1,6 @@
 //! Distributes the curves of a plot over panels, so that no panel has too many lines.
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use super::colours;
 use super::context::Context;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use super::cells::{count_f64, heading, latency_in_plot, ms, numbered};
 use super::colours;

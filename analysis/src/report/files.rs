@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::Path;
 
-use telegraft_loadgen::results::ResultsError;
+use telegraft_formats::results::ResultsError;
 
 use super::document::Document;
 use super::html::html;

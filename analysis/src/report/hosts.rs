@@ -1,6 +1,6 @@
 //! The hosts that runs were measured on.
 
-use telegraft_loadgen::results::{Testbed, TestbedHost};
+use telegraft_formats::results::{Testbed, TestbedHost};
 
 use super::conditions::processor;
 use super::design::memory;

@@ -14,12 +14,12 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+use escape::{attribute, content, lines, mark, text};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::document::{Block, Document, Figure, Picture, Section};
 use super::own_files::PAGE_MARK;
 use super::text::Text;
-use escape::{attribute, content, lines, mark, text};
 
 /// The colours of reports, as variables of a style sheet.
 pub const COLOURS: &str = include_str!("html/colours.css");

@@ -3,8 +3,8 @@
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
 use serde_json::Value;
-use telegraft_loadgen::results::{LatencyUs, RunLine, RunRow, SERVICE_SUFFIX};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{LatencyUs, RunLine, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::settings::Setting;
 
 use crate::groups::group::{Group, PER_MILLE, groups};
 use crate::groups::settings::Aspect;
@@ -238,8 +238,7 @@ fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Value>>
 mod tests {
     use super::*;
     use crate::report;
-    use crate::report::table::Cell;
-    use crate::report::table::Column;
+    use crate::report::table::{Cell, Column};
 
     #[test]
     fn the_document_has_all_parts_by_name() {

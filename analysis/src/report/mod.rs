@@ -57,14 +57,11 @@ mod varied;
 
 use std::path::{Path, PathBuf};
 
-use crate::AnalysisError;
-use crate::input::data::Data;
+pub use audit::Audit;
 use compose::compose;
 use context::Context;
 use document::Document;
 use earlier::Contents;
-
-pub use audit::Audit;
 #[doc(hidden)]
 pub use html::COLOURS;
 #[doc(hidden)]
@@ -72,6 +69,9 @@ pub use paper::{Paper, write_paper};
 #[doc(hidden)]
 pub use precision::precision_reached;
 pub use summary::{Answer, Question, Row, Summary};
+
+use crate::AnalysisError;
+use crate::input::data::Data;
 
 /// A report.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The runs that do not count: what they measured, and how to get a valid run.
 
-use telegraft_loadgen::results::RunVerdict;
-use telegraft_loadgen::results::cause::{verdict_advice, why_invalid};
+use telegraft_formats::results::RunVerdict;
+use telegraft_formats::results::cause::{verdict_advice, why_invalid};
 
 use super::cells::{latency, why_not};
 use super::context::Context;

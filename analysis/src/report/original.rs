@@ -1,6 +1,6 @@
 //! Compares the results with those that the original Telegraft published.
 
-use telegraft_loadgen::results::RunRow;
+use telegraft_formats::results::RunRow;
 
 use super::cells::{self, why_not};
 use super::context::Context;

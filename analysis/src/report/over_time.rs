@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::results::{EventKind, LAST_WRITE, Promise};
+use telegraft_formats::results::{EventKind, LAST_WRITE};
+use telegraft_formats::systems::Promise;
 
 use super::cells::{count_f64, heading, latency_in_plot, marked};
 use super::colours;

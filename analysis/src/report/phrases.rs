@@ -1,20 +1,18 @@
 //! Phrases that the sentences of a report share.
 
-use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{Operation, OrOther};
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::suite::Workload;
+use telegraft_formats::results::{Operation, OrOther};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::{Kind, Workload};
 
 use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
 use crate::number::{TIMES, percent_off, times};
-use crate::report::cells;
 use crate::report::context::Context;
 pub(crate) use crate::report::english::setting;
 use crate::report::lists::{distinct, listed};
-use crate::report::trials;
+use crate::report::{cells, trials};
 use crate::stats::{MIN_TRIALS, Verdict};
 
 /// The numbers that are written as words.

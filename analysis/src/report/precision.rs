@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use telegraft_loadgen::jobs::bench::{MOST_ROUNDS, precision_of};
-use telegraft_loadgen::results::RunVerdict;
+use telegraft_formats::results::RunVerdict;
+use telegraft_formats::suite::{MOST_ROUNDS, precision_of};
 
 use super::context::Context;
 use super::phrases::whole;

@@ -1,7 +1,7 @@
 //! Tables with a row for each run or directory.
 
-use telegraft_loadgen::results::RunRow;
-use telegraft_loadgen::results::cause::Cause;
+use telegraft_formats::results::RunRow;
+use telegraft_formats::results::cause::Cause;
 
 use super::cells::{marked, ms};
 use super::context::Context;

@@ -1,10 +1,9 @@
 //! The plots of throughput and response time by a varied setting.
 
-use telegraft_loadgen::results::{LatencyUs, SettingValue};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{LatencyUs, SettingValue};
+use telegraft_formats::settings::Setting;
 
 use super::cells::{heading, ms};
-use super::colours;
 use super::context::{Context, USUAL_REPLICAS};
 use super::document::Figure;
 use super::facets::Facets;
@@ -12,8 +11,8 @@ use super::lists::distinct;
 use super::phrases::{self, whole};
 use super::results::{latency, transports};
 use super::text::Text;
-use super::trials;
 use super::varied::{Varied, by_value};
+use super::{colours, trials};
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::{self, Metric};

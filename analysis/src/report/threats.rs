@@ -1,22 +1,22 @@
 //! Threats to validity, as far as the data shows them.
 
+use telegraft_formats::results::LogStorage;
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::systems::Promise;
+
 use super::cells::{has_many_invalid, warning};
 use super::context::Context;
 use super::design::turns;
-use super::hosts;
 use super::lists::{distinct, listed};
-use super::phrases;
 use super::results::{delivery, slos};
 use super::text::Text;
-use super::trials;
+use super::{hosts, phrases, trials};
 use crate::groups::causes::summarise;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
 use crate::input::system::is_baseline;
 use crate::number::sig3;
 use crate::stats::MIN_TRIALS;
-use telegraft_loadgen::jobs::stress::FaultKind;
-use telegraft_loadgen::results::{LogStorage, Promise};
 
 /// Refers to the section that lists the runs which do not count.
 pub(super) const SEE_RUNS: &str = " (see “Which runs count”)";

@@ -1,6 +1,6 @@
 //! The topics of a report, in their order: what each answers, and what its section shows.
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use super::context::Context;
 use super::document::{Block, Figure, Section};

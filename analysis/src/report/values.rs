@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use telegraft_loadgen::suite::System;
+use telegraft_formats::systems::System;
 
 use super::cells::{estimate, latency};
 use super::context::Context;
@@ -248,7 +248,7 @@ fn number(digits: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_loadgen::results::LatencyUs;
+    use telegraft_formats::results::LatencyUs;
 
     use super::*;
     use crate::report::audit::Audit;

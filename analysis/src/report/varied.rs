@@ -2,8 +2,8 @@
 
 use std::cmp::{Ordering, Reverse};
 
-use telegraft_loadgen::results::SettingValue;
-use telegraft_loadgen::settings::{Setting, Topic};
+use telegraft_formats::results::SettingValue;
+use telegraft_formats::settings::{Setting, Topic};
 
 use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;

@@ -1,6 +1,6 @@
 //! The response times of trials.
 
-use telegraft_loadgen::results::{Latencies, LatencyUs};
+use telegraft_formats::results::{Latencies, LatencyUs};
 
 /// The operations of one trial, or of several together.
 #[derive(Clone, Debug, Default, PartialEq)]

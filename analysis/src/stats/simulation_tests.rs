@@ -5,7 +5,7 @@
 use std::f64::consts::TAU;
 use std::sync::Arc;
 
-use telegraft_loadgen::results::{Latencies, LatencyUs, latency_histogram};
+use telegraft_formats::results::{Latencies, LatencyUs, latency_histogram};
 
 use super::{
     ALPHA, Better, Estimate, NOISE, Responses, Verdict, holm, judge, paired_rate_ratio, rate,

@@ -3,8 +3,10 @@
 use std::fs;
 
 use telegraft_analysis::report;
-use telegraft_loadgen::results::{ClusterRow, RefusalRow, ResultDir, RunRow, SCHEMA_VERSION};
-use telegraft_loadgen::settings::{Added, Setting};
+use telegraft_formats::results::{
+    ClusterRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION,
+};
+use telegraft_formats::settings::{Added, Setting};
 
 use crate::fixtures::{Variant, sweep};
 
@@ -49,7 +51,9 @@ fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
         if let Some((setting, text)) = overload.added {
             added.set(setting, text.to_owned());
         }
-        dir.append_run_with(run, &added).unwrap();
+        let line = |row: &RunRow| RunLine::new(row.clone(), added.clone());
+        dir.append_lines(&Vec::from_iter(run.iter().map(line)))
+            .unwrap();
         write_scrapes(&dir, &run[0], overload);
     }
     temporary

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::{self, Question};
-use telegraft_loadgen::results::{OrOther, RunRow};
-use telegraft_loadgen::suite::System;
+use telegraft_formats::results::{OrOther, RunRow};
+use telegraft_formats::systems::System;
 
 use crate::committed;
 use crate::fixtures::{Variant, sweep};

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use telegraft_analysis::compare::{self, Comparison, Judgement, Setting};
 use telegraft_analysis::stats::NOISE;
-use telegraft_loadgen::results::{LatencyUs, RunRow, RunVerdict, SAME_BUILD};
+use telegraft_formats::results::{LatencyUs, RunRow, RunVerdict, SAME_BUILD};
 
 use crate::made::{AFTER, BEFORE, Made, Seen};
 use crate::regressions::{compared, steady};
@@ -303,7 +303,7 @@ fn a_trial_without_its_histogram_counts_with_the_percentiles_of_its_row() {
     let slow_at_first = Made {
         change: |row| {
             if row.trial == 1 {
-                row.response_p99_us = telegraft_loadgen::results::LatencyUs::Known(640_000);
+                row.response_p99_us = telegraft_formats::results::LatencyUs::Known(640_000);
             }
         },
         ..steady()

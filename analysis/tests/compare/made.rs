@@ -4,11 +4,11 @@
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use telegraft_loadgen::results::{
-    AuditResult, Environment, LatencyUs, ResultDir, RunRow, RunVerdict, SCHEMA_VERSION, SyncTimes,
-    latency_histogram, utc,
+use telegraft_formats::results::{
+    AuditResult, Environment, LatencyUs, ResultDir, RunLine, RunRow, RunVerdict, SCHEMA_VERSION,
+    SyncTimes, latency_histogram, utc,
 };
-use telegraft_loadgen::settings::{Added, Setting};
+use telegraft_formats::settings::{Added, Setting};
 
 /// The factors by which the trials differ from a typical one.
 const VARIES: [f64; 6] = [1.000, 1.006, 0.994, 1.003, 0.997, 1.001];
@@ -234,8 +234,9 @@ impl Made {
         if let Some(table) = self.round_trips {
             added.set(Setting::RoundTrips, table.to_owned());
         }
-        let rows: Vec<RunRow> = rows.into_iter().map(with_ascending_percentiles).collect();
-        dir.append_run_with(&rows, &added).unwrap();
+        let line = |row| RunLine::new(with_ascending_percentiles(row), added.clone());
+        dir.append_lines(&Vec::from_iter(rows.into_iter().map(line)))
+            .unwrap();
     }
 
     fn row(&self, trial: u32, place: &Place) -> RunRow {

@@ -2,7 +2,7 @@
 
 use telegraft_analysis::compare::{self, Comparison, Setting};
 use telegraft_analysis::stats::NOISE;
-use telegraft_loadgen::results::RunRow;
+use telegraft_formats::results::RunRow;
 
 use crate::made::{AFTER, BEFORE, Made, SENDS};
 use crate::{check, directory, row, verdict, words};

@@ -8,13 +8,14 @@ use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 use hdrhistogram::Histogram;
-use telegraft_loadgen::engine::recorder::Counts;
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     ArrivalModel, AuditResult, ClusterRow, IntervalRow, LogStorage, Operation, ReadConsistency,
     ReplicaMailbox, ResultDir, Row as _, RunRow, RunVerdict, SCHEMA_VERSION, SteadyResult, Tenths,
     latency_histogram,
 };
-use telegraft_loadgen::suite::{System, Targets};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::Targets;
+use telegraft_generator::engine::recorder::Counts;
 
 const OPERATIONS: [&str; 4] = ["send", "read", "inbox", "join"];
 

@@ -4,8 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_analysis::report::{self, write_paper};
-use telegraft_loadgen::results::{OrOther, RunRow};
-use telegraft_loadgen::suite::{System, Transport};
+use telegraft_formats::results::{OrOther, RunRow};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::Transport;
 
 use crate::fixtures::{Variant, sweep};
 

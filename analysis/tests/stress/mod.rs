@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::{self, Report};
-use telegraft_loadgen::jobs::stress::{FaultKind, Judgement, StressVerdict, Tallies};
+use telegraft_formats::results::stress::{FaultKind, Judgement, StressVerdict, Tallies};
 use tempfile::TempDir;
 
 use crate::fixtures::{self, StressFixture};

@@ -4,7 +4,8 @@ use std::fs;
 
 use telegraft_analysis::report::{self, Draft, Question};
 use telegraft_analysis::write_up::write_up;
-use telegraft_loadgen::results::{Promise, Promises, RunRow};
+use telegraft_formats::results::RunRow;
+use telegraft_formats::systems::{Promise, Promises};
 use tempfile::TempDir;
 
 use crate::fixtures::{Variant, sweep};

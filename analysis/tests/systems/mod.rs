@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::report::{self, Draft, Question};
 use telegraft_analysis::stats::NOISE;
-use telegraft_loadgen::results::{DelayBy, LAST_WRITE, Promise, RunRow};
+use telegraft_formats::results::{DelayBy, LAST_WRITE, RunRow};
+use telegraft_formats::systems::Promise;
 use tempfile::TempDir;
 
 use crate::fixtures::{self, SYSTEMS, SystemFixture, Variant};

@@ -1,5 +1,4 @@
-//! The part of Telegraft's load generator that makes requests and measures them. It is a crate of its own because it must
-//! be optimised, and the rest of `telegraft-loadgen` need not.
+//! The part of Telegraft's load generator that makes requests and times them. `telegraft-formats` has what it reads and writes.
 //!
 //! Other programs use `telegraft-loadgen`, which re-exports what stays compatible. All other items may change.
 //!
@@ -7,12 +6,9 @@
 //!
 //! | module | subject |
 //! |---|---|
-//! | [`csv_reader`], [`exposition`], [`stop`] | CSV files as people save them; the text of `/metrics`; the signal that ends a load early |
-//! | [`workload`] | what clients do and when: settings, plans, random draws, recordings |
-//! | [`driver`] | the systems: how each starts, sends and reads, and what it promises |
-//! | [`settings`] | the table of settings, from which options, keys, columns and phrases follow |
-//! | [`places`] | the sites of replicas and clients, and the floor that follows from them |
-//! | [`results`] | the result files |
+//! | [`body`], [`exposition`], [`stop`] | the texts of messages; the text of `/metrics`; the signal that ends a load early |
+//! | [`plan`] | the operations that follow from a workload and a seed, or from a recording |
+//! | [`driver`] | how each system starts, sends and reads |
 //! | [`engine`] | the clients, their threads, and the measurements |
 //! | [`audit`] | whether every replica has every acknowledged message, once |
 
@@ -22,12 +18,9 @@
 )]
 
 pub mod audit;
-pub mod csv_reader;
+pub mod body;
 pub mod driver;
 pub mod engine;
 pub mod exposition;
-pub mod places;
-pub mod results;
-pub mod settings;
+pub mod plan;
 pub mod stop;
-pub mod workload;

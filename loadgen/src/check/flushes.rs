@@ -6,10 +6,9 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{major, minor, stat};
+use telegraft_generator::engine::client::Client;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
-
-use crate::engine::client::Client;
 
 /// The number of rounds. In each the client writes, and then waits for as long.
 const ROUNDS: u32 = 5;

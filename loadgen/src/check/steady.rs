@@ -24,7 +24,7 @@
 
 use std::fmt;
 
-use crate::workload::draw::fit::normal_two_sided;
+use statrs::distribution::{ContinuousCDF as _, Normal};
 
 /// The fewest whole seconds that are judged. With five values, noise would often look like a trend.
 pub const LEAST_INTERVALS: usize = 20;
@@ -189,7 +189,7 @@ fn trend(values: &[f64], level: f64) -> Trend {
     // The score changes in steps of 2, so half a step is subtracted (Kendall's continuity correction).
     let distance = f64::from((score.abs() - 1).max(0));
     let p = if variance > 0.0 {
-        normal_two_sided(distance / variance.sqrt())
+        2.0 * Normal::standard().sf(distance.abs() / variance.sqrt())
     } else {
         1.0
     };
@@ -452,7 +452,7 @@ mod tests {
         let line = trend(&values, 119.0);
         assert!((line.change - 40.0 / 119.0).abs() < 1e-12);
         // All 190 pairs rise; the variance is 20 · 19 · 45 / 18.
-        assert_eq!(line.p, normal_two_sided(189.0 / 950_f64.sqrt()));
+        assert_eq!(line.p, 2.0 * Normal::standard().sf(189.0 / 950_f64.sqrt()));
         assert_eq!(line.unexplained, 0.0);
     }
 

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use telegraft_cluster::local::{LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::{EventKind, EventRow, SCHEMA_VERSION};
 use tokio::time::Instant;
 
 use super::targets::Link;
 use crate::launch::{Launcher, together};
-use crate::results::{EventKind, EventRow, SCHEMA_VERSION};
 
 /// Why a fault cannot be carried out, or ended.
 #[derive(Debug, thiserror::Error)]

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::{EventKind, EventRow};
+use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
+use telegraft_generator::driver::Driver;
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::recorder::Window;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::{FaultError, Injector, Turn};
-use crate::driver::Driver;
-use crate::engine::Stop;
-use crate::engine::recorder::Window;
 use crate::launch::{Launcher, Used};
-use crate::results::{EventKind, EventRow};
-use crate::workload::{Fault, FaultAction, FaultTarget};
 
 /// How long a fault near the end of the window may take to find the leader, with the default election timeout.
 const FIND_LEADER: Duration = Duration::from_secs(1);

@@ -9,11 +9,12 @@ mod variants;
 use std::fmt;
 use std::time::Duration;
 
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::workload::units::duration_text;
+use telegraft_generator::plan::draw::Draws;
 use variants::{Variant, variants};
 
-use crate::faults::kind::{Action, FaultKind, Shape, Style, Whom};
-use crate::workload::draw::Draws;
-use crate::workload::units::duration_text;
+use crate::faults::kind::{Action, Shape, Style, Whom};
 
 /// The time before the first fault, in which all clients begin.
 pub(crate) const LEAD: Duration = Duration::from_secs(1);

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::faults::kind::{Action, FaultKind, Shape, Style, Whom};
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::results::{EventKind, Word as _};
+
+use crate::faults::kind::{Action, Shape, Style, Whom};
 use crate::faults::schedule::{
     MAX_AT_ONCE, Schedule, ScheduleOptions, ScheduledFault, fits, shortest,
 };
-use crate::results::{EventKind, Word as _};
 
 fn request(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> ScheduleOptions {
     ScheduleOptions {

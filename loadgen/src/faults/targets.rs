@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use telegraft_cluster::local::{LinkCut, LinkFault};
 use telegraft_cluster::raft::NodeId;
+use telegraft_generator::plan::draw::Draws;
 
 use crate::faults::kind::{Action, Shape, Style, Which, Whom};
-use crate::workload::draw::Draws;
 
 /// The random stream of these choices.
 const STREAM: u64 = 0x7a26;

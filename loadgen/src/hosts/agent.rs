@@ -13,6 +13,10 @@ use std::{env, thread};
 use serde_json::Value;
 use telegraft_cluster::local::{Extras, FindDialer, free_addresses};
 use telegraft_cluster::tls::{ClientCerts, Right};
+use telegraft_formats::results::{BuildInfo, Probed};
+use telegraft_formats::systems::System;
+use telegraft_generator::driver::find;
+use telegraft_generator::stop::Stop;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -23,11 +27,8 @@ use super::protocol::{Described, Preparation, Request, Reservation, Reserved, js
 use super::survey::{reach, resolve};
 use super::workspace::Workspace;
 use super::{HostIndex, Hosts, Way, blocking, echo, lock};
-use crate::driver::{System, find};
 use crate::launch::machine::Reading;
 use crate::launch::{Launcher as _, Used};
-use crate::results::{BuildInfo, Probed};
-use crate::stop::Stop;
 
 /// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a margin.
 const BYTES_PER_REPLICA: u64 = 128 << 20;

@@ -10,11 +10,12 @@ use futures_util::future::join_all;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{LinkCounts, LinkFault, Links, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::systems::Promise;
+use telegraft_generator::driver;
 use tokio::time::{Instant, sleep};
 
 use super::protocol::{PartState, Request, Reservation, Reserved, Step};
 use super::{HostError, HostIndex, Hosts, at_once, blocking};
-use crate::driver::Promise;
 use crate::launch::{Launcher, Launching, Spec, Used, delay_links, together};
 
 /// How often to ask whether a new cluster serves.
@@ -118,7 +119,7 @@ impl OnHosts {
             .spec
             .options(Path::new(""), Some(Path::new("")), Path::new(""));
         let deadline = Instant::now() + options.ready_timeout;
-        let (driver, urls) = (self.spec.system.driver(), self.urls());
+        let (driver, urls) = (driver::of(self.spec.system), self.urls());
         loop {
             let why = match &options.program {
                 Some(program) => program
@@ -133,7 +134,7 @@ impl OnHosts {
                             .collect::<Vec<_>>(),
                     )
                     .await;
-                    let has_leader = !driver.promises().has(Promise::Stores)
+                    let has_leader = !self.spec.system.promises().has(Promise::Stores)
                         || driver.leader(&urls).await.is_some();
                     let mut idle = self
                         .replicas

@@ -16,14 +16,14 @@ use std::{env, thread};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use telegraft_cluster::say;
+use telegraft_formats::suite::HostList;
+use telegraft_formats::workload::printable;
+use telegraft_generator::stop::Stop;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::channel::{Channel, Message};
 use super::protocol::Request;
 use super::{HostError, HostIndex, Hosts, Roster, Way, at_once, lock};
-use crate::stop::Stop;
-use crate::suite::HostList;
-use crate::workload::printable;
 
 const SCRIPT: &str = include_str!("connect.sh");
 /// How the script's own lines begin.

@@ -33,8 +33,7 @@ use protocol::Request;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::stop::Stop;
+use telegraft_generator::stop::Stop;
 
 /// The position of a host in the user's list.
 pub(crate) type HostIndex = usize;

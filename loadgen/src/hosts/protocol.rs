@@ -9,12 +9,13 @@ use telegraft_cluster::local::{LinkCounts, LinkFault, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::raft::NodeId;
 use telegraft_cluster::tls::CertFiles;
+use telegraft_formats::results::Environment;
+use telegraft_formats::systems::System;
+use telegraft_generator::driver::Programs;
 
 use super::transfer::Piece;
 use super::{HostIndex, Roster};
-use crate::driver::{Programs, System};
 use crate::launch::Spec;
-use crate::results::Environment;
 
 /// A request. The comments name the answers that are not empty.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -26,7 +27,7 @@ pub(crate) enum Request {
     Echo(usize),
     /// Measures the round trips to these addresses. The answer has the result of each, in microseconds.
     Reach(Vec<SocketAddr>),
-    /// Finds the program of another system. The answer is [`Installed`](crate::driver::Installed).
+    /// Finds the program of another system. The answer is [`Installed`](telegraft_generator::driver::Installed).
     Find(System, Programs, Vec<Durability>),
     /// Reserves the addresses of a host's replicas. The answer is [`Reserved`].
     Reserve(Box<Reservation>),

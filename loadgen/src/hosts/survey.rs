@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
 use telegraft_cluster::tls::CertFiles;
+use telegraft_formats::results::{Environment, Testbed, TestbedHost};
+use telegraft_formats::suite::HostList;
 
 use super::protocol::{Described, Preparation, Request};
 use super::{HostError, HostIndex, Hosts, at_once, echo};
-use crate::results::{Environment, Testbed, TestbedHost};
-use crate::suite::HostList;
 
 /// What the check has found.
 #[derive(Debug)]

@@ -6,11 +6,11 @@ use std::path::{Component, Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde::{Deserialize, Serialize};
+use telegraft_formats::results::{Row as _, RunRow};
 
 use super::channel::ChannelError;
 use super::protocol::Request;
 use super::{HostError, HostIndex, Hosts, Way, lock};
-use crate::results::{Row as _, RunRow};
 
 /// The bytes of a piece. No heartbeat passes meanwhile, so even a slow link must carry one within a few seconds.
 const PIECE_BYTES: u64 = 256 << 10;

@@ -4,12 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rand::rngs::SysError;
+use telegraft_formats::results::{Problem, ResultsError};
+use telegraft_formats::suite::SuiteError;
+use telegraft_generator::driver::NotInstalled;
+use telegraft_generator::plan::ScenarioError;
 
-use crate::driver::NotInstalled;
 use crate::hosts::HostError;
-use crate::jobs::run::{RunError, ScenarioError};
-use crate::results::{Problem, ResultsError};
-use crate::suite::SuiteError;
+use crate::jobs::run::RunError;
 
 /// Why a benchmark, a load or a search cannot be done.
 #[derive(Debug, thiserror::Error)]

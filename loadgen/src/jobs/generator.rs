@@ -10,27 +10,29 @@ use std::{fs, io};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use telegraft_formats::results::{BuildInfo, ResultDir};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::workload::Arrival;
+use telegraft_generator::engine::Stop;
 use tokio::runtime::Handle;
 
 use super::{DATA, JobError, Machines, Workplace, bench, find_max, stress};
-use crate::engine::Stop;
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
-use crate::results::{BuildInfo, ResultDir};
-use crate::suite::{self, Arrival, Overrides, Suite};
 
 /// The part of a job that makes its runs.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Work {
-    Bench(bench::Work),
-    FindMax(find_max::job::Work),
-    Stress(Box<stress::Work>),
+pub(super) enum Delegation {
+    Bench(bench::SuiteRuns),
+    FindMax(find_max::job::SearchRuns),
+    Stress(Box<stress::StressRun>),
 }
 
 /// The work, with what its [`Workplace`] needs.
 #[derive(Debug, Serialize, Deserialize)]
 struct Task {
-    work: Work,
+    work: Delegation,
     /// The text of the suite, if the job has one.
     suite: Option<String>,
     nonce: String,
@@ -67,7 +69,7 @@ impl Workplace {
     /// Lets the generator's host do the work, and returns its outcome.
     pub(super) async fn delegate<T: DeserializeOwned + Send + 'static>(
         &self,
-        work: Work,
+        work: Delegation,
         suite: Option<&Suite>,
     ) -> Result<T, HostError> {
         let (hosts, generator) = self.generator().expect("the caller has asked for it");
@@ -150,14 +152,15 @@ fn carry_out(
         let suite = || -> Result<Suite, JobError> {
             let file = directory.join("suite.toml");
             let text = task.suite.as_deref().unwrap_or_default();
-            fs::write(&file, text).map_err(crate::results::ResultsError::io("write", &file))?;
+            fs::write(&file, text)
+                .map_err(telegraft_formats::results::ResultsError::io("write", &file))?;
             Ok(suite::load(&file.to_string_lossy(), &Overrides::default())?)
         };
         let outcome = Handle::current().block_on(async {
             Ok::<_, Box<dyn std::error::Error>>(match task.work {
-                Work::Bench(work) => json(work.carry_out_anew(&suite()?, &place).await?),
-                Work::FindMax(work) => json(work.carry_out(suite()?, &place).await?),
-                Work::Stress(work) => json(work.carry_out(&place).await?),
+                Delegation::Bench(work) => json(work.carry_out_anew(&suite()?, &place).await?),
+                Delegation::FindMax(work) => json(work.carry_out(suite()?, &place).await?),
+                Delegation::Stress(work) => json(work.carry_out(&place).await?),
             })
         });
         place.hand_over()?;

@@ -7,12 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use telegraft_formats::results::slo::Miss;
+use telegraft_formats::results::{Operation, ResultDir, ResultsError, RunRow, RunVerdict};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{SEEN, Slo, Workload};
+use telegraft_generator::engine::recorder;
+use telegraft_generator::engine::recorder::{ByKind, Counts};
 
 use super::run::{all, misses, too_many_errors};
-use crate::check::slo::Miss;
-use crate::engine::recorder::{self, ByKind, Counts};
-use crate::results::{Operation, ResultDir, ResultsError, RunRow, RunVerdict, SEEN};
-use crate::suite::{Slo, System, Workload};
 
 /// How runs stand with their goals. The worst comes last.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -233,10 +235,13 @@ impl Configuration<'_> {
 mod tests {
     use std::time::SystemTime;
 
+    use telegraft_formats::results::RunVerdict::{
+        Errors, GeneratorSaturated, Interrupted, NotSteady, Valid,
+    };
+    use telegraft_formats::suite::{Overrides, load_workload};
+    use telegraft_formats::workload::Kind;
+
     use super::*;
-    use crate::results::RunVerdict::{Errors, GeneratorSaturated, Interrupted, NotSteady, Valid};
-    use crate::suite::{Overrides, load_workload};
-    use crate::workload::plan::Kind;
 
     /// A verdict, and how many of 1,000 sends take a second and how many fail. The others take a millisecond.
     type Trial = (RunVerdict, u64, u64);

@@ -9,19 +9,21 @@ use telegraft_cluster::local::LocalError;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::say;
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
+use telegraft_formats::results::{BuildInfo, Environment, Probed, ResultDir, ResultsError};
+use telegraft_formats::suite::HostList;
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::counted;
+use telegraft_generator::driver;
+use telegraft_generator::driver::{Installed, NotInstalled, Programs, find};
+use telegraft_generator::engine::Stop;
 use tempfile::TempDir;
 
 use super::run::RunError;
 use super::{JobError, environment, new_nonce};
-use crate::driver::{Installed, NotInstalled, Programs, System, find};
-use crate::engine::Stop;
 use crate::hosts::protocol::Request;
 use crate::hosts::survey::Survey;
 use crate::hosts::{HostError, Hosts, blocking, cluster};
 use crate::launch::{Launcher, Spec, local};
-use crate::results::{BuildInfo, Environment, Probed, ResultDir, ResultsError};
-use crate::suite::HostList;
-use crate::workload::counted;
 
 /// Starts the clusters of a job. Dropping it ends the agents.
 #[derive(Debug)]
@@ -166,7 +168,7 @@ impl Machines {
         let Some(hosts) = self
             .hosts
             .as_ref()
-            .filter(|_| system.driver().package().is_some())
+            .filter(|_| driver::of(system).package().is_some())
         else {
             return find(system, programs, durabilities);
         };

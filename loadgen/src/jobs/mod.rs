@@ -26,12 +26,13 @@ pub(crate) use progress::Progress;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
 use telegraft_cluster::say;
-
-use crate::jobs::run::Scenario;
-use crate::results::{BuildInfo, Probed, ResultDir, ResultsError};
-use crate::suite::{self, Overrides, Suite, Workload};
-use crate::workload::bounds::MAX_DURATION;
-use crate::workload::units::rounded_duration_text;
+use telegraft_formats::results::{BuildInfo, Probed, ResultDir, ResultsError};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::workload::Workload;
+use telegraft_formats::workload::bounds::MAX_DURATION;
+use telegraft_formats::workload::units::rounded_duration_text;
+use telegraft_generator::plan::Scenario;
 
 /// The parent of all result directories that the user did not name.
 const RESULTS: &str = "results";

@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use telegraft_cluster::say;
+use telegraft_formats::results::LatencyUs;
+use telegraft_generator::engine::collect::Tick;
 
 use super::Lengths;
-use crate::engine::collect::Tick;
 use crate::jobs::run::latency_text;
-use crate::results::LatencyUs;
 
 /// The estimate, until one run has been measured, of what a run takes besides its load: starting the
 /// cluster, setting up, the audit.

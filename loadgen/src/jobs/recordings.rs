@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::say;
+use telegraft_formats::results::{ResultDir, ResultsError};
+use telegraft_formats::suite::SuiteError;
+use telegraft_formats::workload::{Arrival, Workload};
+use telegraft_generator::plan::Replay;
 
 use super::ResumeError;
-use crate::results::{ResultDir, ResultsError};
-use crate::suite::{Arrival, SuiteError, Workload};
-use crate::workload::Replay;
 
 /// The file in a result directory that has the hashes of the replayed files.
 const FILE: &str = "recordings.json";

@@ -5,14 +5,14 @@ use std::path::Path;
 
 use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
+use telegraft_formats::results::{ResultDir, ResultsError};
+use telegraft_formats::systems::{System, SystemFile};
+use telegraft_formats::workload::counted;
+use telegraft_generator::engine::Stop;
 
 use super::run::RunError;
 use super::{JobError, ResumeError};
 use crate::check::interface;
-use crate::driver::{System, SystemFile};
-use crate::engine::Stop;
-use crate::results::{ResultDir, ResultsError};
-use crate::workload::counted;
 
 /// Checks the answers of a cluster of this size, if the system has a file.
 pub(super) async fn check(

@@ -1,11 +1,10 @@
 //! Notices when this process stands still: after Ctrl-Z, or in a virtual machine that is paused. Its clock goes on meanwhile, so
 //! all that it times seems slow.
 
-use std::io;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 /// How often the watching thread reads the clock.
 const TICK: Duration = Duration::from_millis(50);

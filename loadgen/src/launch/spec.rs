@@ -8,11 +8,11 @@ use telegraft_cluster::local::{DiskLimit, Extras, LinkFault, Links, LocalOptions
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{Mailbox, Retention, http_threads};
 use telegraft_cluster::testbed::conditions::Conditions;
-
-use crate::driver::System;
-use crate::places::Places;
-use crate::settings::Added;
-use crate::workload::Tls;
+use telegraft_formats::places::Places;
+use telegraft_formats::settings::Added;
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::Tls;
+use telegraft_generator::driver;
 
 /// How long a fresh cluster may take to start and elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -72,9 +72,7 @@ impl Spec {
                 .map(|replicas| http_threads(replicas).max(least_threads)),
             ..LocalOptions::new(binary, data_dir)
         };
-        self.system
-            .driver()
-            .configure(&mut options, program, &self.added);
+        driver::of(self.system).configure(&mut options, program, &self.added);
         options
     }
 

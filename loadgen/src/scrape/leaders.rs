@@ -1,10 +1,10 @@
 //! Changes of leader and new checkpoints between scrapes.
 
+use telegraft_formats::results::{EventKind, EventRow, SCHEMA_VERSION};
 use tokio::time::Instant;
 
 use super::Round;
 use super::replica::rounded;
-use crate::results::{EventKind, EventRow, SCHEMA_VERSION};
 
 /// The leader in one round of scrapes.
 #[derive(Clone, Copy, Debug)]

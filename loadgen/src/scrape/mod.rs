@@ -24,6 +24,9 @@ use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::MAX_MEMBERS;
+use telegraft_formats::results::{ClusterRow, EventRow, RefusalRow, SCHEMA_VERSION, StageRow};
+use telegraft_formats::workload::Targets;
+use telegraft_generator::driver::telegraft::routes::{Routes, RoutesError};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -31,9 +34,6 @@ use tokio::time::{Instant, sleep_until, timeout};
 use self::leaders::{Changes, leader};
 use self::replica::{Scrape, unreachable};
 use self::stages::Stages;
-use crate::driver::telegraft::routes::{Routes, RoutesError};
-use crate::results::{ClusterRow, EventRow, RefusalRow, SCHEMA_VERSION, StageRow};
-use crate::workload::Targets;
 
 /// The usual time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);

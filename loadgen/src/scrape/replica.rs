@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::NodeStatus;
+use telegraft_formats::results::{ClusterRow, ReplicaRole, SCHEMA_VERSION};
 use tokio::time::{Instant, sleep};
 
 use super::metrics::Metrics;
-use crate::results::{ClusterRow, ReplicaRole, SCHEMA_VERSION};
 
 /// The longest accepted answer in bytes. `/metrics` has about ten thousand.
 const MAX_ANSWER_BYTES: usize = 1 << 20;

@@ -1,10 +1,11 @@
 //! The times of a replica's stages over the whole window: the difference between its histograms in
 //! the first and the last scrape. The percentiles of single seconds could not be averaged.
 
+use telegraft_formats::results::{SCHEMA_VERSION, StageRow};
+
 use super::histogram::Histogram;
 use super::metrics::{Metrics, STAGES};
 use super::replica::{microseconds, rounded};
-use crate::results::{SCHEMA_VERSION, StageRow};
 
 /// The stages of one replica.
 #[derive(Debug, Default)]

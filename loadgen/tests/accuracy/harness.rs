@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use telegraft_cluster::local::cpu_seconds;
-use telegraft_loadgen::check::audit;
-use telegraft_loadgen::driver::Endpoint;
-use telegraft_loadgen::engine::Stop;
-use telegraft_loadgen::engine::world::Checks;
-use telegraft_loadgen::jobs::run::{ClusterFacts, Measured, Run, Scenario, Site};
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     Hlog, IntervalRow, LogStorage, ReplicaMailbox, ResultDir, RunRow,
 };
-use telegraft_loadgen::settings::Added;
-use telegraft_loadgen::suite::{Overrides, System, load_workload};
-use telegraft_loadgen::workload::plan::{Share, Step};
+use telegraft_formats::settings::Added;
+use telegraft_formats::suite::{Overrides, load_workload};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{Share, Step};
+use telegraft_generator::audit;
+use telegraft_generator::driver::Endpoint;
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::world::Checks;
+use telegraft_generator::plan::Scenario;
+use telegraft_loadgen::jobs::run::{ClusterFacts, Measured, Run, Site};
 use tokio::runtime::Builder;
 use tokio::time::Instant;
 
@@ -94,7 +96,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
         cluster_conditions: None,
         delay_by: None,
         client_rtt: Duration::ZERO,
-        tls: telegraft_loadgen::suite::Tls::Off,
+        tls: telegraft_formats::workload::Tls::Off,
         hosts: Vec::new(),
         added: Added::default(),
         clock_offset_s: None,

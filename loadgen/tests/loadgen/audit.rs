@@ -2,11 +2,12 @@
 
 use std::sync::{Arc, Mutex};
 
-use telegraft_loadgen::check::audit::{CATCH_UP, Expected, Verdict, audit};
-use telegraft_loadgen::driver::System;
-use telegraft_loadgen::engine::ledger::{Ledger, Receipt};
-use telegraft_loadgen::workload::body::{self, MessageId};
-use telegraft_loadgen::workload::plan::Share;
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::Share;
+use telegraft_generator::audit::{CATCH_UP, Expected, Verdict, audit};
+use telegraft_generator::body::MessageId;
+use telegraft_generator::engine::ledger::{Ledger, Receipt};
+use telegraft_generator::{body, driver};
 
 use crate::support::{NONCE, Reply, Scripted, Seen};
 
@@ -148,7 +149,7 @@ async fn audit_of(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
     let verdict = audit(
-        System::Telegraft.driver(),
+        driver::of(System::Telegraft),
         expected(),
         &urls,
         u64::from(MESSAGES) + 5,

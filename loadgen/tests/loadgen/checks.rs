@@ -3,11 +3,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use telegraft_loadgen::engine::client::{Client, Outcome};
-use telegraft_loadgen::engine::world::{Checks, World};
-use telegraft_loadgen::suite::Targets;
-use telegraft_loadgen::workload::body;
-use telegraft_loadgen::workload::plan::{Kind, NO_ROOM, Step};
+use telegraft_formats::workload::{Kind, NO_ROOM, Step, Targets};
+use telegraft_generator::body;
+use telegraft_generator::engine::client::{Client, Ending};
+use telegraft_generator::engine::world::{Checks, World};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::support::{NONCE, Reply, Scripted, client_in, workload, world};
@@ -90,19 +89,19 @@ async fn a_client_must_see_what_another_client_has_seen() {
     // inbox.
     let replies = vec![sent(3), page(1..=2), page(1..=3)];
     let (_server, mut one, mut other) = two(&full(), replies).await;
-    assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Outcome::Ok);
-    assert_eq!(other.perform(&read).await, Outcome::Failed);
+    assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
+    assert_eq!(other.perform(&read).await, Ending::Failed);
     let text = finding(&other);
     let expected = "client 1 was told: a page of room 11 ends with seq 2, and 3 was there before";
     assert_eq!(text, expected);
     assert!(one.findings.is_empty());
-    assert_eq!(one.perform(&read).await, Outcome::Ok);
+    assert_eq!(one.perform(&read).await, Ending::Ok);
 
     let own = step(Kind::Inbox, 0, NO_ROOM);
     let replies = vec![page(1..=3), inbox(&[(11, 1), (11, 2)], "9")];
     let (_server, mut one, mut other) = two(&full(), replies).await;
-    assert_eq!(one.perform(&step(Kind::Read, 3, 0)).await, Outcome::Ok);
-    assert_eq!(other.perform(&own).await, Outcome::Failed);
+    assert_eq!(one.perform(&step(Kind::Read, 3, 0)).await, Ending::Ok);
+    assert_eq!(other.perform(&own).await, Ending::Failed);
     let text = finding(&other);
     assert!(
         text.contains("inbox of user 101 ends with seq 2 of room 11, and 3 was there before"),
@@ -112,16 +111,16 @@ async fn a_client_must_see_what_another_client_has_seen() {
     // A page must also have every message that an inbox had.
     let replies = vec![inbox(&[(11, 1), (11, 2)], "9"), page([1])];
     let (_server, mut one, mut other) = two(&full(), replies).await;
-    assert_eq!(one.perform(&own).await, Outcome::Ok);
-    assert_eq!(other.perform(&read).await, Outcome::Failed);
+    assert_eq!(one.perform(&own).await, Ending::Ok);
+    assert_eq!(other.perform(&read).await, Ending::Failed);
     assert!(finding(&other).contains("ends with seq 1, and 2 was there"));
 
     // A new message cannot have the sequence number of a message that another client has seen.
     let replies = vec![page(1..=3), sent(3)];
     let (_server, mut one, mut other) = two(&full(), replies).await;
-    assert_eq!(one.perform(&read).await, Outcome::Ok);
+    assert_eq!(one.perform(&read).await, Ending::Ok);
     let send = step(Kind::Send, 3, 0);
-    assert_eq!(other.perform(&send).await, Outcome::Failed);
+    assert_eq!(other.perform(&send).await, Ending::Failed);
     assert!(finding(&other).contains("got seq 3, and 3 was there before"));
     assert_eq!(other.ledger.acknowledged.len(), 1, "the audit looks for it");
 }
@@ -132,9 +131,9 @@ async fn a_stale_read_may_only_miss_messages() {
     let read = step(Kind::Read, 0, 0);
     let replies = vec![sent(3), page(1..=2), page([1, 3])];
     let (server, mut one, mut other) = two(&world, replies).await;
-    assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Outcome::Ok);
-    assert_eq!(other.perform(&read).await, Outcome::Ok);
-    assert_eq!(other.perform(&read).await, Outcome::Failed);
+    assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
+    assert_eq!(other.perform(&read).await, Ending::Ok);
+    assert_eq!(other.perform(&read).await, Ending::Failed);
     assert!(finding(&other).contains("has a gap"));
     assert!(server.seen()[1].path.ends_with("&consistency=local"));
 
@@ -142,9 +141,9 @@ async fn a_stale_read_may_only_miss_messages() {
     let replies = vec![inbox(&[(77, 5), (11, 9)], "9"), sent(1), sent(1)];
     let (_server, mut one, mut other) = two(&checked(Checks::Shape), replies).await;
     let own = step(Kind::Inbox, 0, NO_ROOM);
-    assert_eq!(one.perform(&own).await, Outcome::Ok);
-    assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Outcome::Ok);
-    assert_eq!(other.perform(&step(Kind::Send, 3, 0)).await, Outcome::Ok);
+    assert_eq!(one.perform(&own).await, Ending::Ok);
+    assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
+    assert_eq!(other.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
 }
 
 /// A server that holds each request until the test answers it.
@@ -194,7 +193,7 @@ async fn two_clients_can_read_an_inbox_at_the_same_time() {
         held
     };
     let (outcomes, mut held) = tokio::join!(both, answering);
-    assert_eq!(outcomes, (Outcome::Ok, Outcome::Ok));
+    assert_eq!(outcomes, (Ending::Ok, Ending::Ok));
     // The next read can continue after either of them, and a gap is still a finding.
     let answering = async {
         answer(held.next().await, inbox(&[(11, 3)], "12"));
@@ -202,7 +201,7 @@ async fn two_clients_can_read_an_inbox_at_the_same_time() {
     };
     let asked = async { (one.perform(&own).await, other.perform(&own).await) };
     let (outcomes, ()) = tokio::join!(asked, answering);
-    assert_eq!(outcomes, (Outcome::Ok, Outcome::Failed));
+    assert_eq!(outcomes, (Ending::Ok, Ending::Failed));
     assert!(one.findings.is_empty());
     assert!(finding(&other).contains("has seq 3 of room 12 where 2 is due"));
     let paths: Vec<String> = held.server.seen().into_iter().map(|it| it.path).collect();
@@ -222,30 +221,30 @@ async fn only_joined_rooms_appear_in_the_inbox() {
         inbox(&[(13, 10)], "11"),
     ];
     let (server, mut one, mut other) = two(&full(), replies).await;
-    assert_eq!(one.perform(&join).await, Outcome::Ok);
+    assert_eq!(one.perform(&join).await, Ending::Ok);
     assert_eq!(server.seen()[0].path, "/v1/rooms/13/members/101");
     assert_eq!(server.seen()[0].method, "PUT");
-    assert_eq!(other.perform(&own).await, Outcome::Ok);
-    assert_eq!(other.perform(&own).await, Outcome::Failed);
+    assert_eq!(other.perform(&own).await, Ending::Ok);
+    assert_eq!(other.perform(&own).await, Ending::Failed);
     assert!(finding(&other).contains("has seq 10 of room 13 where 9 is due"));
 
     // No user joined this room.
     let (_server, mut one, _) = two(&full(), vec![inbox(&[(13, 1)], "9")]).await;
-    assert_eq!(one.perform(&own).await, Outcome::Failed);
+    assert_eq!(one.perform(&own).await, Ending::Failed);
     assert!(finding(&one).contains("has a message of room 13"));
 
     // Only another user joined this room.
     let replies = vec![done(), inbox(&[(13, 1)], "9")];
     let (_server, mut one, _) = two(&full(), replies).await;
-    assert_eq!(one.perform(&step(Kind::Join, 3, 2)).await, Outcome::Ok);
-    assert_eq!(one.perform(&own).await, Outcome::Failed);
+    assert_eq!(one.perform(&step(Kind::Join, 3, 2)).await, Ending::Ok);
+    assert_eq!(one.perform(&own).await, Ending::Failed);
     assert!(finding(&one).contains("has a message of room 13"));
 
     // Joining a room twice changes nothing, so the message with seq 1 must still come first.
     let replies = vec![done(), inbox(&[(11, 2)], "9")];
     let (_server, mut one, _) = two(&full(), replies).await;
-    assert_eq!(one.perform(&step(Kind::Join, 0, 0)).await, Outcome::Ok);
-    assert_eq!(one.perform(&own).await, Outcome::Failed);
+    assert_eq!(one.perform(&step(Kind::Join, 0, 0)).await, Ending::Ok);
+    assert_eq!(one.perform(&own).await, Ending::Failed);
     assert!(finding(&one).contains("has seq 2 of room 11 where 1 is due"));
 }
 
@@ -269,7 +268,7 @@ async fn a_room_can_be_joined_while_the_inbox_is_read() {
         answer(join_asked, Reply::Answer(200, "{}".to_owned()));
     };
     let (read, joined, ()) = tokio::join!(reading, joining, answering);
-    assert_eq!((read, joined), (Outcome::Ok, Outcome::Ok));
+    assert_eq!((read, joined), (Ending::Ok, Ending::Ok));
     assert!(one.findings.is_empty(), "{:?}", one.findings);
 }
 
@@ -285,7 +284,7 @@ async fn rooms_that_were_created_are_kept_for_the_audit() {
     for _ in 0..4 {
         outcomes.push(one.perform(&create).await);
     }
-    let [ok, failed, unknown] = [Outcome::Ok, Outcome::Failed, Outcome::Unknown];
+    let [ok, failed, unknown] = [Ending::Ok, Ending::Failed, Ending::Unknown];
     assert_eq!(outcomes, [ok, failed, unknown, ok]);
     assert_eq!(one.created, [21, 23]);
     // Each request has its own name and key, and the user as the creator.
@@ -309,7 +308,7 @@ async fn a_message_has_the_length_of_its_step() {
             size,
             ..step(Kind::Send, 0, 0)
         };
-        assert_eq!(other.perform(&send).await, Outcome::Ok);
+        assert_eq!(other.perform(&send).await, Ending::Ok);
     }
     for (seen, (number, size)) in server.seen().iter().zip([(0, 32), (1, 1_000)]) {
         let message: serde_json::Value = serde_json::from_str(&seen.body).unwrap();

@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
-use telegraft_loadgen::check::audit;
-use telegraft_loadgen::driver::{Endpoint, Trouble};
-use telegraft_loadgen::engine::Stop;
-use telegraft_loadgen::engine::world::Checks;
-use telegraft_loadgen::jobs::run::{ClusterFacts, Run, Scenario, Site};
-use telegraft_loadgen::results::{LogStorage, ReplicaMailbox, ResultDir};
-use telegraft_loadgen::settings::Added;
-use telegraft_loadgen::suite::{System, Targets, Workload};
-use telegraft_loadgen::workload::plan::{Kind, Share};
+use telegraft_formats::results::{LogStorage, ReplicaMailbox, ResultDir};
+use telegraft_formats::settings::Added;
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{Kind, Share, Targets, Workload};
+use telegraft_generator::audit;
+use telegraft_generator::driver::{Endpoint, Trouble};
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::world::Checks;
+use telegraft_generator::plan::Scenario;
+use telegraft_loadgen::jobs::run::{ClusterFacts, Run, Site};
 use tokio::time::Instant;
 
 use crate::support::{
@@ -196,7 +197,7 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
         cluster_conditions: None,
         delay_by: None,
         client_rtt: Duration::ZERO,
-        tls: telegraft_loadgen::suite::Tls::Off,
+        tls: telegraft_formats::workload::Tls::Off,
         hosts: Vec::new(),
         added: Added::default(),
         clock_offset_s: None,

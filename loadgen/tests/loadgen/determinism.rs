@@ -6,13 +6,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::suite::{
-    Arrival, Operations, Polling, Popularity, Population, Sizes, Spacing, Stage, Think, Weight,
-    Workload,
+use telegraft_formats::workload::trace::{Recording, Trace};
+use telegraft_formats::workload::{
+    Arrival, Kind, NO_ROOM, Operations, Polling, Popularity, Population, Share, Sizes, Spacing,
+    Stage, Step, Think, Weight, Workload,
 };
-use telegraft_loadgen::workload::plan::{Kind, NO_ROOM, Share, Step};
-use telegraft_loadgen::workload::trace::{Recording, Trace};
+use telegraft_generator::plan::Scenario;
 use tempfile::TempDir;
 
 use crate::support::{Loadable, set_up_clients, slowed, start_null, workload};

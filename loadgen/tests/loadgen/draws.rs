@@ -1,10 +1,9 @@
 //! Tests of the random distributions: 10^6 draws with a fixed seed, at a significance level of 0.001. Each
 //! test must also reject the same draws for a slightly wrong distribution.
 
-use telegraft_loadgen::workload::draw::fit::{
-    ChiSquare, MIN_EXPECTED, chi_square, ks_distance, ks_p_value, normal_cdf,
-};
-use telegraft_loadgen::workload::draw::{Draws, Hot, Recency, Sizes, Weighted, Zipf};
+use telegraft_generator::plan::draw::{Draws, Hot, Recency, Sizes, Weighted, Zipf};
+
+use crate::fit::{ChiSquare, MIN_EXPECTED, chi_square, ks_distance, ks_p_value, normal_cdf};
 
 /// The significance level: the probability that a test rejects the right distribution. The seeds are fixed,
 /// so a test that passes once always passes.

@@ -1,6 +1,5 @@
 //! The framework with a driver that it has never seen: a system in memory, whose numbers have gaps.
 
-use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -10,17 +9,17 @@ use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{self, Message};
 use telegraft_cluster::local::LocalOptions;
-use telegraft_loadgen::check::audit::{CATCH_UP, Expected, Verdict, audit};
-use telegraft_loadgen::driver::{
-    Applied, Driver, Endpoint, Failed, MessageSink, NewMessage, Page, Pool, Populated, Promise,
-    Promises, ReadBackError, Scene, Sent, Session, SetUpError, Tries,
+use telegraft_formats::settings::Added;
+use telegraft_formats::workload::{Kind, Share, Step, Targets};
+use telegraft_generator::audit::{CATCH_UP, Expected, Verdict, audit};
+use telegraft_generator::driver::{
+    Applied, Driver, Endpoint, Failed, MessageSink, NewMessage, Page, Pool, Populated,
+    ReadBackError, Scene, Sent, Session, SetUpError, Tries,
 };
-use telegraft_loadgen::engine::client::{Client, Outcome};
-use telegraft_loadgen::engine::set_up;
-use telegraft_loadgen::engine::world::Checks;
-use telegraft_loadgen::settings::Added;
-use telegraft_loadgen::suite::Targets;
-use telegraft_loadgen::workload::plan::{Kind, People, Share, Step};
+use telegraft_generator::engine::client::{Client, Ending};
+use telegraft_generator::engine::set_up;
+use telegraft_generator::engine::world::Checks;
+use telegraft_generator::plan::People;
 use tokio::time::Instant;
 
 use crate::support::{NONCE, workload};
@@ -47,18 +46,6 @@ struct Memory {
 }
 
 impl Driver for Memory {
-    fn description(&self) -> &'static str {
-        "A list in memory"
-    }
-
-    fn promises(&self) -> Promises {
-        Promises::of(&[Promise::Stores, Promise::Order])
-    }
-
-    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
-        None
-    }
-
     fn configure(&self, _: &mut LocalOptions, _: Option<&Path>, _: &Added) {}
 
     fn serves<'a>(&self, _: &'a str) -> BoxFuture<'a, bool> {
@@ -200,7 +187,7 @@ async fn audit_of(bug: Bug) -> Verdict {
         rooms: client.world().rooms.clone(),
         share: Share::WHOLE,
         ledgers: vec![client.ledger],
-        gapless: driver.promises().has(Promise::Numbers),
+        gapless: false,
     };
     audit(driver, expected, &["memory".to_owned()], 0, CATCH_UP).await
 }
@@ -237,12 +224,12 @@ async fn an_old_answer_is_wrong_only_if_the_system_promises_fresh_ones() {
         latest: true,
     };
     for (bug, fresh, outcome) in [
-        (Bug::None, true, Outcome::Ok),
-        (Bug::Lags, false, Outcome::Ok),
-        (Bug::Lags, true, Outcome::Failed),
+        (Bug::None, true, Ending::Ok),
+        (Bug::Lags, false, Ending::Ok),
+        (Bug::Lags, true, Ending::Failed),
     ] {
         let (_, mut client) = filled(bug, fresh).await;
         assert_eq!(client.perform(&read).await, outcome, "{bug:?}, {fresh}");
-        assert_eq!(client.findings.is_empty(), outcome == Outcome::Ok);
+        assert_eq!(client.findings.is_empty(), outcome == Ending::Ok);
     }
 }

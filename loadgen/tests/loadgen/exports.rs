@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use proptest::prelude::*;
+use telegraft_formats::suite;
+use telegraft_formats::suite::Overrides;
+use telegraft_formats::workload::Kind;
+use telegraft_formats::workload::trace::{Columns, DateOrder, Trace};
+use telegraft_generator::plan::Scenario;
 use telegraft_loadgen::jobs;
-use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::suite::{self, Overrides};
-use telegraft_loadgen::workload::plan::Kind;
-use telegraft_loadgen::workload::trace::{Columns, DateOrder, Trace};
 use tempfile::TempDir;
 
 /// Writes an export, and returns the options that replay it.

@@ -7,11 +7,11 @@ use std::task::{Context, Poll, Waker};
 
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
+use telegraft_formats::results::{LatencyUs, ProbeRow, Row as _};
 use telegraft_loadgen::jobs::find_max::{
     FoundMax, GENERATOR_TRIES, Limit, MAX_PROBES, MAX_RATE_PER_S, MIN_RATE_PER_S, Options, Probe,
-    ProbeRow, search, table,
+    search, table,
 };
-use telegraft_loadgen::results::{LatencyUs, Row as _};
 
 /// Returns a valid probe that meets the SLO or misses it.
 fn probed(rate: f64, meets: bool) -> Probe {

@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{Serializer as _, V2DeflateSerializer, V2Serializer};
-use telegraft_loadgen::results::Hlog;
+use telegraft_formats::results::Hlog;
 
 /// The start time of the logs of `hlogs/make.py`, in milliseconds since the epoch.
 const EPOCH_MS: u64 = 1_441_812_279_474;

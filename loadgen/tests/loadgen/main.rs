@@ -13,6 +13,7 @@ mod draws;
 mod drivers;
 mod exports;
 mod find_max;
+mod fit;
 mod hlogs;
 mod open_loop;
 mod results;

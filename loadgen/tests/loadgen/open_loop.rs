@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::suite::{Arrival, Spacing, Stage};
-use telegraft_loadgen::workload::plan::Kind;
+use telegraft_formats::workload::{Arrival, Kind, Spacing, Stage};
+use telegraft_generator::plan::Scenario;
 
 use crate::support::{
     Loadable, Reply, Scripted, client, set_up_clients, start_null, total, workload,

@@ -5,13 +5,14 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hdrhistogram::Histogram;
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     ArrivalModel, AuditResult, BuildInfo, ClusterRow, DelayBy, Environment, EventRow, IntervalRow,
     LatencyUs, LogStorage, MAX_LATENCY_US, ReadConsistency, ReplicaMailbox, ResultDir,
     ResultsError, Row, RunLine, RunRow, RunVerdict, SCHEMA_VERSION, Shard, SloResult, StageRow,
     SteadyResult, Tenths, add, latency_histogram,
 };
-use telegraft_loadgen::suite::{System, Targets};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::Targets;
 
 /// 2026-03-01T12:30:05Z.
 fn started_at() -> SystemTime {

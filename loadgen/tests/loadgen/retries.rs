@@ -3,10 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use telegraft_loadgen::driver::{Limits, Trouble};
-use telegraft_loadgen::engine::client::{Client, Outcome};
-use telegraft_loadgen::suite::Targets;
-use telegraft_loadgen::workload::plan::{Kind, Step};
+use telegraft_formats::workload::{Kind, Step, Targets};
+use telegraft_generator::driver::{Limits, Trouble};
+use telegraft_generator::engine::client::{Client, Ending};
 
 use crate::support::{Reply, Scripted, client, workload};
 
@@ -46,7 +45,7 @@ async fn scripted(replies: impl IntoIterator<Item = Reply>) -> Scripted {
     Scripted::start(move |_| replies.pop_front().expect("no more requests are expected")).await
 }
 
-fn short_limits(caller: &mut telegraft_loadgen::driver::telegraft::call::Caller) {
+fn short_limits(caller: &mut telegraft_generator::driver::telegraft::call::Caller) {
     caller.limits = Limits {
         operation: Duration::from_millis(250),
         attempt: Duration::from_millis(100),
@@ -70,10 +69,10 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
                 caller.limits.attempt = Duration::from_secs(2);
             }
         });
-        assert_eq!(client.perform(&SEND).await, Outcome::Ok, "{trouble}");
+        assert_eq!(client.perform(&SEND).await, Ending::Ok, "{trouble}");
         assert_eq!(client.tries.attempts, 3, "{trouble}");
         assert_eq!(client.tries.troubles, [trouble, Trouble::Status(503)]);
-        assert_eq!(client.perform(&SEND).await, Outcome::Ok);
+        assert_eq!(client.perform(&SEND).await, Ending::Ok);
         assert_eq!(client.tries.attempts, 1, "each operation counts anew");
 
         let seen = server.seen();
@@ -91,7 +90,7 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
 
 /// Sends a message to a server that gives `replies`. Returns the outcome, whether the ledger has the
 /// message as unknown, and the number of tries.
-async fn outcome_of(replies: Vec<Reply>) -> (Outcome, bool, u64) {
+async fn outcome_of(replies: Vec<Reply>) -> (Ending, bool, u64) {
     let server = scripted(replies).await;
     let mut client = client(&[&server.url], &workload(1), |_| {});
     let outcome = client.perform(&SEND).await;
@@ -106,24 +105,24 @@ async fn outcome_of(replies: Vec<Reply>) -> (Outcome, bool, u64) {
 #[tokio::test]
 async fn a_write_that_may_have_been_applied_is_unknown_and_not_failed() {
     for status in [400, 403, 404, 413, 422] {
-        let failed = (Outcome::Failed, false, 1);
+        let failed = (Ending::Failed, false, 1);
         assert_eq!(outcome_of(vec![refusal(status)]).await, failed, "{status}");
     }
-    let failed = (Outcome::Failed, false, 2);
+    let failed = (Ending::Failed, false, 2);
     assert_eq!(outcome_of(vec![refusal(503), refusal(403)]).await, failed);
-    let unknown = (Outcome::Unknown, true, 2);
+    let unknown = (Ending::Unknown, true, 2);
     assert_eq!(outcome_of(vec![refusal(504), refusal(410)]).await, unknown);
     assert_eq!(outcome_of(vec![refusal(504), refusal(409)]).await, unknown);
     assert_eq!(outcome_of(vec![Reply::Reset, refusal(403)]).await, unknown);
     let garbled = Reply::Answer(201, "{\"room_id\":11".to_owned());
-    assert_eq!(outcome_of(vec![garbled]).await, (Outcome::Unknown, true, 1));
+    assert_eq!(outcome_of(vec![garbled]).await, (Ending::Unknown, true, 1));
 }
 
 #[tokio::test]
 async fn every_operation_ends_at_its_deadline() {
     let server = Scripted::start(|_| Reply::Hang).await;
     let mut hanging = client(&[&server.url], &workload(1), short_limits);
-    assert_eq!(hanging.perform(&SEND).await, Outcome::Unknown);
+    assert_eq!(hanging.perform(&SEND).await, Ending::Unknown);
     assert!(hanging.ledger.unknown.contains(0));
     assert!(hanging.tries.attempts >= 2);
     assert!(
@@ -136,13 +135,13 @@ async fn every_operation_ends_at_its_deadline() {
     let read = step(Kind::Read, 0);
     assert_eq!(
         hanging.perform(&read).await,
-        Outcome::Failed,
+        Ending::Failed,
         "a failed read is never unknown"
     );
 
     let server = Scripted::start(|_| refusal(503)).await;
     let mut overloaded = client(&[&server.url], &workload(1), short_limits);
-    assert_eq!(overloaded.perform(&SEND).await, Outcome::Failed);
+    assert_eq!(overloaded.perform(&SEND).await, Ending::Failed);
     assert!(overloaded.ledger.unknown.is_empty());
     assert!(overloaded.tries.attempts >= 3);
 
@@ -150,7 +149,7 @@ async fn every_operation_ends_at_its_deadline() {
     drop(server);
     // The listener closes when its task ends. Until then it accepts connections and never answers.
     let mut refused = client(&[&url], &workload(1), short_limits);
-    while refused.perform(&SEND).await != Outcome::Failed {}
+    while refused.perform(&SEND).await != Ending::Failed {}
     assert!(refused.tries.troubles.contains(&Trouble::Refused));
 }
 
@@ -161,7 +160,7 @@ async fn clients_follow_the_leader_that_a_follower_names() {
     let follower = Scripted::start(move |_| Reply::Leader(503, String::new(), url.clone())).await;
     let mut client = client(&[&follower.url, &leader.url], &workload(1), |_| {});
     for _ in 0..3 {
-        assert_eq!(client.perform(&SEND).await, Outcome::Ok);
+        assert_eq!(client.perform(&SEND).await, Ending::Ok);
     }
     assert_eq!(follower.seen().len(), 1, "it is asked only once");
     assert_eq!(leader.seen().len(), 3);
@@ -172,8 +171,8 @@ async fn clients_leave_a_replica_that_does_not_answer() {
     let gone = Scripted::start(|_| Reply::Reset).await;
     let other = scripted([sent(1), sent(2)]).await;
     let mut client = client(&[&gone.url, &other.url], &workload(1), |_| {});
-    assert_eq!(client.perform(&SEND).await, Outcome::Ok);
-    assert_eq!(client.perform(&SEND).await, Outcome::Ok);
+    assert_eq!(client.perform(&SEND).await, Ending::Ok);
+    assert_eq!(client.perform(&SEND).await, Ending::Ok);
     assert_eq!(gone.seen().len(), 1);
     assert_eq!(
         other.seen()[0].key.as_deref(),
@@ -192,7 +191,7 @@ async fn round_robin_asks_every_replica() {
     workload.targets = Targets::RoundRobin;
     let mut client = client(&[&one.url, &two.url], &workload, |_| {});
     for _ in 0..4 {
-        assert_eq!(client.perform(&SEND).await, Outcome::Ok);
+        assert_eq!(client.perform(&SEND).await, Ending::Ok);
     }
     assert_eq!((one.seen().len(), two.seen().len()), (2, 2));
 }
@@ -233,10 +232,10 @@ async fn contradiction(latest: bool, steps: Vec<(Step, Reply)>) -> (String, Vec<
     let steps: Vec<Step> = steps.into_iter().map(latest).collect();
     let (last, before) = steps.split_last().unwrap();
     for step in before {
-        assert_eq!(client.perform(step).await, Outcome::Ok, "{step:?}");
+        assert_eq!(client.perform(step).await, Ending::Ok, "{step:?}");
         assert!(client.findings.is_empty(), "{:?}", client.findings);
     }
-    assert_eq!(client.perform(last).await, Outcome::Failed);
+    assert_eq!(client.perform(last).await, Ending::Failed);
     let paths = server.seen().into_iter().map(|seen| seen.path).collect();
     (finding(&client), paths)
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::http::{LeaderInfo, MemberStatus, NodeStatus};
-use telegraft_loadgen::results::{ClusterRow, ReplicaRole, ResultDir};
+use telegraft_formats::results::{ClusterRow, ReplicaRole, ResultDir};
 use telegraft_loadgen::scrape::{Scraped, Scraper};
 use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::task::JoinHandle;

@@ -12,7 +12,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{self, Advertise, Mailbox, Settings};
 use telegraft_cluster::raft::Configuration;
 use telegraft_cluster::testbed::sim::SimDisk;
-use telegraft_loadgen::results::ClusterRow;
+use telegraft_formats::results::ClusterRow;
 use telegraft_loadgen::scrape::Scraper;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     ClusterRow, ElectionRow, EventRow, ResultDir, Row, RunLine, StageRow,
 };
 

@@ -18,8 +18,8 @@
 use std::cell::Cell;
 use std::ops::Range;
 
+use telegraft_generator::plan::draw::Draws;
 use telegraft_loadgen::check::steady::{Steadiness, judge};
-use telegraft_loadgen::workload::draw::Draws;
 
 const SEED: u64 = 11;
 const LEVEL: f64 = 10_000.0;

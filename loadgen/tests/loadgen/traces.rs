@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use proptest::prelude::*;
-use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::suite::{Overrides, load_workload};
-use telegraft_loadgen::workload::plan::{Kind, NO_ROOM, Step};
-use telegraft_loadgen::workload::trace::{
+use telegraft_formats::suite::{Overrides, load_workload};
+use telegraft_formats::workload::trace::{
     RecordError, Recording, RecordingSummary, Trace, TraceError,
 };
+use telegraft_formats::workload::{Kind, NO_ROOM, Step};
+use telegraft_generator::plan::Scenario;
 
 const HEAD: &str = "offset,user,operation,room,size\n";
 

@@ -10,6 +10,10 @@ mod view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use events::EventKind;
+pub(super) use orders::{Order, Refused};
+use speed::Speed;
+use steps::{Step, Steps};
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::api::{FullStatus, MemberWanted};
 use telegraft_cluster::local::{LocalCluster, LocalError};
@@ -18,15 +22,11 @@ use telegraft_cluster::tls::ClientCerts;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
+pub(super) use view::View;
+use view::{Process, ReplicaView};
 
 use super::{Args, print};
 use crate::exit::Failure;
-use events::EventKind;
-pub(super) use orders::{Order, Refused};
-use speed::Speed;
-use steps::{Step, Steps};
-pub(super) use view::View;
-use view::{Process, ReplicaView};
 
 /// The pause between two looks at the replicas.
 const INTERVAL: Duration = Duration::from_millis(200);

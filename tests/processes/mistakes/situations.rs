@@ -153,15 +153,11 @@ async fn an_interruption_keeps_the_outcomes_so_far_and_leaves_no_replica() {
     })
     .await;
     running.signal(Signal::INT);
-    running
-        .ended()
-        .await
-        .exits_with(105)
-        .says(&[
-            "passed      isolated-leader ",
-            "INTERRUPTED (telegraft): ",
-            " --situations paused-leader,",
-        ]);
+    running.ended().await.exits_with(105).says(&[
+        "passed      isolated-leader ",
+        "INTERRUPTED (telegraft): ",
+        " --situations paused-leader,",
+    ]);
     assert_eq!(processes_in(project.path()), Vec::<String>::new());
 }
 

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
-use telegraft_loadgen::results::{Problem, ResultsError};
+use telegraft_formats::results::{Problem, ResultsError};
 
 use crate::AnalysisError;
 

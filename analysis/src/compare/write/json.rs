@@ -1,7 +1,7 @@
 //! Writes comparisons as JSON.
 
 use serde_json::{Value, json};
-use telegraft_loadgen::results::utc;
+use telegraft_formats::results::utc;
 
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::{MetricRow, Sample};

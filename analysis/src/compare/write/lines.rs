@@ -1,6 +1,6 @@
 //! The lines of a comparison's table, and what explains them. The terminal and the page share these.
 
-use telegraft_loadgen::results::SEEN;
+use telegraft_formats::workload::SEEN;
 
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::name;

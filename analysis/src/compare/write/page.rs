@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use telegraft_loadgen::results::ResultsError;
+use telegraft_formats::results::ResultsError;
 
 use super::lines::{Line, trials};
 use crate::AnalysisError;

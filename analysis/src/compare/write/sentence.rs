@@ -1,7 +1,8 @@
 //! The result of a comparison in one sentence.
 
-use telegraft_loadgen::results::{ELECTION, FIRST_WRITE, SEEN};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{ELECTION, FIRST_WRITE};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::SEEN;
 
 use super::change::{Amount, ranges};
 use crate::compare::comparison::{Compared, Comparison};

@@ -5,8 +5,8 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use telegraft_loadgen::jobs::stress::StressVerdict;
-use telegraft_loadgen::results::{Problem, ResultsError, SCHEMA_VERSION, is_mac_companion};
+use telegraft_formats::results::stress::StressVerdict;
+use telegraft_formats::results::{Problem, ResultsError, SCHEMA_VERSION, is_mac_companion};
 
 use super::{Directory, check_file};
 use crate::input::stress::{Stress, ViolationPicture};

@@ -1,12 +1,12 @@
 //! Compares merged rows with the row that a single generator would have written.
 
 use hdrhistogram::Histogram;
-use telegraft_loadgen::engine::recorder::Counts;
-use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     LogStorage, Operation, ReadConsistency, ReplicaMailbox, SteadyResult, latency_histogram,
 };
-use telegraft_loadgen::suite::{System, Targets};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{Kind, Targets};
+use telegraft_generator::engine::recorder::Counts;
 
 use super::*;
 

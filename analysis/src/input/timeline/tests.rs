@@ -1,6 +1,6 @@
 //! The seconds of runs, and reading them from files.
 
-use telegraft_loadgen::results::{
+use telegraft_formats::results::{
     ClusterRow, EventKind, EventRow, IntervalRow, ReplicaRole, ResultDir, SCHEMA_VERSION, StageRow,
 };
 

@@ -1,6 +1,6 @@
 //! The conclusions of the paper. Each is a lesson that the data select, and the figures behind it.
 
-use telegraft_loadgen::results::LatencyUs;
+use telegraft_formats::results::LatencyUs;
 
 use super::{latency, replicas, speed};
 use crate::groups::group::Group;

@@ -11,6 +11,9 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
+use conclusions::Conclusion;
+use questions::{Part, present};
+
 use super::cells::numbered;
 use super::compose::compose;
 use super::context::Context;
@@ -23,8 +26,6 @@ use super::text::Text;
 use super::{own_files, table, threats, values};
 use crate::AnalysisError;
 use crate::input::data::Data;
-use conclusions::Conclusion;
-use questions::{Part, present};
 
 const MAIN: &str = include_str!("main.tex");
 

@@ -1,6 +1,6 @@
 //! Chooses the answer, the figures and the tables of each question of the paper.
 
-use telegraft_loadgen::places::Places;
+use telegraft_formats::places::Places;
 
 use super::{latency, replicas, speed};
 use crate::report::context::Context;

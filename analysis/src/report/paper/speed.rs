@@ -1,6 +1,6 @@
 //! How fast the cluster is: one answer, in which each rate has its clients.
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use crate::groups::differences::differing;
 use crate::groups::group::{Group, ceiling};

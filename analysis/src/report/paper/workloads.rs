@@ -1,7 +1,7 @@
 //! Describes each workload by its figures.
 
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::suite::Sizes;
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::Sizes;
 
 use super::speed::transport;
 use crate::groups::group::Group;

@@ -1,6 +1,6 @@
 //! The time from a send until the online members of its room have the message.
 
-use telegraft_loadgen::results::LatencyUs;
+use telegraft_formats::results::LatencyUs;
 
 use crate::groups::group::Group;
 use crate::input::op::{SEND, seen};

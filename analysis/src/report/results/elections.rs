@@ -1,7 +1,7 @@
 //! The time from a kill of the leader until another replica leads.
 
-use telegraft_loadgen::results::{ElectionRow, RunLine};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{ElectionRow, RunLine};
+use telegraft_formats::settings::Setting;
 
 use crate::groups::group::Group;
 use crate::input::run::Run;

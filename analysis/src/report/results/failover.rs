@@ -1,7 +1,7 @@
 //! The time without successful writes after a fault.
 
-use telegraft_loadgen::results::RunRow;
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::RunRow;
+use telegraft_formats::settings::Setting;
 
 use crate::groups::group::Group;
 use crate::input::run::Run;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use telegraft_loadgen::results::{EventKind, EventRow, LatencyUs};
+use telegraft_formats::results::{EventKind, EventRow, LatencyUs};
 
 use crate::groups::group::Group;
 use crate::input::op::SEND;
@@ -261,7 +261,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_loadgen::results::SCHEMA_VERSION;
+    use telegraft_formats::results::SCHEMA_VERSION;
 
     use super::*;
 

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use telegraft_loadgen::results::cause::Cause;
-use telegraft_loadgen::results::{LatencyUs, SERVICE_SUFFIX};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{LatencyUs, SERVICE_SUFFIX};
+use telegraft_formats::settings::Setting;
 
 use crate::groups::group::{Group, Pooled, baseline_of};
 use crate::groups::metric::{Figure, Metric};

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use telegraft_loadgen::places::{Even, Places};
-use telegraft_loadgen::results::{LatencyUs, LogStorage, Operation, OrOther};
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::workload::Targets;
-use telegraft_loadgen::workload::plan::Kind;
+use telegraft_formats::places::{Even, Places};
+use telegraft_formats::results::{LatencyUs, LogStorage, Operation, OrOther};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::{Kind, Targets};
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;

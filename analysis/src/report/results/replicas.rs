@@ -1,6 +1,6 @@
 //! The effect of the number of replicas.
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;

@@ -1,8 +1,8 @@
 //! The effects of settings: read modes, mailboxes, durability, targets, and a slower network or disk.
 
-use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::Operation;
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::Operation;
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::Kind;
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;

@@ -1,8 +1,8 @@
 //! Whether each configuration met the service levels of its workload.
 
-use telegraft_loadgen::check::slo::{Measured, Miss, judge};
-use telegraft_loadgen::results::LatencyUs;
-use telegraft_loadgen::suite::Workload;
+use telegraft_formats::results::LatencyUs;
+use telegraft_formats::results::slo::{Measured, Miss, judge};
+use telegraft_formats::workload::Workload;
 
 use crate::groups::group::{Group, pooled};
 use crate::input::op::Op;

@@ -1,6 +1,6 @@
 //! The stages of a write in the leader, and how long they take.
 
-use telegraft_loadgen::results::StageRow;
+use telegraft_formats::results::StageRow;
 
 use crate::groups::group::Group;
 use crate::input::run::Run;

@@ -1,6 +1,6 @@
 //! The effect of a swept setting, in one sentence.
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;

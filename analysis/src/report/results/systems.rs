@@ -1,8 +1,9 @@
 //! Several systems side by side.
 
-use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{LatencyUs, Operation, Promise, ReadConsistency};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{LatencyUs, Operation, ReadConsistency};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::Kind;
 
 use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;

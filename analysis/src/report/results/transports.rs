@@ -1,6 +1,6 @@
 //! Throughput over HTTP and on a WebSocket, each beside its own ceiling.
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use crate::groups::differences::differing;
 use crate::groups::group::{Group, ceiling};

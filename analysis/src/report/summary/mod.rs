@@ -14,6 +14,9 @@ mod rows;
 mod terminal;
 mod verdict;
 
+pub use answers::{Answer, Question};
+pub use rows::Row;
+pub(super) use rows::percent;
 use serde::Serialize;
 
 use super::context::Context;
@@ -21,10 +24,6 @@ use super::document::{Block, Figure};
 use super::table::Table;
 use super::text::Text;
 use super::{threats, topics};
-
-pub use answers::{Answer, Question};
-pub use rows::Row;
-pub(super) use rows::percent;
 
 /// The answer of a report in short: a verdict, a table, and one sentence for each question.
 ///

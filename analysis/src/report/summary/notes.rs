@@ -1,7 +1,7 @@
 //! The notes that explain the table of a summary.
 
-use telegraft_loadgen::results::{LatencyUs, LogStorage};
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::{LatencyUs, LogStorage};
+use telegraft_formats::settings::Setting;
 
 use super::rows::{Row, groups};
 use crate::groups::group::Group;

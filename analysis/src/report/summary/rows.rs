@@ -1,10 +1,9 @@
 //! The table of a summary.
 
 use serde::{Serialize, Serializer};
-use telegraft_loadgen::results::LatencyUs;
-use telegraft_loadgen::results::SettingValue;
-use telegraft_loadgen::settings::Setting;
-use telegraft_loadgen::suite::System;
+use telegraft_formats::results::{LatencyUs, SettingValue};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::System;
 
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;

@@ -1,7 +1,7 @@
 //! Writes a summary for a terminal.
 
-use telegraft_loadgen::results::LatencyUs;
-use telegraft_loadgen::suite::System;
+use telegraft_formats::results::LatencyUs;
+use telegraft_formats::systems::System;
 
 use super::notes::{CEILING, is_caveat};
 use super::rows::{Row, percent};

@@ -1,6 +1,6 @@
 //! Whether the replicas kept what was acknowledged.
 
-use telegraft_loadgen::results::AuditResult;
+use telegraft_formats::results::AuditResult;
 
 use crate::input::run::Run;
 use crate::report::audit::systems_audited_in_part;

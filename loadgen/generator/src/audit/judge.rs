@@ -2,13 +2,14 @@
 
 use telegraft_cluster::http::MAX_MESSAGE_BYTES;
 use telegraft_cluster::http::api::Message;
+use telegraft_formats::workload::Share;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use crate::body;
+use crate::body::MessageId;
 use crate::driver::MessageSink;
 use crate::engine::findings::Findings;
 use crate::engine::ledger::{Bitmap, Ledger, Receipt, receipt_hash};
-use crate::workload::body::{self, MessageId};
-use crate::workload::plan::Share;
 
 /// The messages that were sent, with their outcomes.
 #[derive(Debug)]

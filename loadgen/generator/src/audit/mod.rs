@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 pub use judge::{Expected, ReplicaAudit, ReplicaView, compare};
+use telegraft_formats::results::{AuditResult, OrOther};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep};
 
 use crate::driver::{Applied, Driver, ReadBackError};
 use crate::engine::findings::Findings;
-use crate::results::{AuditResult, OrOther};
 
 /// How long the replicas may take to apply the whole log, with the default election timeout. One that was down may have to catch up with a
 /// whole run.

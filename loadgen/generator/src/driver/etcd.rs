@@ -4,7 +4,6 @@
 //! this is right only while one load generator writes.
 
 use std::ffi::OsString;
-use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -19,7 +18,7 @@ use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::ElectionTimeout;
+use telegraft_formats::settings::{Added, etcd_flags};
 use tokio::time::timeout;
 use tonic::client::Grpc;
 use tonic::transport::{self, Channel};
@@ -28,10 +27,9 @@ use tonic_prost::ProstCodec;
 
 use super::multiplexed::{self, Connection, Outgoing, Range};
 use super::{
-    Applied, Driver, Endpoint, MessageSink, Package, Populated, Promise, Promises, ReadBackError,
-    Scene, SetUpError, Trouble,
+    Applied, Driver, Endpoint, MessageSink, Package, Populated, ReadBackError, Scene, SetUpError,
+    Trouble,
 };
-use crate::settings::Added;
 
 const PACKAGE: Package = Package {
     program: "etcd",
@@ -44,17 +42,6 @@ const PACKAGE: Package = Package {
     warning: |_, _| None,
 };
 
-/// The defaults of etcd.
-const DEFAULT_TIMING: EtcdTiming = EtcdTiming {
-    timeout: Duration::from_secs(1),
-    heartbeat: Duration::from_millis(100),
-};
-/// The longest election timeout that etcd accepts.
-const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
-/// etcd wants at least so many heartbeats in an election timeout.
-const FEWEST_HEARTBEATS: u32 = 5;
-/// etcd rounds its election timeout down to whole heartbeats. It may lose one part in so many by that.
-const ROUNDING_PARTS: u32 = 50;
 /// The largest answer, in bytes: a full page of the largest messages fits.
 const MAX_ANSWER_BYTES: usize = 128 << 20;
 /// How long a server may take to answer the audit.
@@ -155,37 +142,6 @@ fn seq(key: &[u8]) -> Result<u64, Trouble> {
 pub(super) struct Etcd;
 
 impl Driver for Etcd {
-    fn description(&self) -> &'static str {
-        "A cluster of etcd, if it is installed"
-    }
-
-    fn promises(&self) -> Promises {
-        Promises::of(&[
-            Promise::Stores,
-            Promise::Once,
-            Promise::FreshReads,
-            Promise::LocalReads,
-            Promise::AnyReplica,
-        ])
-    }
-
-    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
-        Some(DEFAULT_TIMING.real_range())
-    }
-
-    fn election_timeout_with(&self, added: &Added) -> Option<RangeInclusive<Duration>> {
-        Some(timing(added).ok()?.unwrap_or(DEFAULT_TIMING).real_range())
-    }
-
-    fn has_timing(&self) -> bool {
-        true
-    }
-
-    fn timing_refusal(&self, added: &Added) -> Option<String> {
-        let why = timing(added).err()?;
-        Some(format!("{why}: choose other values, or leave etcd out"))
-    }
-
     fn package(&self) -> Option<&'static Package> {
         Some(&PACKAGE)
     }
@@ -194,7 +150,7 @@ impl Driver for Etcd {
         options.program = Some(Arc::new(EtcdProgram {
             binary: program.expect("the job has found it").to_owned(),
             durability: options.durability,
-            timing: timing(added).expect("the suite has checked it"),
+            timing: etcd_flags(added),
         }));
     }
 
@@ -258,100 +214,6 @@ impl Driver for Etcd {
     }
 }
 
-/// Why etcd cannot have an election timeout or a heartbeat.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-enum UnfitTiming {
-    #[error(
-        "etcd draws its election timeout from one time to twice as much, so it cannot have {0}"
-    )]
-    NotDouble(ElectionTimeout),
-    #[error("etcd allows an election timeout from {MAX_ELECTION_TIMEOUT:?} at most, not {0:?}")]
-    TooLong(Duration),
-    #[error("etcd counts in whole milliseconds from 1, so it cannot have {0:?}")]
-    Fraction(Duration),
-    #[error(
-        "etcd wants {FEWEST_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
-    )]
-    SlowHeartbeat(Duration, Duration),
-    #[error(
-        "etcd counts its election timeout in whole heartbeats, so with a heartbeat of {:?} it would have {:?} instead of {:?}",
-        .0.heartbeat, .0.real_timeout(), .0.timeout
-    )]
-    Rounded(EtcdTiming),
-}
-
-/// The shortest election timeout and the heartbeat that etcd is given.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct EtcdTiming {
-    timeout: Duration,
-    heartbeat: Duration,
-}
-
-impl EtcdTiming {
-    /// Returns the timeout in whole heartbeats.
-    fn real_timeout(self) -> Duration {
-        self.timeout.saturating_sub(Duration::from_nanos_u128(
-            self.timeout.as_nanos() % self.heartbeat.as_nanos(),
-        ))
-    }
-
-    /// Returns the range of a replica's random timeout. It draws whole heartbeats, fewer than twice those of the shortest.
-    fn real_range(self) -> RangeInclusive<Duration> {
-        self.real_timeout()..=self.real_timeout() * 2 - self.heartbeat
-    }
-
-    /// Whether the real timeout is close to the given one.
-    fn is_close(self) -> bool {
-        self.real_timeout() + self.timeout / ROUNDING_PARTS >= self.timeout
-    }
-
-    fn flags(self) -> [String; 2] {
-        [
-            format!("--election-timeout={}", self.timeout.as_millis()),
-            format!("--heartbeat-interval={}", self.heartbeat.as_millis()),
-        ]
-    }
-}
-
-/// Gives etcd the timing of Telegraft's replicas; none if both have their own.
-fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
-    let whole = |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
-    let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {
-        (None, None) => return Ok(None),
-        (None, Some(heartbeat)) => (DEFAULT_TIMING.timeout, heartbeat),
-        (Some(range), _) if range.longest() != range.shortest() * 2 => {
-            return Err(UnfitTiming::NotDouble(range));
-        }
-        (Some(range), Some(heartbeat)) => (range.shortest(), heartbeat),
-        (Some(range), None) => {
-            let of_telegraft = added
-                .timing()
-                .expect("a derived heartbeat fits")
-                .heartbeat();
-            (range.shortest(), whole(of_telegraft))
-        }
-    };
-    let is_fraction = |time: &Duration| time.is_zero() || whole(*time) != *time;
-    if let Some(time) = [timeout, heartbeat].into_iter().find(is_fraction) {
-        return Err(UnfitTiming::Fraction(time));
-    }
-    if timeout > MAX_ELECTION_TIMEOUT {
-        return Err(UnfitTiming::TooLong(timeout));
-    }
-    if heartbeat > timeout / FEWEST_HEARTBEATS {
-        return Err(UnfitTiming::SlowHeartbeat(timeout, heartbeat));
-    }
-    let mut timing = EtcdTiming { timeout, heartbeat };
-    // A heartbeat that nobody asked for may be shorter. One of a millisecond divides every timeout.
-    while !timing.is_close() {
-        if added.heartbeat().is_some() {
-            return Err(UnfitTiming::Rounded(timing));
-        }
-        timing.heartbeat -= Duration::from_millis(1);
-    }
-    Ok(Some(timing))
-}
-
 async fn knows_leader(url: &str) -> Result<bool, Trouble> {
     let connecting = EtcdConnection::open(url, Consistency::default());
     let status = timeout(STATUS_TIMEOUT, async { connecting.await?.status().await }).await;
@@ -364,7 +226,7 @@ struct EtcdProgram {
     binary: PathBuf,
     durability: Durability,
     /// None if etcd has its own.
-    timing: Option<EtcdTiming>,
+    timing: Vec<String>,
 }
 
 impl Program for EtcdProgram {
@@ -388,7 +250,7 @@ impl Program for EtcdProgram {
             .args(["--initial-advertise-peer-urls", &dialled])
             .args(["--initial-cluster", &peers.join(",")])
             .args(["--quota-backend-bytes", QUOTA])
-            .args(self.timing.into_iter().flat_map(EtcdTiming::flags))
+            .args(&self.timing)
             .args(["--log-level", "warn"]);
         if self.durability == Durability::None {
             command.arg("--unsafe-no-fsync");
@@ -520,44 +382,6 @@ impl Connection for EtcdConnection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::Setting;
-
-    #[test]
-    fn etcd_gets_the_timing_that_it_can_have() {
-        let flags = |timeout: &str, heartbeat: &str| {
-            let mut added = Added::default();
-            added.set(Setting::ElectionTimeout, timeout.to_owned());
-            added.set(Setting::Heartbeat, heartbeat.to_owned());
-            let text = |it: EtcdTiming| {
-                format!(
-                    "{} {:?}",
-                    it.flags().join(" "),
-                    Etcd.election_timeout_with(&added)
-                )
-            };
-            timing(&added).map_or_else(|why| why.to_string(), |it| it.map(text).unwrap_or_default())
-        };
-        assert_eq!(flags("default", "default"), "");
-        for (timeout, heartbeat, expected) in [
-            (
-                "200ms",
-                "default",
-                "timeout=200 --heartbeat-interval=33 Some(198ms..=363ms)",
-            ),
-            ("3s", "default", "interval=200 Some(3s..=5.8s)"),
-            ("1s", "200ms", "Some(1s..=1.8s)"),
-            ("20ms", "default", "timeout=20 --heartbeat-interval=2 "),
-            ("3s", "510ms", "would have 2.55s instead of 3s"),
-            ("default", "200ms", "timeout=1000 --heartbeat-interval=200"),
-            ("150ms-155ms", "default", "twice as much"),
-            ("150ms", "75ms", "5 heartbeats"),
-            ("150ms", "1500us", "whole milliseconds"),
-            ("51s", "default", "at most"),
-        ] {
-            let found = flags(timeout, heartbeat);
-            assert!(found.contains(expected), "{found}");
-        }
-    }
 
     #[test]
     fn keys_are_sorted_by_room_and_then_by_seq() {

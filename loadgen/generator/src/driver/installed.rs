@@ -1,12 +1,12 @@
 //! Finds the programs of other systems on this machine.
 
-use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use telegraft_cluster::log::Durability;
+use telegraft_formats::systems::{System, in_path};
 
-use super::System;
+use crate::driver;
 
 /// The first three numbers of a version.
 pub type Version = [u32; 3];
@@ -107,7 +107,7 @@ pub fn find(
     programs: &Programs,
     durabilities: &[Durability],
 ) -> Option<Result<Installed, NotInstalled>> {
-    let package = system.driver().package()?;
+    let package = driver::of(system).package()?;
     let binary = match programs.named(system) {
         Some(named) => Some(named.to_owned()),
         None => in_path(package.program),
@@ -121,17 +121,6 @@ pub fn find(
             option,
         }),
     })
-}
-
-/// Debian installs servers outside the `PATH` of users.
-const SERVERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
-
-/// Finds a program in the directories of `PATH`.
-pub fn in_path(program: &str) -> Option<PathBuf> {
-    let path = env::var_os("PATH").unwrap_or_default();
-    let directories = env::split_paths(&path).chain(SERVERS.map(PathBuf::from));
-    let mut files = directories.map(|directory| directory.join(program));
-    files.find(|file| file.is_file())
 }
 
 fn check(
@@ -239,7 +228,7 @@ mod tests {
 
     #[test]
     fn whether_a_version_suits_depends_on_the_durability() {
-        let of = |system: System| system.driver().package().expect("it has a program");
+        let of = |system: System| driver::of(system).package().expect("it has a program");
         assert!((of(System::Etcd).oldest)(Durability::Fsync) <= [3, 4, 9]);
         assert!((of(System::Etcd).oldest)(Durability::None) > [3, 4, 9]);
         let warning = of(System::Nats).warning;

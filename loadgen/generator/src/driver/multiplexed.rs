@@ -14,6 +14,7 @@ use futures_util::future::select_ok;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::api::{self, Message};
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
+use telegraft_formats::workload::Targets;
 use tokio::sync::OnceCell;
 use tokio::time::{sleep, timeout};
 
@@ -22,7 +23,6 @@ use super::{
     Endpoint, Failed, Limits, MessageSink, NewMessage, Page, Pool, Populated, Scene, Sent, Session,
     SetUpError, Tries, Trouble,
 };
-use crate::workload::Targets;
 
 /// How long a server may take to say whether it leads.
 const LEADS_LIMIT: Duration = Duration::from_millis(250);

@@ -4,7 +4,6 @@
 //! long to compile.
 
 use std::collections::HashMap;
-use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -22,14 +21,14 @@ use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
 use telegraft_cluster::log::Durability;
+use telegraft_formats::settings::Added;
 use tokio::time::{sleep, timeout};
 
 use super::multiplexed::{self, Connection, Outgoing, Range};
 use super::{
-    Applied, Driver, Endpoint, MessageSink, Package, Populated, Promise, Promises, ReadBackError,
-    Scene, SetUpError, Trouble,
+    Applied, Driver, Endpoint, MessageSink, Package, Populated, ReadBackError, Scene, SetUpError,
+    Trouble,
 };
-use crate::settings::Added;
 
 const PACKAGE: Package = Package {
     program: "nats-server",
@@ -42,10 +41,6 @@ const PACKAGE: Package = Package {
     },
 };
 
-/// It is fixed in the server.
-const ELECTION_TIMEOUT: RangeInclusive<Duration> = Duration::from_secs(4)..=Duration::from_secs(9);
-/// The most replicas of a stream.
-const MAX_REPLICAS: usize = 5;
 /// How long the audit waits for its next message. A replica that was down may have to catch up first.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause before the audit asks again, after a replica that lags has answered.
@@ -80,26 +75,6 @@ fn address(url: &str) -> String {
 pub(super) struct Nats;
 
 impl Driver for Nats {
-    fn description(&self) -> &'static str {
-        "A cluster of NATS with JetStream, if it is installed"
-    }
-
-    fn promises(&self) -> Promises {
-        Promises::of(&[Promise::Stores, Promise::Order, Promise::Once])
-    }
-
-    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
-        Some(ELECTION_TIMEOUT)
-    }
-
-    fn max_replicas(&self) -> Option<usize> {
-        Some(MAX_REPLICAS)
-    }
-
-    fn has_optional_ids(&self) -> bool {
-        true
-    }
-
     fn package(&self) -> Option<&'static Package> {
         Some(&PACKAGE)
     }

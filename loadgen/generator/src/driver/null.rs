@@ -1,35 +1,18 @@
 //! The null system: Telegraft's HTTP server with nothing behind it.
 
-use std::ops::RangeInclusive;
 use std::path::Path;
-use std::time::Duration;
 
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{self, LocalOptions};
+use telegraft_formats::settings::Added;
 
 use super::telegraft::Telegraft;
-use super::{
-    Applied, Driver, Endpoint, MessageSink, Populated, Promise, Promises, ReadBackError, Scene,
-    SetUpError,
-};
-use crate::settings::Added;
+use super::{Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, Scene, SetUpError};
 
 #[derive(Debug)]
 pub(super) struct Null;
 
 impl Driver for Null {
-    fn description(&self) -> &'static str {
-        "The same HTTP server with nothing behind it: the highest rate possible"
-    }
-
-    fn promises(&self) -> Promises {
-        Promises::of(&[Promise::Accounts, Promise::Inbox, Promise::Socket])
-    }
-
-    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
-        None
-    }
-
     fn configure(&self, options: &mut LocalOptions, _: Option<&Path>, _: &Added) {
         options.system = local::System::Null;
     }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use telegraft_cluster::env::BoxFuture;
 
 use super::{Failed, SetUpError, Tries};
-use crate::workload::body::MessageId;
+use crate::body::MessageId;
 
 /// A message to send.
 #[derive(Debug)]

@@ -7,13 +7,13 @@ use std::time::Duration;
 use hyper::Method;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
+use telegraft_formats::workload::{Share, Targets, Transport};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
 use url::Url;
 
 use super::{Failed, Session};
-use crate::workload::plan::{People, Share};
-use crate::workload::{Targets, Transport};
+use crate::plan::People;
 
 /// The most clients that create the population at the same time. More would not be quicker.
 const MAX_WORKERS: usize = 64;

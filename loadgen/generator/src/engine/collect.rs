@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use telegraft_formats::results::{
+    HlogWriter, IntervalRow, Operation, ResultsError, SCHEMA_VERSION, SERVICE_SUFFIX,
+};
+use telegraft_formats::workload::Kind;
 use tokio::sync::mpsc;
 
 use crate::engine::recorder::{ByKind, Counts, Second, Window, add};
-use crate::results::{
-    HlogWriter, IntervalRow, Operation, ResultsError, SCHEMA_VERSION, SERVICE_SUFFIX,
-};
-use crate::workload::plan::Kind;
 
 /// The measurements of all threads.
 #[derive(Debug)]

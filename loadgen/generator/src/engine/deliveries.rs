@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use telegraft_formats::workload::Workload;
 use tokio::time::Instant;
 
 use super::recorder::{Counts, Window, put};
-use crate::workload::Workload;
-use crate::workload::body::MessageId;
-use crate::workload::plan::People;
+use crate::body::MessageId;
+use crate::plan::People;
 
 /// The most messages that wait for a member; about 200 MB. Further ones count as never seen.
 const MAX_OPEN: usize = 4_000_000;

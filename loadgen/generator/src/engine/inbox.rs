@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::world::World;
+use crate::body::MessageId;
 use crate::driver::Delivered;
-use crate::workload::body::MessageId;
 
 /// A user's inbox, as far as it has been read.
 #[derive(Debug)]

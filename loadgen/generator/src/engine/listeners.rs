@@ -8,6 +8,7 @@ use std::{io, thread};
 
 use serde_json::json;
 use telegraft_cluster::http::api::InboxPage;
+use telegraft_formats::workload::{ListenOn, Listening, Targets};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, sleep, timeout};
@@ -18,7 +19,6 @@ use super::world::World;
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes, RoutesError};
 use crate::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
 use crate::driver::{Driver, Endpoint, Failed, InboxRead, Trouble};
-use crate::workload::{ListenOn, Listening, Targets};
 
 /// The most listeners that connect at once before the load. More could overflow a replica's queue of new connections.
 const CONNECTING: usize = 64;
@@ -72,9 +72,9 @@ impl Listeners {
         let urls: Vec<String> = endpoints.iter().map(|each| each.url.clone()).collect();
         let leader = driver.leader(&urls).await;
         let fits = |replica: &ReplicaIndex| match listening.on {
-            ListenOn::Any => true,
             ListenOn::Leader => leader == Some(*replica),
             ListenOn::Followers => leader != Some(*replica),
+            _ => true,
         };
         let replicas: Vec<ReplicaIndex> = (0..urls.len()).filter(fits).collect();
         if replicas.is_empty() {

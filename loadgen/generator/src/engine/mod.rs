@@ -23,6 +23,8 @@ use std::io;
 use std::time::Duration;
 
 pub use set_up::{add_clients, set_up};
+use telegraft_formats::workload::Share;
+use telegraft_formats::workload::trace::RecordingPart;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinError;
 use tokio::time::Instant;
@@ -31,9 +33,8 @@ use self::thread::ThreadLoad;
 use crate::driver::OPERATION_DEADLINE;
 use crate::engine::client::Client;
 use crate::engine::recorder::{Second, Timing, Window, Writes};
+use crate::plan::{ClientPlan, Timeline};
 pub use crate::stop::Stop;
-use crate::workload::plan::{ClientPlan, Share, Timeline};
-use crate::workload::trace::RecordingPart;
 
 /// How long open operations may take after the window: each has an outcome by its deadline.
 pub const DRAIN: Duration = OPERATION_DEADLINE.saturating_add(Duration::from_secs(1));
@@ -63,7 +64,7 @@ pub enum LoadError {
 
 /// The operations of a load.
 #[derive(Debug)]
-pub enum Work {
+pub enum LoadPlan {
     /// A closed loop: one plan for each client, in the order of the clients.
     Closed(Vec<ClientPlan>),
     /// An open loop: operations with due times, for any client.
@@ -79,7 +80,7 @@ pub struct Load {
     /// connection instead would cost a tenth of a closed loop's throughput.)
     pub clients: Vec<Client>,
     /// The operations.
-    pub work: Work,
+    pub work: LoadPlan,
     /// The beginning of the warm-up. Due times count from here.
     pub start: Instant,
     /// The time that counts.
@@ -154,8 +155,8 @@ impl Load {
         let of = u32::try_from(threads).expect("threads are few");
         let mut recording = self.recording.into_iter();
         let (mut plans, timeline) = match self.work {
-            Work::Closed(plans) => (plans.into_iter().map(Some).collect(), None),
-            Work::Open(timeline) => (Vec::new(), Some(timeline.among(self.clients.len()))),
+            LoadPlan::Closed(plans) => (plans.into_iter().map(Some).collect(), None),
+            LoadPlan::Open(timeline) => (Vec::new(), Some(timeline.among(self.clients.len()))),
         };
         plans.resize_with(self.clients.len(), || None);
         let mut parts: Vec<ThreadLoad> = (0..of)

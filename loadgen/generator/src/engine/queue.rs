@@ -1,6 +1,8 @@
 //! The due operations of one thread in an open loop, and its idle clients.
 
-use crate::workload::plan::{Kind, Step, Timeline};
+use telegraft_formats::workload::{Kind, Step};
+
+use crate::plan::Timeline;
 
 /// The queue between due times and clients. It stores no operations: two readers go through the same
 /// timeline, one to count what is due and one to take it. The operations between them are waiting.
@@ -115,10 +117,12 @@ impl Queue {
 mod tests {
     use std::sync::Arc;
 
+    use telegraft_formats::workload::NO_ROOM;
+    use telegraft_formats::workload::trace::Trace;
+
     use super::*;
-    use crate::workload::draw::Draws;
-    use crate::workload::plan::{NO_ROOM, StepSource};
-    use crate::workload::trace::Trace;
+    use crate::plan::StepSource;
+    use crate::plan::draw::Draws;
 
     /// Creates a queue with operations that are due at these times: alternately sends and reads, each
     /// by another user.

@@ -14,13 +14,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
+use telegraft_formats::results;
+use telegraft_formats::results::{LatencyUs, Operation, RunRow, SCHEMA_VERSION, Tenths};
+use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
 use crate::driver::{Tries, Trouble};
-use crate::engine::client::Outcome;
-use crate::results::{self, LatencyUs, Operation, RunRow, SCHEMA_VERSION, Tenths};
+use crate::engine::client::Ending;
 use crate::stop::Stop;
-use crate::workload::plan::Kind;
 
 /// Significant digits of a latency, as in the result files.
 const DIGITS: u8 = 3;
@@ -420,7 +421,7 @@ impl Recorder {
     }
 
     /// Records the outcome of an operation.
-    pub fn record(&mut self, kind: Kind, times: Times, outcome: Outcome, tries: &Tries) {
+    pub fn record(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         self.started = self.started.saturating_sub(1);
         self.note_write(kind, times.done, outcome);
         if self.window().contains(times.due) {
@@ -435,7 +436,7 @@ impl Recorder {
         carried: &mut Option<Carried>,
         kind: Kind,
         times: Times,
-        outcome: Outcome,
+        outcome: Ending,
         tries: &Tries,
     ) {
         self.note_write(kind, times.done, outcome);
@@ -443,7 +444,7 @@ impl Recorder {
             return;
         }
         let took = |times: Times| times.done - times.due;
-        if outcome != Outcome::Ok {
+        if outcome != Ending::Ok {
             self.count(kind, times, outcome, tries);
         } else if times.due < self.window.from {
             let tries = tries.clone();
@@ -460,23 +461,23 @@ impl Recorder {
 
     /// Counts an operation from the warm-up.
     pub(super) fn count_carried(&mut self, carried: &Carried) {
-        self.count(carried.kind, carried.times, Outcome::Ok, &carried.tries);
+        self.count(carried.kind, carried.times, Ending::Ok, &carried.tries);
     }
 
-    fn note_write(&mut self, kind: Kind, done: Instant, outcome: Outcome) {
-        if kind == Kind::Send && outcome == Outcome::Ok && done >= self.window.from {
+    fn note_write(&mut self, kind: Kind, done: Instant, outcome: Ending) {
+        if kind == Kind::Send && outcome == Ending::Ok && done >= self.window.from {
             self.writes.insert(done - self.window.from);
         }
     }
 
-    fn count(&mut self, kind: Kind, times: Times, outcome: Outcome, tries: &Tries) {
+    fn count(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         let Times { due, taken, done } = times;
         let open = self.open;
         let tenth = self.tenth_of(done);
         let counts = self.at(done, kind);
         counts.add_attempts(tries);
         match outcome {
-            Outcome::Ok => {
+            Ending::Ok => {
                 counts.ok += 1;
                 if let Some(tenth) = tenth {
                     counts.ok_per_100ms.0[tenth] += 1;
@@ -486,8 +487,8 @@ impl Recorder {
                     put(counts.service.get_or_insert_with(histogram), done - taken);
                 }
             }
-            Outcome::Failed => counts.failed += 1,
-            Outcome::Unknown => counts.unknown += 1,
+            Ending::Failed => counts.failed += 1,
+            Ending::Unknown => counts.unknown += 1,
         }
     }
 
@@ -586,13 +587,13 @@ mod tests {
         let mut done = |kind, due, at, outcome, tries: &Tries| {
             recorder.record(kind, times(due, from + millis(at)), outcome, tries);
         };
-        done(Kind::Send, from - millis(5), 10, Outcome::Ok, &once);
-        done(Kind::Send, from, 20, Outcome::Ok, &once);
-        done(Kind::Send, from, 1_100, Outcome::Ok, &thrice);
+        done(Kind::Send, from - millis(5), 10, Ending::Ok, &once);
+        done(Kind::Send, from, 20, Ending::Ok, &once);
+        done(Kind::Send, from, 1_100, Ending::Ok, &thrice);
         let late = from + millis(1_499);
-        done(Kind::Send, late, 1_499, Outcome::Unknown, &once);
-        done(Kind::Read, window.to, 1_600, Outcome::Ok, &once);
-        done(Kind::Read, late, 9_000, Outcome::Ok, &once);
+        done(Kind::Send, late, 1_499, Ending::Unknown, &once);
+        done(Kind::Read, window.to, 1_600, Ending::Ok, &once);
+        done(Kind::Read, late, 9_000, Ending::Ok, &once);
         recorder.unfinished(Kind::Inbox, late, from + millis(9_000), &thrice);
         recorder.finish();
         let seconds = all(&mut recorder);
@@ -628,7 +629,7 @@ mod tests {
                 &mut carried,
                 Kind::Send,
                 times,
-                Outcome::Ok,
+                Ending::Ok,
                 &Tries::default(),
             );
             at = done;
@@ -676,7 +677,7 @@ mod tests {
             (Kind::Send, 121, 161),
         ] {
             let times = times(start + millis(due), start + millis(done));
-            recorder.record_closed(&mut carried, kind, times, Outcome::Ok, &Tries::default());
+            recorder.record_closed(&mut carried, kind, times, Ending::Ok, &Tries::default());
         }
         recorder.finish();
         let counts = total(&all(&mut recorder));
@@ -698,7 +699,7 @@ mod tests {
                 &mut None,
                 Kind::Send,
                 times(due, done),
-                Outcome::Unknown,
+                Ending::Unknown,
                 &once,
             );
         }
@@ -716,7 +717,7 @@ mod tests {
         let (due, taken, done) = (from + millis(10), from + millis(700), from + millis(702));
         recorder.taken(due, from + millis(699), taken, 0);
         let times = Times { due, taken, done };
-        recorder.record(Kind::Send, times, Outcome::Ok, &Tries::default());
+        recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
         recorder.finish();
         let seconds = all(&mut recorder);
         let send = &seconds[0].counts[0];
@@ -742,7 +743,7 @@ mod tests {
         recorder.record(
             Kind::Read,
             times(from, from + millis(500)),
-            Outcome::Ok,
+            Ending::Ok,
             &once,
         );
         recorder.pass(from + millis(999), 7);
@@ -750,7 +751,7 @@ mod tests {
         recorder.record(
             Kind::Read,
             times(from, from + millis(2_500)),
-            Outcome::Ok,
+            Ending::Ok,
             &once,
         );
         recorder.pass(from + millis(3_000), 7);
@@ -763,7 +764,7 @@ mod tests {
         recorder.record(
             Kind::Read,
             times(from, from + millis(8_500)),
-            Outcome::Ok,
+            Ending::Ok,
             &once,
         );
         recorder.finish();
@@ -785,10 +786,10 @@ mod tests {
         for due in (0..2_000).step_by(10) {
             let done = if (110..950).contains(&due) { 950 } else { due };
             let times = times(from + millis(due), from + millis(done));
-            recorder.record(Kind::Send, times, Outcome::Ok, &Tries::default());
+            recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
         }
         let late = times(from + millis(1_990), from + millis(2_300));
-        recorder.record(Kind::Send, late, Outcome::Ok, &Tries::default());
+        recorder.record(Kind::Send, late, Ending::Ok, &Tries::default());
         recorder.finish();
         let seconds = all(&mut recorder);
         let send = |second: usize| &seconds[second].counts[0];

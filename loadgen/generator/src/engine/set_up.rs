@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use telegraft_formats::workload::Share;
+
 use super::client::Client;
 use super::world::{Checks, World};
 use crate::driver::{Driver, Endpoint, MAX_OPENED_TOGETHER, Scene, SetUpError, distribute, paced};
-use crate::workload::plan::Share;
 
 /// Prepares the cluster for the run, and returns this machine's clients, ready to load it.
 ///

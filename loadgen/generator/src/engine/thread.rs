@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 use telegraft_cluster::testbed::timer::Timer;
+use telegraft_formats::workload::Step;
+use telegraft_formats::workload::trace::RecordingPart;
 use tokio::runtime::Builder;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
@@ -17,8 +19,7 @@ use super::{LoadError, Loaded, Stop};
 use crate::driver::Pool;
 use crate::engine::client::Client;
 use crate::engine::recorder::{Carried, Recorder, Second, Times, Window};
-use crate::workload::plan::{ClientPlan, Step, Timeline};
-use crate::workload::trace::RecordingPart;
+use crate::plan::{ClientPlan, Timeline};
 
 /// How long open operations may take after an interruption, when the user does not want to wait.
 const INTERRUPTED_DRAIN: Duration = Duration::from_secs(1);

@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use telegraft_cluster::http::Consistency;
+use telegraft_formats::systems::{Promise, Promises};
 
 use super::deliveries::Deliveries;
-use crate::driver::{Promise, Promises};
-use crate::workload::plan::People;
+use crate::plan::People;
 
 /// How closely clients check answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

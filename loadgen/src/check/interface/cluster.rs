@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
+use telegraft_formats::workload::Targets;
+use telegraft_generator::driver::START_LIMIT;
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::inspector::{Inspector, Status, Statuses};
+use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
 use tokio::time::{Instant, sleep};
 
 use super::exchange::{Exchange, Question};
 use super::routes::Room;
 use super::stall::{self, Wait};
 use super::{Mistake, Wrong};
-use crate::driver::START_LIMIT;
-use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::inspector::{Inspector, Status, Statuses};
-use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
 use crate::launch::Launcher as _;
 use crate::launch::local::Local;
-use crate::workload::Targets;
 
 /// The pause before a replica is asked again.
 const POLL: Duration = Duration::from_millis(20);

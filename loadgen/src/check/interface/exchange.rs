@@ -11,13 +11,13 @@ use serde::Deserialize;
 use serde_json::Value;
 use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, LEADER_HEADER};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::workload::text::excerpt;
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
+use telegraft_generator::driver::{ATTEMPT_LIMIT, Trouble};
 use tokio::time::timeout;
 
 use super::{Mistake, Wrong};
-use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
-use crate::driver::{ATTEMPT_LIMIT, Trouble};
-use crate::workload::text::excerpt;
 
 /// A request of the check.
 #[derive(Clone, Debug)]

@@ -27,10 +27,11 @@ use telegraft_cluster::local::{
     Extras, LinkFault, Links, LocalError, LocalOptions, NotReady, Program, Replica,
 };
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::systems::SystemFile;
+use telegraft_formats::workload::printable;
+use telegraft_generator::driver::{FileProgram, START_LIMIT};
 
-use crate::driver::{Driver as _, START_LIMIT, SystemFile};
 use crate::launch::{Launcher as _, local};
-use crate::workload::printable;
 
 /// The most checks of a program. A busy machine can depose a leader, which then need not answer its open request.
 const MAX_TRIES: usize = 5;
@@ -126,7 +127,7 @@ struct Unwaited(&'static SystemFile);
 
 impl Program for Unwaited {
     fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
-        self.0.command(members, member)
+        FileProgram(self.0.clone()).command(members, member)
     }
 
     fn ready<'a>(&'a self, _: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {

@@ -5,13 +5,13 @@ use serde_json::json;
 use telegraft_cluster::http::api::{
     DigestAnswer, InboxPage, MessageSent, RoomCreated, UserCreated,
 };
+use telegraft_formats::systems::{Promise, Promises};
+use telegraft_generator::driver::telegraft::builder::Opened;
 
 use super::Mistake;
 use super::cluster::Cluster;
 use super::exchange::Question;
 use super::routes::{People, Room};
-use crate::driver::telegraft::builder::Opened;
-use crate::driver::{Promise, Promises};
 
 const INBOX: &str = r#"{"messages": [{"room_id": …, "seq": …, "author": …, "body": …}, …], "cursor": "…", "applied_index": …}"#;
 

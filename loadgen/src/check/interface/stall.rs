@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use telegraft_cluster::raft::NodeId;
+use telegraft_generator::driver::telegraft::inspector::{Status, Statuses, leader};
 use telegraft_history::USUAL_CAUSE;
 use tokio::time::Instant;
-
-use crate::driver::telegraft::inspector::{Status, Statuses, leader};
 
 /// How long a leader may take to lower nextIndex by one. Figure 2 allows one step for each heartbeat, which no status shows.
 const STEP_BACK: Duration = Duration::from_millis(200);

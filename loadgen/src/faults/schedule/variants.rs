@@ -1,6 +1,8 @@
 //! The variants of each kind of fault.
 
-use crate::faults::kind::{FaultKind, Shape, Which, Whom};
+use telegraft_formats::results::stress::FaultKind;
+
+use crate::faults::kind::{Shape, Which, Whom};
 
 /// The target of a fault, which distinguishes the faults of one kind.
 #[derive(Clone, Copy, Debug)]

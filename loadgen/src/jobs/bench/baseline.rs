@@ -10,17 +10,18 @@ use std::time::Duration;
 
 use rustix::fs::{MemfdFlags, memfd_create};
 use telegraft_cluster::say;
+use telegraft_formats::results::{ResultDir, RunRow, SAME_BUILD};
+use telegraft_formats::settings::{Setting, Value};
+use telegraft_formats::suite::{Overrides, SuiteError};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::printable;
+use telegraft_generator::driver::{Installed, NotInstalled};
 use tokio::time::{Instant, sleep};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::Job;
 use super::fresh::Planned;
-use crate::driver::{Installed, NotInstalled, System};
 use crate::jobs::JobError;
-use crate::results::{ResultDir, RunRow, SAME_BUILD};
-use crate::settings::{Setting, Value};
-use crate::suite::{Overrides, SuiteError};
-use crate::workload::printable;
 
 const BASELINE: Value = Value::Word("baseline");
 

@@ -10,20 +10,21 @@ use telegraft_cluster::local::{LinkFault, Links, LocalError};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::testbed::conditions::Network;
+use telegraft_formats::places::Places;
+use telegraft_formats::results::{DelayBy, LogStorage, ReplicaMailbox};
+use telegraft_formats::settings::Added;
+use telegraft_formats::suite::Conditions;
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::{FaultAction, Share, Tls, Workload};
+use telegraft_generator::audit;
+use telegraft_generator::driver::{Endpoint, Installed};
+use telegraft_generator::engine::world::Checks;
+use telegraft_generator::plan::{Replay, Scenario, ScenarioError};
 
 use super::{baseline, leader};
-use crate::check::audit;
-use crate::driver::{Endpoint, Installed, Promise};
-use crate::engine::world::Checks;
-use crate::jobs::run::{Done, Run, Scenario, ScenarioError, Site, Steps, summary};
+use crate::jobs::run::{Done, Run, Site, Steps, summary};
 use crate::jobs::{JobError, Lengths, Progress, Workplace};
 use crate::launch::{Launcher, Spec};
-use crate::places::Places;
-use crate::results::{DelayBy, LogStorage, ReplicaMailbox};
-use crate::settings::Added;
-use crate::suite::{Conditions, FaultAction, System, Tls, Workload};
-use crate::workload::Replay;
-use crate::workload::plan::Share;
 
 /// The summary of a shorter run is shown only in passing, because a suite has hundreds of them.
 const SHORTEST_LISTED: Duration = Duration::from_secs(2);

@@ -2,24 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Outcome;
+use telegraft_formats::results::stress::{Judgement, StressVerdict};
+use telegraft_formats::results::{
+    AuditResult, Operation, ResultDir, ResultsError, RunRow, RunVerdict,
+};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite};
+
+use super::SuiteTotals;
 use super::fresh::Planned;
 use crate::jobs::goals::{self, Configuration};
-use crate::jobs::stress::{Judgement, StressVerdict};
-use crate::results::{AuditResult, Operation, ResultDir, ResultsError, RunRow, RunVerdict};
-use crate::suite::{self, Overrides, Suite};
 
 /// The suite that `bench` runs without an argument.
 const DEFAULT_SUITE: &str = "default";
 
 /// Adds to `outcome` what the `earlier` runs have found before a resume, and how all `runs` stand with their goals.
 pub(super) fn all(
-    mut outcome: Outcome,
+    mut outcome: SuiteTotals,
     results: &ResultDir,
     suite: &Suite,
     runs: &[Planned],
     earlier: &BTreeSet<String>,
-) -> Result<Outcome, ResultsError> {
+) -> Result<SuiteTotals, ResultsError> {
     results.for_each(|_, row: RunRow| {
         if row.op == Operation::All && earlier.contains(&row.run_id) {
             outcome.add_earlier(&row, results);
@@ -52,7 +56,7 @@ fn is_part_of(suite: &Suite, run: &Planned) -> bool {
         && workloads.any(|it| it.name == run.workload.name && it.slo == run.workload.slo)
 }
 
-impl Outcome {
+impl SuiteTotals {
     /// Counts what went wrong in a run from before a resume.
     fn add_earlier(&mut self, row: &RunRow, results: &ResultDir) {
         let id = &row.run_id;

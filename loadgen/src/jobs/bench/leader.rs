@@ -5,11 +5,10 @@ use std::time::Duration;
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::local::LocalError;
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::{ClusterRow, OrOther, ReplicaRole};
+use telegraft_formats::settings::Added;
+use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
 use tokio::time::{sleep, timeout};
-
-use crate::driver::telegraft::inspector::{Inspector, leader};
-use crate::results::{ClusterRow, OrOther, ReplicaRole};
-use crate::settings::Added;
 
 /// A transfer takes a few round trips, and fails after an election timeout. This leaves room for many with the default timeout.
 const LIMIT: Duration = Duration::from_secs(20);

@@ -5,8 +5,9 @@ use std::fs::{self, DirEntry, FileType};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use telegraft_formats::results::{PROBE_FILE, ResultDir, ResultsError, is_mac_companion};
+
 use crate::jobs::{DATA, ResumeError};
-use crate::results::{PROBE_FILE, ResultDir, ResultsError, is_mac_companion};
 
 /// What killed runs have left in the data directory of a suite that is resumed.
 #[derive(Debug)]

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::workload::bounds::MAX_DURATION;
+
 use super::fresh::Planned;
 use crate::jobs::{JobError, lengths, warn_if_cut_off};
-use crate::suite::{Overrides, Suite};
-use crate::workload::bounds::MAX_DURATION;
 
 /// Lets the runs replay their recordings whole, unless the user has given a duration. Warns of each workload that is
 /// cut off.

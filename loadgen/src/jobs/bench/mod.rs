@@ -22,27 +22,30 @@ pub use baseline::sweep_builds;
 use fresh::Planned;
 use plan::plan;
 use programs::{Found, find_programs};
+pub use rounds::MeasureWidth;
 use rounds::Rounds;
-pub use rounds::{MOST_ROUNDS, MeasureWidth, precision_of};
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
-pub(super) use work::Work;
+use telegraft_formats::places::Places;
+use telegraft_formats::results::{BuildInfo, ResultDir};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::suite;
+use telegraft_formats::suite::{HostList, Loaded, Overrides, Suite, SuiteError};
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::Tls;
+use telegraft_generator::driver::Programs;
+use telegraft_generator::engine::Stop;
+pub(super) use work::SuiteRuns;
 
-use crate::driver::{Programs, Promise};
-use crate::engine::Stop;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::goals::Standing;
-use crate::jobs::stress::Work as StressWork;
+use crate::jobs::stress::StressRun;
 use crate::jobs::{
     JobError, Machines, ResumeError, Workplace, create_data_dir, new_nonce, recordings, result_dir,
     system_files,
 };
-use crate::places::Places;
-use crate::results::{BuildInfo, ResultDir};
-use crate::settings::Setting;
-use crate::suite::{self, HostList, Loaded, Overrides, Suite, SuiteError, System, Tls};
 
 /// The file in a result directory that has the resolved suite.
 const SUITE_FILE: &str = "suite.toml";
@@ -81,7 +84,7 @@ pub struct Job {
 
 /// The outcome of a benchmark. The rows are in the result directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Outcome {
+pub struct SuiteTotals {
     /// The result directory.
     pub directory: PathBuf,
     /// The number of runs whose results were written.
@@ -113,12 +116,12 @@ pub struct Outcome {
 /// Makes the runs. When `interrupt` completes, the current run ends early, and no other begins.
 ///
 /// # Errors
-/// When no run can be made. A run that fails and what audits find are no errors: the [`Outcome`] has
+/// When no run can be made. A run that fails and what audits find are no errors: the [`SuiteTotals`] has
 /// them.
 pub async fn run(
     job: Job,
     interrupt: impl Future<Output = ()> + Send,
-) -> Result<Outcome, JobError> {
+) -> Result<SuiteTotals, JobError> {
     let (suite, nonce) = match &job.resume {
         None => (load_suite(&job.suite, &job.overrides)?, new_nonce()?),
         Some(directory) => {
@@ -142,7 +145,7 @@ fn boxed(
     suite: Loaded,
     nonce: String,
     stop: Stop,
-) -> BoxFuture<'static, Result<Outcome, JobError>> {
+) -> BoxFuture<'static, Result<SuiteTotals, JobError>> {
     Box::pin(run_all(job, suite, nonce, stop))
 }
 
@@ -282,7 +285,7 @@ async fn run_all(
     }: Loaded,
     nonce: String,
     stop: Stop,
-) -> Result<Outcome, JobError> {
+) -> Result<SuiteTotals, JobError> {
     if job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure) && job.resume.is_none() {
         suite.use_tls_by_default();
     }
@@ -335,10 +338,10 @@ async fn run_all(
     } = prepare(&job, &suite, &ids(&runs, stress.as_ref()))?;
     let (directory, resumed) = (results.path().to_owned(), finished.len());
     let Some(data_dir) = data_dir else {
-        let outcome = Outcome {
+        let outcome = SuiteTotals {
             directory,
             resumed,
-            ..Outcome::default()
+            ..SuiteTotals::default()
         };
         return Ok(judge::all(outcome, &results, &suite, &runs, &finished)?);
     };
@@ -376,7 +379,7 @@ async fn run_all(
     if !job.quiet && !sweeps.is_empty() {
         say!("Sweeping {}.", sweeps.join(" and "));
     }
-    let work = Work {
+    let work = SuiteRuns {
         ids,
         resumed,
         installed: installed.into_iter().chain(baseline).collect(),
@@ -409,15 +412,15 @@ async fn run_all(
     let _ = fs::remove_dir(&place.data_dir);
     let lost_host = place.machines.lost().map(|lost| lost.to_string());
     let outcome = match outcome {
-        Err(_) if lost_host.is_some() => Outcome {
+        Err(_) if lost_host.is_some() => SuiteTotals {
             interrupted: true,
-            ..Outcome::default()
+            ..SuiteTotals::default()
         },
         other => other?,
     };
     // A host that is lost after the last run has cost nothing.
     let lost_host = lost_host.filter(|_| outcome.interrupted);
-    let outcome = Outcome {
+    let outcome = SuiteTotals {
         directory,
         resumed,
         missing,
@@ -433,7 +436,7 @@ async fn run_all(
     )?)
 }
 
-fn ids(runs: &[Planned], stress: Option<&StressWork>) -> BTreeSet<String> {
+fn ids(runs: &[Planned], stress: Option<&StressRun>) -> BTreeSet<String> {
     let ids = runs.iter().map(|run| &run.id);
     ids.chain(stress.map(|work| &work.run_id))
         .cloned()
@@ -475,7 +478,7 @@ fn check_places(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
 async fn get_ready(
     job: &Job,
     runs: &[Planned],
-    stress: Option<&StressWork>,
+    stress: Option<&StressRun>,
     stop: &Stop,
 ) -> Result<(Arc<Machines>, Found), JobError> {
     // The program of a system file is checked once for each number of replicas, from the lowest.

@@ -1,12 +1,14 @@
 //! The runs of a suite, in order.
 
+use telegraft_formats::results::DelayBy;
+use telegraft_formats::suite::{Suite, SuiteError, in_turn};
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::{Targets, Workload};
+use telegraft_generator::driver;
+use telegraft_generator::plan::{Replay, Scenario};
+
 use super::fresh::Planned;
-use crate::driver::Promise;
-use crate::jobs::run::Scenario;
 use crate::jobs::{JobError, Lengths};
-use crate::results::DelayBy;
-use crate::suite::{Suite, SuiteError, Targets, Workload, in_turn};
-use crate::workload::Replay;
 
 /// Returns the runs of a suite. Each trial runs all configurations before the next trial begins, so
 /// that slow changes of the machine affect all systems alike.
@@ -61,7 +63,7 @@ fn check_forwarding(runs: &[Planned]) -> Result<(), SuiteError> {
     let avoids = |run: &&Planned| {
         run.delay_by() == Some(DelayBy::Proxies)
             && run.workload.targets != Targets::Leader
-            && run.system.driver().forwards_as_client()
+            && driver::of(run.system).forwards_as_client()
     };
     match runs.iter().find(avoids) {
         None => Ok(()),
@@ -104,13 +106,16 @@ mod tests {
     use std::sync::Arc;
     use std::time::Duration;
 
+    use telegraft_formats::results::ResultDir;
+    use telegraft_formats::suite;
+    use telegraft_formats::suite::Overrides;
+    use telegraft_formats::systems::System;
+    use telegraft_generator::engine::{DRAIN, Stop};
+
     use super::*;
-    use crate::engine::{DRAIN, Stop};
     use crate::jobs::bench::fresh::Bench;
     use crate::jobs::machines::{Machines, Workplace};
     use crate::jobs::run::config_hash;
-    use crate::results::ResultDir;
-    use crate::suite::{self, Overrides, System};
 
     const SUITE: &str = r#"
 systems = ["telegraft", "null"]

@@ -1,11 +1,11 @@
 //! The other systems in a suite: which of them this machine has.
 
 use telegraft_cluster::say;
+use telegraft_formats::systems::System;
+use telegraft_generator::driver::{Installed, Programs};
 
 use super::fresh::Planned;
-use crate::driver::{Installed, Programs};
 use crate::jobs::{JobError, Machines};
-use crate::suite::System;
 
 /// The other systems of a suite.
 #[derive(Debug, Default)]

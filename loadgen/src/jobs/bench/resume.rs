@@ -4,14 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use telegraft_cluster::say;
+use telegraft_formats::results::{
+    LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine,
+};
+use telegraft_formats::suite::Overrides;
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{AS_NEEDED, Arrival, printable};
 
 use super::fresh::Planned;
 use super::leftovers::Leftovers;
 use super::{Prepared, SUITE_FILE};
 use crate::jobs::{ResumeError, system_files};
-use crate::results::{LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine};
-use crate::suite::{Overrides, System};
-use crate::workload::{AS_NEEDED, Arrival, printable};
 
 /// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load it. `given` are the
 /// systems of the user's system files.

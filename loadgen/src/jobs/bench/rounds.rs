@@ -6,29 +6,21 @@
 use std::path::Path;
 
 use telegraft_cluster::say;
+use telegraft_formats::suite;
+use telegraft_formats::suite::{MOST_ROUNDS, Suite, SuiteError};
+use telegraft_formats::workload::bounds::MAX_RUNS;
 
 use super::fresh::Planned;
 use super::work::Outlook;
-use super::{Outcome, Work};
+use super::{SuiteRuns, SuiteTotals};
 use crate::hosts::blocking;
 use crate::jobs::{JobError, Workplace};
-use crate::suite::{self, Suite, SuiteError};
-use crate::workload::bounds::MAX_RUNS;
 
 /// Fewer trials often look more alike than they are.
 const FEWEST_ROUNDS: u32 = 10;
 
-/// The most rounds, unless the suite plans more. A very busy machine needed 170 for ±5 %.
-pub const MOST_ROUNDS: u32 = 200;
-
 /// Returns half the width of the widest interval in a result directory, as a fraction; `None` if it has no interval.
 pub type MeasureWidth = fn(&Path) -> Option<f64>;
-
-/// Returns the precision that the `suite.toml` of a result directory asks for.
-pub fn precision_of(suite: &str) -> Option<f64> {
-    let table: toml::Table = toml::from_str(suite).ok()?;
-    table.get("precision")?.as_float()
-}
 
 /// The rounds of a suite with a precision.
 #[derive(Clone, Copy, Debug)]
@@ -88,13 +80,13 @@ impl Rounds {
     /// Makes as many rounds of the missing `runs` as the goal needs. An earlier job has reached the round `begun`.
     pub(super) async fn carry_out(
         self,
-        mut work: Work,
+        mut work: SuiteRuns,
         (suite, runs): (&Suite, &[Planned]),
         begun: u32,
         place: &Workplace,
         measure: MeasureWidth,
-    ) -> Result<Outcome, JobError> {
-        let (mut outcome, mut rest) = (Outcome::default(), runs);
+    ) -> Result<SuiteTotals, JobError> {
+        let (mut outcome, mut rest) = (SuiteTotals::default(), runs);
         for round in self.fewest.max(begun)..=self.most {
             let (due, later) = rest.split_at(rest.partition_point(|run| run.trial <= round));
             rest = later;
@@ -140,8 +132,8 @@ fn set_trials(suite: &mut Suite, trials: u32) {
     suite.also.iter_mut().for_each(|part| part.trials = trials);
 }
 
-impl Outcome {
-    fn add_round(&mut self, round: Outcome) {
+impl SuiteTotals {
+    fn add_round(&mut self, round: SuiteTotals) {
         self.runs += round.runs;
         self.violated += round.violated;
         self.not_audited += round.not_audited;

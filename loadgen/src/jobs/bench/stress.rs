@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
+use telegraft_formats::results::BuildInfo;
+use telegraft_formats::results::stress::Judgement;
+use telegraft_formats::suite::{HostList, Suite, SuiteError};
 use tokio::runtime::Builder;
 
-use super::Outcome;
+use super::SuiteTotals;
 use crate::hosts::blocking;
-use crate::jobs::stress::{self, Judgement, StressError};
-use crate::jobs::{JobError, Workplace};
-use crate::results::BuildInfo;
-use crate::suite::{HostList, Suite, SuiteError};
+use crate::jobs::stress::StressError;
+use crate::jobs::{JobError, Workplace, stress};
 
 /// The clients and the rooms, which are the defaults of `telegraft stress`.
 const CLIENTS: usize = 30;
@@ -20,7 +21,7 @@ pub(super) fn plan(
     suite: &Suite,
     hosts: Option<&HostList>,
     quiet: bool,
-) -> Result<Option<stress::Work>, SuiteError> {
+) -> Result<Option<stress::StressRun>, SuiteError> {
     let Some(wanted) = &suite.stress else {
         return Ok(None);
     };
@@ -40,16 +41,16 @@ pub(super) fn plan(
         hosts: hosts.cloned(),
         quiet,
     };
-    let work = stress::Work::of(job, suite.sweep.for_stress());
+    let work = stress::StressRun::of(job, suite.sweep.for_stress());
     let wrong = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
     work.map(Some).map_err(wrong)
 }
 
 /// Makes the run, and adds it to the outcome.
 pub(super) async fn carry_out(
-    work: stress::Work,
+    work: stress::StressRun,
     place: &Workplace,
-    outcome: &mut Outcome,
+    outcome: &mut SuiteTotals,
 ) -> Result<(), JobError> {
     let id = work.run_id.clone();
     let own = Workplace {

@@ -6,23 +6,24 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use telegraft_formats::results::ResultsError;
+use telegraft_formats::suite::Suite;
+use telegraft_formats::systems::System;
+use telegraft_generator::audit;
+use telegraft_generator::driver::Installed;
+use telegraft_generator::engine::DRAIN;
 
 use super::fresh::{Bench, Planned};
-use super::{Outcome, plan};
-use crate::check::audit;
-use crate::driver::Installed;
-use crate::engine::DRAIN;
+use super::{SuiteTotals, plan};
 use crate::jobs::run::Done;
 use crate::jobs::{JobError, Lengths, Progress, Workplace, generator, stress};
-use crate::results::ResultsError;
-use crate::suite::{Suite, System};
 
 /// The file in which the generator's host records operations, below the result directory.
 const RECORDING: &str = "latency/recording.csv";
 
 /// The runs to make.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::jobs) struct Work {
+pub(in crate::jobs) struct SuiteRuns {
     pub(super) ids: BTreeSet<String>,
     /// The number of runs that are finished already.
     pub(super) resumed: usize,
@@ -31,7 +32,7 @@ pub(in crate::jobs) struct Work {
     /// The file that the operations are recorded in.
     pub(super) record: Option<PathBuf>,
     /// The stress run that follows them.
-    pub(super) stress: Option<Box<stress::Work>>,
+    pub(super) stress: Option<Box<stress::StressRun>>,
     /// What the progress shows if the runs are a round that a precision has added.
     pub(super) outlook: Option<Outlook>,
 }
@@ -45,10 +46,10 @@ pub(super) struct Outlook {
     pub(super) reached: String,
 }
 
-impl Work {
+impl SuiteRuns {
     /// Splits off the work of `runs`. The stress run goes with the first part.
-    pub(super) fn next_part(&mut self, runs: &[Planned]) -> Work {
-        let part = Work {
+    pub(super) fn next_part(&mut self, runs: &[Planned]) -> SuiteRuns {
+        let part = SuiteRuns {
             ids: super::ids(runs, self.stress.as_deref()),
             resumed: self.resumed,
             installed: self.installed.clone(),
@@ -66,7 +67,7 @@ impl Work {
         suite: &Suite,
         runs: &[Planned],
         place: &Workplace,
-    ) -> Result<Outcome, JobError> {
+    ) -> Result<SuiteTotals, JobError> {
         if place.has_generator() {
             self.delegate(suite, place).await
         } else {
@@ -75,13 +76,13 @@ impl Work {
     }
 
     /// Lets the generator's host make the runs.
-    async fn delegate(mut self, suite: &Suite, place: &Workplace) -> Result<Outcome, JobError> {
+    async fn delegate(mut self, suite: &Suite, place: &Workplace) -> Result<SuiteTotals, JobError> {
         let record = self
             .record
             .as_mut()
             .map(|file| std::mem::replace(file, RECORDING.into()));
-        let mut outcome: Outcome = place
-            .delegate(generator::Work::Bench(self), Some(suite))
+        let mut outcome: SuiteTotals = place
+            .delegate(generator::Delegation::Bench(self), Some(suite))
             .await?;
         let arrived = place.results.path().join(RECORDING);
         if let Some(file) = record.filter(|_| arrived.exists()) {
@@ -100,7 +101,7 @@ impl Work {
         mut self,
         suite: &Suite,
         place: &Workplace,
-    ) -> Result<Outcome, JobError> {
+    ) -> Result<SuiteTotals, JobError> {
         let mut runs = plan(suite)?;
         runs.retain(|run| self.ids.contains(&run.id));
         self.record = self.record.map(|file| place.results.path().join(file));
@@ -112,7 +113,7 @@ impl Work {
         suite: &Suite,
         runs: &[Planned],
         place: &Workplace,
-    ) -> Result<Outcome, JobError> {
+    ) -> Result<SuiteTotals, JobError> {
         let stressed = self.stress.as_ref().map(|work| Lengths {
             warmup: Duration::ZERO,
             duration: work.extent().1,
@@ -131,7 +132,7 @@ impl Work {
             None => (lengths, String::new()),
         };
         let mut progress = Progress::new(place.quiet, self.resumed, Some(&lengths));
-        let mut outcome = Outcome::default();
+        let mut outcome = SuiteTotals::default();
         let bench = Bench {
             place: place.clone(),
             suite_name: suite.name.clone(),
@@ -177,7 +178,7 @@ impl Work {
     }
 }
 
-impl Outcome {
+impl SuiteTotals {
     /// Counts a run whose results were written.
     fn add(&mut self, done: Done) {
         self.runs += 1;

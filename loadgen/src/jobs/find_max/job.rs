@@ -9,14 +9,18 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
+use telegraft_formats::results::BuildInfo;
+use telegraft_formats::suite;
+use telegraft_formats::suite::{HostList, Overrides, Suite, SuiteError};
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::{Arrival, Share, Slo, Tls};
+use telegraft_generator::driver::telegraft::target::TargetCluster;
+use telegraft_generator::engine::Stop;
 
-pub use super::outcome::Outcome;
+pub use super::outcome::SearchResult;
 use super::outcome::title;
 use super::probing::{End, On, Prober};
 use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
-use crate::driver::Promise;
-use crate::driver::telegraft::target::TargetCluster;
-use crate::engine::Stop;
 use crate::jobs::bench::fresh::Bench;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_seen, single_run_suite};
@@ -24,9 +28,6 @@ use crate::jobs::{
     JobError, Machines, Progress, SearchError, Workplace, create_data_dir, generator, new_nonce,
     result_dir, system_files,
 };
-use crate::results::BuildInfo;
-use crate::suite::{self, Arrival, HostList, Overrides, Slo, Suite, SuiteError, System, Tls};
-use crate::workload::plan::Share;
 
 /// The default length of a probe, without its warm-up.
 pub const DURATION: Duration = Duration::from_secs(5);
@@ -82,17 +83,17 @@ pub struct Job {
 ///
 /// # Errors
 /// When a probe fails. It is no error if no rate meets the SLO or an audit finds something: the
-/// [`Outcome`] has that.
+/// [`SearchResult`] has that.
 pub async fn run(
     job: Job,
     interrupt: impl Future<Output = ()> + Send,
-) -> Result<Outcome, JobError> {
+) -> Result<SearchResult, JobError> {
     let stop = Stop::default();
     stop.on(interrupt, boxed(job, stop.clone())).await
 }
 
 /// Boxes the search, so that this crate compiles it and not each caller of [`run`].
-fn boxed(job: Job, stop: Stop) -> Pin<Box<dyn Future<Output = Result<Outcome, JobError>>>> {
+fn boxed(job: Job, stop: Stop) -> Pin<Box<dyn Future<Output = Result<SearchResult, JobError>>>> {
     Box::pin(find(job, stop))
 }
 
@@ -169,7 +170,7 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     Ok((suite, options))
 }
 
-async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
+async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
     let (mut suite, options) = prepare(&job)?;
     let workload = &suite.workloads[0];
     let reserve = if job.targets.is_empty() {
@@ -227,7 +228,7 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         stop,
         quiet: job.quiet,
     };
-    let work = Work { options, replicas };
+    let work = SearchRuns { options, replicas };
     let outcome = match cluster {
         Some(cluster) => {
             let nonce = place.nonce.clone();
@@ -235,14 +236,14 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
                 .await
         }
         None if place.has_generator() => Ok(place
-            .delegate(generator::Work::FindMax(work), Some(&suite))
+            .delegate(generator::Delegation::FindMax(work), Some(&suite))
             .await?),
         None => work.carry_out(suite, &place).await,
     };
     // If the data of a probe was kept, the directory is not empty and stays.
     let _ = fs::remove_dir(&place.data_dir);
     match (outcome, place.machines.lost()) {
-        (Ok(outcome), Some(lost)) if outcome.interrupted => Ok(Outcome {
+        (Ok(outcome), Some(lost)) if outcome.interrupted => Ok(SearchResult {
             lost_host: Some(lost.to_string()),
             ..outcome
         }),
@@ -253,19 +254,19 @@ async fn find(job: Job, stop: Stop) -> Result<Outcome, JobError> {
 
 /// A search whose result directory is prepared.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::jobs) struct Work {
+pub(in crate::jobs) struct SearchRuns {
     options: Options,
     /// The number of replicas; 0 for the null system.
     replicas: usize,
 }
 
-impl Work {
+impl SearchRuns {
     /// Searches with a fresh cluster for each probe.
     pub(in crate::jobs) async fn carry_out(
         self,
         suite: Suite,
         place: &Workplace,
-    ) -> Result<Outcome, JobError> {
+    ) -> Result<SearchResult, JobError> {
         let bench = Bench {
             place: place.clone(),
             suite_name: suite.name.clone(),
@@ -277,7 +278,12 @@ impl Work {
         self.search(suite, On::Fresh(Box::new(bench)), place).await
     }
 
-    async fn search(self, suite: Suite, on: On, place: &Workplace) -> Result<Outcome, JobError> {
+    async fn search(
+        self,
+        suite: Suite,
+        on: On,
+        place: &Workplace,
+    ) -> Result<SearchResult, JobError> {
         let (system, replicas, mut workload) =
             (suite.systems[0], self.replicas, suite.workloads[0].clone());
         if let On::Target { cluster, .. } = &on {
@@ -314,7 +320,7 @@ impl Work {
             Err(End::Interrupted) => (None, false, true),
             Err(End::Failed(error)) => return Err(error),
         };
-        Ok(Outcome {
+        Ok(SearchResult {
             directory: prober.results.path().to_owned(),
             title: prober.title,
             workload: prober.workload.name,

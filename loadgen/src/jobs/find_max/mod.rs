@@ -18,10 +18,10 @@ mod report;
 
 pub use report::table;
 use serde::Serialize;
+use telegraft_formats::results::LatencyUs;
+pub use telegraft_formats::results::ProbeRow;
 
 use crate::jobs::SearchError;
-use crate::results::LatencyUs;
-pub use crate::results::ProbeRow;
 
 /// The lowest rate that is tried, in operations a second. At a lower one, a run of some seconds has too few
 /// operations for a percentile.

@@ -3,13 +3,15 @@
 use std::path::PathBuf;
 
 use serde::Serialize;
+use telegraft_formats::results::ProbeRow;
+use telegraft_formats::suite::{Suite, goals};
+use telegraft_formats::systems::System;
 
-use super::{FoundMax, Limit, Probe, ProbeRow, table};
-use crate::suite::{Suite, System, goals};
+use super::{FoundMax, Limit, Probe, table};
 
 /// The outcome of a search. The rows of all probes are in the result directory.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
-pub struct Outcome {
+pub struct SearchResult {
     /// The result directory.
     pub directory: PathBuf,
     /// A description of the search for the user.
@@ -37,7 +39,7 @@ pub struct Outcome {
     pub notes: Vec<String>,
 }
 
-impl Outcome {
+impl SearchResult {
     /// Returns the answer and a table of all probes.
     pub fn text(&self) -> String {
         let answer = match &self.found {

@@ -1,20 +1,22 @@
 //! Makes the probes of a search.
 
+use telegraft_formats::results::cause::{Cause, causes, why_invalid};
+use telegraft_formats::results::slo::Miss;
+use telegraft_formats::results::{ArrivalModel, LatencyUs, ResultDir};
+use telegraft_formats::suite::{Suite, configuration_name};
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::{Arrival, Kind, Workload};
+use telegraft_generator::audit;
+use telegraft_generator::driver::telegraft::target::TargetCluster;
+use telegraft_generator::engine::Stop;
+use telegraft_generator::plan::Scenario;
+
 use super::job::DRAIN;
 use super::{FoundMax, Limit, Probe};
-use crate::check::audit;
-use crate::check::slo::Miss;
-use crate::driver::Promise;
-use crate::driver::telegraft::target::TargetCluster;
-use crate::engine::Stop;
 use crate::jobs::bench::fresh::{Bench, Planned};
 use crate::jobs::load::{measure, run_on, site_on};
-use crate::jobs::run::{Done, Flaw, Run, Scenario, Steps, all};
+use crate::jobs::run::{Done, Flaw, Run, Steps, all};
 use crate::jobs::{JobError, Lengths, Progress};
-use crate::results::cause::{Cause, causes, why_invalid};
-use crate::results::{ArrivalModel, LatencyUs, ResultDir};
-use crate::suite::{Arrival, Suite, System, Workload, configuration_name};
-use crate::workload::plan::Kind;
 
 /// The cluster that probes run on.
 pub(super) enum On {
@@ -254,18 +256,18 @@ fn decision_text(probe: &Probe) -> String {
 mod tests {
     use std::time::{Duration, SystemTime};
 
+    use telegraft_formats::results::{LogStorage, Measures, ReplicaMailbox};
+    use telegraft_formats::settings::Added;
+    use telegraft_formats::suite::{Overrides, load_workload};
+    use telegraft_formats::workload::{Share, Tls};
+    use telegraft_generator::engine::collect::Collected;
+    use telegraft_generator::engine::recorder::{ByKind, Counts, Timing, Writes};
+    use telegraft_generator::engine::world::Checks;
     use tokio::time::Instant;
 
     use super::*;
-    use crate::engine::collect::Collected;
-    use crate::engine::recorder::{ByKind, Counts, Timing, Writes};
-    use crate::engine::world::Checks;
     use crate::jobs::run::{Audited, ClusterFacts, Measured, Site};
-    use crate::results::{LogStorage, Measures, ReplicaMailbox};
     use crate::scrape::Scraped;
-    use crate::settings::Added;
-    use crate::suite::{Overrides, Tls, load_workload};
-    use crate::workload::plan::Share;
 
     /// Concludes half a minute of `chat` within its goals, with the successes and the median of each second.
     fn concluded(ok: fn(u64) -> u64, p50_us: fn(u64) -> u64) -> Done {

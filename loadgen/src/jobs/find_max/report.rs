@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use telegraft_formats::results::slo::latency_text;
+use telegraft_formats::results::{LatencyUs, ProbeRow, SCHEMA_VERSION};
+
 use super::{FoundMax, Limit, MAX_PROBES, Probe};
-use crate::check::slo::latency_text;
-use crate::results::{LatencyUs, ProbeRow, SCHEMA_VERSION};
 
 /// The advice for a search that the generator limited.
 const MORE_GENERATOR: &str = "Leave it more of the machine: take fewer --replicas, or a cluster on \

@@ -1,15 +1,17 @@
 //! One run on a cluster that is already up. `load` makes one, `find-max` one for each probe.
 
-use crate::check::audit;
-use crate::driver::Promise;
-use crate::driver::telegraft::target::TargetCluster;
-use crate::engine::world::Checks;
-use crate::engine::{DRAIN, Stop};
+use telegraft_formats::results::{LogStorage, ReplicaMailbox, ResultDir};
+use telegraft_formats::suite::Suite;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::{Share, Tls, Workload};
+use telegraft_generator::audit;
+use telegraft_generator::driver::telegraft::target::TargetCluster;
+use telegraft_generator::engine::world::Checks;
+use telegraft_generator::engine::{DRAIN, Stop};
+use telegraft_generator::plan::Scenario;
+
 use crate::jobs::Progress;
-use crate::jobs::run::{Done, Run, RunError, Scenario, Site, Steps, summary};
-use crate::results::{LogStorage, ReplicaMailbox, ResultDir};
-use crate::suite::{Suite, Tls, Workload};
-use crate::workload::plan::Share;
+use crate::jobs::run::{Done, Run, RunError, Site, Steps, summary};
 
 /// Describes a whole run of `workload` on the cluster, with the lengths and the seed of `suite`.
 pub(crate) fn run_on(

@@ -9,21 +9,23 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 pub(crate) use measure::{measure, run_on, site_on};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::say;
+use telegraft_formats::results::BuildInfo;
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::{Share, Workload};
+use telegraft_generator::audit;
+use telegraft_generator::driver::telegraft::target::TargetCluster;
+use telegraft_generator::engine::Stop;
+use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::check::audit;
-use crate::driver::Promise;
-use crate::driver::telegraft::target::TargetCluster;
-use crate::engine::Stop;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
 use crate::jobs::goals::{self, Configuration, Standing};
 use crate::jobs::recordings::check_record;
-use crate::jobs::run::{Judgement, Run, RunError, Scenario, Steps};
+use crate::jobs::run::{Judgement, Run, RunError, Steps};
 use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_dir};
-use crate::results::BuildInfo;
-use crate::suite::{self, Overrides, Suite, System, Workload};
-use crate::workload::plan::Share;
 
 /// The longest time until `--start-at`. A later start is taken for a mistake.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3600);

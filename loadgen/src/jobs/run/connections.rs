@@ -5,16 +5,18 @@
 
 use std::time::Duration;
 
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::Workload;
+use telegraft_formats::workload::bounds::{MIN_BODY_BYTES, NEEDED_CONNECTIONS};
+use telegraft_generator::driver;
+use telegraft_generator::driver::SetUpError;
+use telegraft_generator::engine::add_clients;
+use telegraft_generator::engine::client::Client;
+use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 
-use super::{Run, Scenario};
-use crate::driver::{Promise, SetUpError};
-use crate::engine::add_clients;
-use crate::engine::client::Client;
+use super::Run;
 use crate::jobs::descriptors;
-use crate::workload::Workload;
-use crate::workload::body::MIN_BYTES;
-use crate::workload::bounds::NEEDED_CONNECTIONS;
 
 /// The connections suffice until answers take so many times as long as at the idle cluster.
 const SLOWER: u32 = 4;
@@ -70,7 +72,7 @@ impl Run {
     /// Whether its clients need no open file each.
     pub(super) fn shares_sockets(&self, workload: &Workload) -> bool {
         let files = workload.open_files(self.promises().has(Promise::Socket));
-        files == workload.listeners() || self.system.driver().package().is_some()
+        files == workload.listeners() || driver::of(self.system).package().is_some()
     }
 
     /// Times a write that the load's clients will not read. If it fails, the load will meet the same failure and count it.
@@ -85,7 +87,7 @@ impl Run {
             client.join(user, room).await.ok()?;
         } else {
             let room_id = client.spare_room(user).await.ok()?;
-            client.send_to(user, room_id, MIN_BYTES).await.ok()?;
+            client.send_to(user, room_id, MIN_BODY_BYTES).await.ok()?;
         }
         Some(began.elapsed())
     }

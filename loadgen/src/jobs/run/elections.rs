@@ -4,21 +4,22 @@ use std::time::Duration;
 
 use telegraft_cluster::local::Replica;
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::{ELECTION, ElectionRow, FIRST_WRITE, LatencyUs, SCHEMA_VERSION};
+use telegraft_formats::workload::counted;
+use telegraft_generator::driver::Pool;
+use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::client::Client;
+use telegraft_generator::engine::recorder::Counts;
+use telegraft_generator::plan::Scenario;
+use telegraft_generator::plan::draw::Draws;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
-use super::{Measured, Run, Scenario};
-use crate::driver::Pool;
-use crate::driver::telegraft::inspector::{Inspector, leader};
-use crate::engine::Stop;
-use crate::engine::client::Client;
-use crate::engine::recorder::Counts;
+use super::{Measured, Run};
 use crate::faults::FaultError;
 use crate::jobs::Progress;
 use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
-use crate::results::{ELECTION, ElectionRow, FIRST_WRITE, LatencyUs, SCHEMA_VERSION};
-use crate::workload::counted;
-use crate::workload::draw::Draws;
 
 /// How often the replicas are asked who leads, during an election.
 const POLL: Duration = Duration::from_millis(1);

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use telegraft_cluster::local::LocalError;
+use telegraft_formats::results::ResultsError;
+use telegraft_formats::workload::trace::RecordError;
+use telegraft_generator::driver::SetUpError;
+use telegraft_generator::driver::telegraft::routes::RoutesError;
+use telegraft_generator::driver::telegraft::target::TargetError;
+use telegraft_generator::engine::LoadError;
+use telegraft_generator::engine::listeners::ListenError;
+use telegraft_generator::plan::ScenarioError;
 
-use super::ScenarioError;
 use crate::check::interface::InterfaceError;
-use crate::driver::SetUpError;
-use crate::driver::telegraft::routes::RoutesError;
-use crate::driver::telegraft::target::TargetError;
-use crate::engine::LoadError;
-use crate::engine::listeners::ListenError;
 use crate::faults::FaultError;
-use crate::results::ResultsError;
-use crate::workload::trace::RecordError;
 
 /// Why a run failed.
 #[derive(Debug, thiserror::Error)]

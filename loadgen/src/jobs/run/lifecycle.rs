@@ -5,25 +5,27 @@ use std::path::Path;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use telegraft_formats::results::{ClusterRow, DelayBy, Measure, ResultsError};
+use telegraft_formats::workload::Kind;
+use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
+use telegraft_generator::driver::Endpoint;
+use telegraft_generator::engine::LoadError;
+use telegraft_generator::engine::listeners::Listeners;
+use telegraft_generator::engine::recorder::Window;
+use telegraft_generator::plan::Scenario;
+use telegraft_generator::{audit, driver};
 use tokio::time::Instant;
 
 use super::summary::{caveat, delay_warning, unsteady_warning};
 use super::verdict::steadiness;
-use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Scenario, Site};
-use crate::check::{audit, flushes};
-use crate::driver::Endpoint;
-use crate::engine::LoadError;
-use crate::engine::listeners::Listeners;
-use crate::engine::recorder::Window;
+use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Site};
+use crate::check::flushes;
 use crate::faults::FaultError;
 use crate::faults::planned::{Steered, steer};
 use crate::jobs::Progress;
 use crate::launch::Launcher;
 use crate::launch::machine::listen_overflows;
 use crate::launch::pauses::Pauses;
-use crate::results::{ClusterRow, DelayBy, Measure, ResultsError};
-use crate::workload::body;
-use crate::workload::plan::Kind;
 
 /// How long the listeners may take for their last pages after an interruption.
 const LAST_PAGES: Duration = Duration::from_millis(200);
@@ -73,7 +75,7 @@ impl Run {
             };
             let listeners = match scenario.workload().listening {
                 Some(listening) => {
-                    let (world, driver) = (clients[0].world(), self.system.driver());
+                    let (world, driver) = (clients[0].world(), driver::of(self.system));
                     Some(Listeners::start(listening, world, driver, site.endpoints).await?)
                 }
                 None => None,
@@ -95,7 +97,7 @@ impl Run {
             let Some(launcher) = launcher.as_deref_mut() else {
                 return Ok(None);
             };
-            let (driver, faults) = (self.system.driver(), &scenario.workload().faults);
+            let (driver, faults) = (driver::of(self.system), &scenario.workload().faults);
             let steered = steer(
                 driver,
                 launcher,
@@ -198,7 +200,7 @@ impl Run {
         // Each acknowledged message has gone to one follower at least.
         let messages = measured.collected.total[Kind::Send.index()].ok;
         let carried_bytes = launcher.carried_bytes();
-        if carried_bytes < (messages * body::MIN_BYTES as u64).max(1) {
+        if carried_bytes < (messages * MIN_BODY_BYTES as u64).max(1) {
             return Err(RunError::PastProxies {
                 carried_bytes,
                 messages,

@@ -37,35 +37,36 @@ pub use summary::latency_text;
 pub(crate) use summary::summary;
 use telegraft_cluster::local::cpu_seconds;
 use telegraft_cluster::testbed::conditions::Conditions;
+use telegraft_formats::places::Places;
+use telegraft_formats::results::{
+    DelayBy, ElectionRow, EventRow, LogStorage, Measures, ReplicaMailbox, ResultDir, ResultsError,
+    RunLine,
+};
+use telegraft_formats::settings::{Added, Setting, Value};
+use telegraft_formats::systems::{Promise, Promises, System};
+use telegraft_formats::workload::trace::{RecordError, Recording, RecordingPart};
+use telegraft_formats::workload::{Share, Targets, Tls};
+use telegraft_generator::audit::{Expected, audit};
+use telegraft_generator::driver::{Endpoint, Scene, SetUpError};
+use telegraft_generator::engine::client::Client;
+use telegraft_generator::engine::collect::{Collected, Collector, Tick};
+use telegraft_generator::engine::deliveries::Deliveries;
+use telegraft_generator::engine::findings::Findings;
+use telegraft_generator::engine::ledger::Ledger;
+use telegraft_generator::engine::recorder::{Counts, Timing, Window, Writes};
+use telegraft_generator::engine::world::Checks;
+use telegraft_generator::engine::{Load, LoadPlan, SECONDS_CAPACITY, Stop, set_up};
+pub use telegraft_generator::plan::{Scenario, ScenarioError};
+use telegraft_generator::{audit, driver};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 pub use verdict::{Flaw, Judgement, judge};
 pub(crate) use verdict::{all, misses, too_many_errors};
 
-use crate::check::audit::{self, Expected, audit};
-use crate::driver::{Endpoint, Promise, Promises, Scene, SetUpError};
-use crate::engine::client::Client;
-use crate::engine::collect::{Collected, Collector, Tick};
-use crate::engine::deliveries::Deliveries;
-use crate::engine::findings::Findings;
-use crate::engine::ledger::Ledger;
-use crate::engine::recorder::{Counts, Timing, Window, Writes};
-use crate::engine::world::Checks;
-use crate::engine::{Load, SECONDS_CAPACITY, Stop, Work, set_up};
 use crate::jobs::descriptors;
 pub use crate::launch::machine::MachineUse;
 use crate::launch::machine::Reading;
-use crate::places::Places;
-use crate::results::{
-    DelayBy, ElectionRow, EventRow, LogStorage, Measures, ReplicaMailbox, ResultDir, ResultsError,
-    RunLine,
-};
 use crate::scrape::{Scraped, Scraper};
-use crate::settings::{Added, Setting, Value};
-use crate::suite::{System, Targets, Tls};
-use crate::workload::plan::Share;
-use crate::workload::trace::{RecordError, Recording, RecordingPart};
-pub use crate::workload::{Scenario, ScenarioError};
 
 /// The time between the end of the set-up and the start of the load. The load's threads start
 /// meanwhile, so that the first operations are punctual.
@@ -257,7 +258,7 @@ impl Run {
             }
             _ => site.endpoints,
         };
-        set_up(self.system.driver(), scene, endpoints, self.checks).await
+        set_up(driver::of(self.system), scene, endpoints, self.checks).await
     }
 
     /// Returns its places, if it has any.
@@ -291,13 +292,13 @@ impl Run {
     }
 
     /// Returns the work of this machine's clients.
-    fn work(&self, scenario: &Scenario, clients: &[Client]) -> Result<Work, ScenarioError> {
+    fn work(&self, scenario: &Scenario, clients: &[Client]) -> Result<LoadPlan, ScenarioError> {
         let numbers = clients.iter().map(|client| client.number() as usize);
         if let Some(plans) = scenario.client_plans(self.seed, numbers)? {
-            return Ok(Work::Closed(plans));
+            return Ok(LoadPlan::Closed(plans));
         }
         let timeline = scenario.timeline(self.seed, self.warmup, self.duration)?;
-        Ok(Work::Open(timeline.of_machine(self.share)))
+        Ok(LoadPlan::Open(timeline.of_machine(self.share)))
     }
 
     /// Returns the measured window if the load starts at `start`.
@@ -473,7 +474,7 @@ impl Run {
             ledgers,
             gapless: self.system.promises().has(Promise::Numbers),
         };
-        let (driver, urls) = (self.system.driver(), site.urls());
+        let (driver, urls) = (driver::of(self.system), site.urls());
         let found = tokio::select! {
             found = audit(driver, expected, &urls, last_index.unwrap_or(0), audit::CATCH_UP * self.added.slowness()) => found,
             () = interrupted(site.stop) => audit::Verdict::Skipped,

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
+use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
 use super::{ClusterFacts, Measured};
-use crate::workload::plan::Kind;
 
 /// The longest time without a successful write after a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,21 +6,22 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use serde::Serialize;
+use telegraft_formats::results::{
+    ArrivalModel, DelayBy, EventRow, LAST_WRITE, Operation, ReadConsistency, ResultDir,
+    ResultsError, RunLine, RunRow, SCHEMA_VERSION, Word as _, utc,
+};
+use telegraft_formats::settings::Added;
+use telegraft_formats::workload::{AS_NEEDED, SEEN, Tls, Workload};
+use telegraft_generator::driver::ATTEMPT_LIMIT;
+use telegraft_generator::engine::collect;
+use telegraft_generator::engine::recorder::Counts;
+use telegraft_generator::plan::Scenario;
+use telegraft_generator::{audit, driver};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::outage::Outage;
 use super::verdict::all;
-use super::{ClusterFacts, Judgement, Measured, Run, Scenario, elections};
-use crate::check::audit;
-use crate::driver::ATTEMPT_LIMIT;
-use crate::engine::collect;
-use crate::engine::recorder::Counts;
-use crate::results::{
-    ArrivalModel, DelayBy, EventRow, LAST_WRITE, Operation, ReadConsistency, ResultDir,
-    ResultsError, RunLine, RunRow, SCHEMA_VERSION, Word as _, utc,
-};
-use crate::settings::Added;
-use crate::workload::{AS_NEEDED, SEEN, Tls, Workload};
+use super::{ClusterFacts, Judgement, Measured, Run, elections};
 
 /// Everything that must be equal in trials of one configuration.
 #[derive(Serialize)]
@@ -161,11 +162,8 @@ impl RunFacts<'_> {
             ..
         } = self;
         let workload = self.scenario.workload();
-        let (promises, election) = (
-            run.promises(),
-            run.system.driver().election_timeout_with(&run.added),
-        );
-        let speaks_http = run.system.driver().package().is_none();
+        let (promises, election) = (run.promises(), run.added.election_timeout_of(run.system));
+        let speaks_http = driver::of(run.system).package().is_none();
         let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
         let timing = &measured.timing;
         let cluster = &run.cluster_conditions;

@@ -1,11 +1,13 @@
 //! The summary of a run for the terminal.
 
+use telegraft_formats::results::cause::{why_invalid, why_late};
+use telegraft_formats::results::{LatencyUs, RunLine, Word as _};
+use telegraft_generator::audit;
+use telegraft_generator::plan::Scenario;
+
 use super::outage::Outage;
 use super::verdict::all;
-use super::{ClusterFacts, Flaw, Judgement, Measured, Run, Scenario, elections};
-use crate::check::audit;
-use crate::results::cause::{why_invalid, why_late};
-use crate::results::{LatencyUs, RunLine, Word as _};
+use super::{ClusterFacts, Flaw, Judgement, Measured, Run, elections};
 
 /// The largest 99th percentile of how late the generator's timers fire without a warning, in microseconds. Answers
 /// are noticed just as late.

@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
-use super::{ClusterFacts, Measured, Run, Scenario};
-use crate::check::audit;
-use crate::check::slo::{self, Miss};
+use telegraft_formats::results::cause::{Cause, MAX_BUSY, verdict_advice};
+use telegraft_formats::results::slo::Miss;
+use telegraft_formats::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult, slo};
+use telegraft_formats::workload::{Arrival, Kind, SEEN, Workload};
+use telegraft_generator::audit;
+use telegraft_generator::driver::OPERATION_DEADLINE;
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::recorder::{ByKind, Counts, Timing};
+use telegraft_generator::plan::Scenario;
+
+use super::{ClusterFacts, Measured, Run};
 use crate::check::steady::{self, Steadiness};
-use crate::driver::OPERATION_DEADLINE;
-use crate::engine::Stop;
-use crate::engine::recorder::{ByKind, Counts, Timing};
-use crate::results::cause::{Cause, MAX_BUSY, verdict_advice};
-use crate::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult};
-use crate::suite::{Arrival, Workload};
-use crate::workload::SEEN;
-use crate::workload::plan::Kind;
 
 /// The largest share of operations that may fail, if the workload sets no other. With more
 /// failures, the run does not measure its workload.
@@ -259,7 +259,7 @@ fn throughput_steadiness(
         Arrival::Trace { .. } => return Err("a recording offers what it offers"),
         Arrival::Open { stages, .. } => {
             let first = stages.first().map(|stage| stage.rate);
-            let changes = |stage: &crate::suite::Stage| {
+            let changes = |stage: &telegraft_formats::workload::Stage| {
                 Some(stage.rate) != first || stage.to.is_some_and(|to| Some(to) != first)
             };
             if stages.iter().any(changes) {

@@ -1,10 +1,10 @@
 //! Checks that a run has recorded enough for a verdict of its consistency.
 
+use telegraft_formats::systems::{Promise, Promises};
 use telegraft_history::{Consistency, Kind, Verdict};
 
 use super::pages::offers;
 use super::successes::UnderFaults;
-use crate::driver::{Promise, Promises};
 
 /// Returns what is missing in a history, one sentence each: the kinds of operations of which none
 /// succeeded, and digests if none were compared.
@@ -42,10 +42,10 @@ pub(super) fn unchecked_under_faults(served: UnderFaults) -> impl Iterator<Item 
 
 #[cfg(test)]
 mod tests {
+    use telegraft_formats::systems::System;
     use telegraft_history::{Completion, History, Op, check};
 
     use super::*;
-    use crate::driver::System;
 
     const READS: [Consistency; 3] = [
         Consistency::Linearizable,

@@ -16,6 +16,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use hyper::Method;
 use telegraft_cluster::http::api::{MessageSent, NewMessage};
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
+use telegraft_formats::workload::{Kind, Transport};
+use telegraft_generator::body;
+use telegraft_generator::body::MessageId;
+use telegraft_generator::driver::telegraft::call::{Caller, Keys, Request, key};
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
+use telegraft_generator::driver::{Failed, Limits, Retry, Tries, Trouble};
+use telegraft_generator::engine::client::Ending;
+use telegraft_generator::engine::recorder::Times;
+use telegraft_generator::plan::draw::Draws;
 use telegraft_history::{Completion, Op};
 use tokio::time::{Instant, sleep};
 
@@ -24,16 +36,6 @@ pub(super) use self::probe::{PROBE, Probe};
 use super::pages;
 use super::successes::Acknowledgement;
 use super::world::{Room, StressWorld};
-use crate::driver::telegraft::call::{Caller, Keys, Request, key};
-use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
-use crate::driver::{Failed, Limits, Promise, Retry, Tries, Trouble};
-use crate::engine::client::Outcome;
-use crate::engine::recorder::Times;
-use crate::workload::Transport;
-use crate::workload::body::{self, MIN_BYTES, MessageId};
-use crate::workload::draw::Draws;
-use crate::workload::plan::Kind;
 
 /// The random stream of the clients' choices.
 const STREAM: u64 = 0xc11e;
@@ -48,11 +50,11 @@ const REPEATED_PERCENT: u64 = 5;
 const MAX_SKIPPED: u64 = 1 << 16;
 /// The highest limit of a room's page; an inbox's may be twice as high.
 const PAGE: u64 = 40;
-/// The longest body of a usual message in addition to [`MIN_BYTES`], in bytes. Short bodies keep the
+/// The longest body of a usual message in addition to [`MIN_BODY_BYTES`], in bytes. Short bodies keep the
 /// replicas' logs small.
 const FILLING: usize = 200;
 /// The size of a typical body, in bytes.
-pub(super) const TYPICAL_BYTES: usize = MIN_BYTES + FILLING / 2;
+pub(super) const TYPICAL_BYTES: usize = MIN_BODY_BYTES + FILLING / 2;
 /// The size of a body that fills disks, in bytes.
 pub(super) const BALLAST_BYTES: usize = 32 << 10;
 
@@ -237,7 +239,7 @@ impl StressClient {
         }
         let world = Arc::clone(&self.world);
         let (nth, author) = self.room_and_author();
-        let bytes = MIN_BYTES + self.draws.place(FILLING);
+        let bytes = MIN_BODY_BYTES + self.draws.place(FILLING);
         let window = self.session.and_then(|session| session.window);
         let how = match (self.skipped.take(), self.draws.below(100), window) {
             (Some(sequence), ..) => How::Below(sequence),
@@ -448,11 +450,11 @@ impl StressClient {
         let world = &self.world;
         let done = Instant::now();
         let (outcome, count) = match completion {
-            Completion::Fail => (Outcome::Failed, &world.live.failed),
-            Completion::Unknown => (Outcome::Unknown, &world.live.unknown),
-            _ => (Outcome::Ok, &world.live.ok),
+            Completion::Fail => (Ending::Failed, &world.live.failed),
+            Completion::Unknown => (Ending::Unknown, &world.live.unknown),
+            _ => (Ending::Ok, &world.live.ok),
         };
-        if outcome == Outcome::Unknown {
+        if outcome == Ending::Unknown {
             self.process = world.journal.process();
         }
         if tries.troubles.last() == Some(&Trouble::Timeout) {

@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 use telegraft_cluster::node::Mailbox;
+use telegraft_formats::results::stress::Situation;
+use telegraft_formats::workload::units::duration_text;
 
-use super::course::Situation;
 use super::plan::Plan;
-use crate::workload::units::duration_text;
 
 #[derive(Serialize)]
 struct Config<'a> {

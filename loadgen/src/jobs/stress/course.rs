@@ -3,77 +3,16 @@
 //! Their steps are written once, in [`Verbs`]. `nemesis/course.rs` has these verbs for a cluster under load, and
 //! `situations/stage.rs` for the idle cluster of `--situations`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::stress::{FaultKind, Situation};
 
 use super::situations::{Played, require};
-use crate::faults::kind::FaultKind;
 use crate::faults::schedule::{LEAD, TAIL, shortest};
 
-/// The smallest cluster in which another replica can take over from the leader.
-const FEWEST_FOR_TAKEOVER: usize = 3;
 /// The longest time for one situation. It is enough for two elections with timeouts of several seconds.
 pub(super) const LONGEST_SITUATION: Duration = Duration::from_secs(24);
-
-/// A situation of the course. They come in this order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Situation {
-    /// The leader is cut off with open writes. Another replica acknowledges a send, and the old leader is asked to read.
-    IsolatedLeader,
-    /// The leader is paused. Another replica acknowledges a send, and the old leader wakes up to a read.
-    PausedLeader,
-    /// A follower misses many sends, catches up, leads, and is read.
-    LaggingFollower,
-    /// The leader is killed. Another replica acknowledges a send, and is read.
-    KilledLeader,
-    /// All replicas are killed and restarted, and everything is read.
-    KilledCluster,
-}
-
-/// Whether a run has tested each situation.
-pub type Reached = BTreeMap<Situation, bool>;
-
-impl Situation {
-    pub(super) const ALL: [Situation; 5] = [
-        Situation::IsolatedLeader,
-        Situation::PausedLeader,
-        Situation::LaggingFollower,
-        Situation::KilledLeader,
-        Situation::KilledCluster,
-    ];
-
-    /// Describes the situation in a line.
-    pub const fn text(self) -> &'static str {
-        match self {
-            Situation::IsolatedLeader => "the leader is cut off, replaced, and asked to read",
-            Situation::PausedLeader => "the leader is paused, replaced, and asked to read",
-            Situation::LaggingFollower => "a follower falls far behind, and then leads",
-            Situation::KilledLeader => "the leader is killed and replaced",
-            Situation::KilledCluster => "all replicas are killed, restarted and read",
-        }
-    }
-
-    pub(super) fn kind(self) -> FaultKind {
-        match self {
-            Situation::IsolatedLeader | Situation::LaggingFollower => FaultKind::Partition,
-            Situation::PausedLeader => FaultKind::Pause,
-            Situation::KilledLeader | Situation::KilledCluster => FaultKind::Kill,
-        }
-    }
-
-    /// Says what a run lacks for this situation, if it lacks anything.
-    pub(super) fn needs(self, replicas: usize, kinds: &[FaultKind]) -> Option<String> {
-        if self != Situation::KilledCluster && replicas < FEWEST_FOR_TAKEOVER {
-            return Some(format!("needs {FEWEST_FOR_TAKEOVER} replicas"));
-        }
-        let kind = self.kind();
-        (!kinds.contains(&kind)).then(|| format!("needs the fault {kind}"))
-    }
-}
 
 /// What the situations do with a cluster.
 pub(super) trait Verbs {

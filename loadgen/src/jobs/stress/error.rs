@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use rand::rngs::SysError;
 use telegraft_cluster::local::LocalError;
+use telegraft_formats::results::ResultsError;
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::workload::units::duration_text;
+use telegraft_generator::driver::telegraft::routes::RoutesError;
+use telegraft_generator::driver::{Failed, SetUpError};
 use tokio::task::JoinError;
 
-use crate::driver::telegraft::routes::RoutesError;
-use crate::driver::{Failed, SetUpError};
 use crate::faults::FaultError;
-use crate::faults::kind::FaultKind;
 use crate::faults::schedule::TooShort;
 use crate::jobs::JobError;
-use crate::results::ResultsError;
-use crate::workload::units::duration_text;
 
 /// Why a stress run gives no verdict.
 #[derive(Debug, thiserror::Error)]

@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use telegraft_cluster::node::Retention;
+use telegraft_formats::results::{ResultDir, ResultsError};
+use telegraft_formats::workload::Tls;
+use telegraft_generator::engine::Stop;
 
 use super::plan::Plan;
 use super::{StressError, config};
-use crate::engine::Stop;
 use crate::jobs::{Machines, Workplace, create_data_dir, new_nonce, result_dir, system_files};
 use crate::launch::Spec;
-use crate::results::{ResultDir, ResultsError};
-use crate::suite::Tls;
 
 /// The files of a run.
 pub(super) struct RunFiles {

@@ -11,10 +11,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use telegraft_generator::driver::Trouble;
+use telegraft_generator::engine::Stop;
 use telegraft_history::{Completion, Op, Writer};
-
-use crate::driver::Trouble;
-use crate::engine::Stop;
 
 /// The size of the write buffer, in bytes.
 const BUFFER_BYTES: usize = 256 << 10;

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use telegraft_cluster::raft::NodeId;
+use telegraft_generator::driver::telegraft::inspector::Statuses;
 use telegraft_history::USUAL_CAUSE;
 use tokio::time::Instant;
-
-use crate::driver::telegraft::inspector::Statuses;
 
 /// ⚠ A replica counts as the leader of a term only after it has said so for this long, in each of at least [`FEWEST_POLLS`]
 /// polls. A correct program may show its old role with its new term, for example while it stores that term.
@@ -94,8 +93,9 @@ fn rivals(first: NodeId, second: NodeId, term: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use telegraft_generator::driver::telegraft::inspector::Status;
+
     use super::*;
-    use crate::driver::telegraft::inspector::Status;
 
     /// Polls every 100 ms. Each phase has its number of polls, and the replicas that lead with their terms.
     fn is_accused(phases: &[(u32, &[(NodeId, u64)])]) -> bool {

@@ -7,6 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{LogStorage, ResultsError};
+use telegraft_formats::settings::Added;
+use telegraft_formats::workload::counted;
+use telegraft_generator::engine::LoadError;
 
 use super::files::{self, RunFiles};
 use super::journal::Journal;
@@ -16,18 +21,13 @@ use super::progress::StressProgress;
 use super::rows::{self, Known};
 use super::summary::Kept;
 use super::verdict::{self, Facts};
-use super::{Job, MoreOptions, Outcome, StressError, summary};
-use crate::engine::LoadError;
+use super::{Job, MoreOptions, StressError, StressResult, summary};
 use crate::jobs::{JobError, Workplace, generator};
 use crate::launch::pauses::Pauses;
-use crate::results::cause::Cause;
-use crate::results::{LogStorage, ResultsError};
-use crate::settings::Added;
-use crate::workload::counted;
 
 /// A run whose result directory is prepared. The generator's host makes the same plan of it.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::jobs) struct Work {
+pub(in crate::jobs) struct StressRun {
     pub(in crate::jobs) run_id: String,
     job: Job,
     retain_messages: Option<u64>,
@@ -35,15 +35,15 @@ pub(in crate::jobs) struct Work {
     on_hosts: Option<OnHosts>,
 }
 
-impl Work {
+impl StressRun {
     /// Checks a job that is a part of a suite.
-    pub(in crate::jobs) fn of(job: Job, added: Added) -> Result<Work, StressError> {
+    pub(in crate::jobs) fn of(job: Job, added: Added) -> Result<StressRun, StressError> {
         super::plan::check(&job)?;
-        Plan::of_job(job, MoreOptions::default(), added).map(Work::planned)
+        Plan::of_job(job, MoreOptions::default(), added).map(StressRun::planned)
     }
 
-    fn planned(plan: Plan) -> Work {
-        Work {
+    fn planned(plan: Plan) -> StressRun {
+        StressRun {
             run_id: files::run_id(&plan),
             job: Job {
                 seed: Some(plan.seed),
@@ -63,7 +63,7 @@ impl Work {
     pub(in crate::jobs) async fn carry_out(
         self,
         place: &Workplace,
-    ) -> Result<Outcome, StressError> {
+    ) -> Result<StressResult, StressError> {
         let more = MoreOptions {
             retain_messages: self.retain_messages,
             ..MoreOptions::default()
@@ -73,7 +73,7 @@ impl Work {
 }
 
 /// Describes the machines, and makes the run on that of the generator.
-pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<Outcome, StressError> {
+pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult, StressError> {
     let probed = place
         .machines
         .environment(&place.data_dir, &plan.job.build, plan.job.duration)
@@ -85,9 +85,9 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<Outcome, Str
     }
     let outcome = if place.has_generator() {
         let history = files::history(&plan, &place.results);
-        let work = Work::planned(plan);
+        let work = StressRun::planned(plan);
         match place
-            .delegate(generator::Work::Stress(Box::new(work)), None)
+            .delegate(generator::Delegation::Stress(Box::new(work)), None)
             .await
         {
             Err(_) if place.stop.is_stopped() => Err(StressError::interrupted(history)),
@@ -97,7 +97,7 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<Outcome, Str
         carry_out(plan, &place).await
     };
     match (outcome, place.machines.lost()) {
-        (Ok(outcome), lost) if !outcome.verdict.is_well() => Ok(Outcome {
+        (Ok(outcome), lost) if !outcome.verdict.is_well() => Ok(StressResult {
             lost_host: lost.map(|lost| lost.to_string()),
             ..outcome
         }),
@@ -106,7 +106,7 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<Outcome, Str
     }
 }
 
-async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError> {
+async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, StressError> {
     let (files, stop) = (RunFiles::create(&plan, place)?, &place.stop);
     let is_in_memory = plan.disk().is_some() || place.is_in_memory;
     let durability = if is_in_memory {
@@ -218,7 +218,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<Outcome, StressError
     let elections = loaded.leaders.len();
     let pause = Cause::Pause(paused.as_secs_f64());
     let warning = (!paused.is_zero()).then(|| format!("\n⚠ During the load, {pause}."));
-    Ok(Outcome {
+    Ok(StressResult {
         directory: files.results.path().to_owned(),
         summary: summary::text(
             &verdict,

@@ -10,17 +10,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use serde_json::json;
+use telegraft_generator::driver::Tries;
+use telegraft_generator::driver::telegraft::call::{Caller, FailedTry, Request};
+use telegraft_generator::driver::telegraft::routes::ReplicaIndex;
+use telegraft_generator::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
+use telegraft_generator::engine::Stop;
+use telegraft_generator::plan::draw::Draws;
 use telegraft_history::{Completion, Consistency};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::world::{Room, StressWorld};
 use super::{ReadError, pages};
-use crate::driver::Tries;
-use crate::driver::telegraft::call::{Caller, FailedTry, Request};
-use crate::driver::telegraft::routes::ReplicaIndex;
-use crate::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
-use crate::engine::Stop;
-use crate::workload::draw::Draws;
 
 /// The random stream of the listeners' choices.
 const STREAM: u64 = 0x115e;

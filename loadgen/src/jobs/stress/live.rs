@@ -5,6 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use telegraft_cluster::http::api::Message;
+use telegraft_generator::driver::Trouble;
+use telegraft_generator::driver::telegraft::inspector::Statuses;
+use telegraft_generator::engine::findings::Findings;
 use telegraft_history::Kind;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -13,9 +16,6 @@ use super::leaders::Leaders;
 use super::nemesis::FaultId;
 use super::stamps::Stamps;
 use super::successes::Successes;
-use crate::driver::Trouble;
-use crate::driver::telegraft::inspector::Statuses;
-use crate::engine::findings::Findings;
 
 /// Counters and signals for all parts of a run.
 #[derive(Debug, Default)]
@@ -209,8 +209,9 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 #[cfg(test)]
 mod tests {
+    use telegraft_generator::driver::telegraft::inspector::Status;
+
     use super::*;
-    use crate::driver::telegraft::inspector::Status;
 
     #[tokio::test]
     async fn a_term_may_go_down_only_in_a_restart() {

@@ -4,6 +4,16 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
 use telegraft_cluster::local::{LinkCounts, cpu_seconds};
+use telegraft_formats::results::{ClusterRow, EventKind, EventRow, ResultsError, Word as _};
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::{Targets, counted};
+use telegraft_generator::driver::telegraft::call::{Caller, Keys};
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::inspector::Inspector;
+use telegraft_generator::driver::telegraft::routes::{Routes, RoutesError};
+use telegraft_generator::engine::collect::{Collected, Collector};
+use telegraft_generator::engine::recorder::{Recorder, Window};
+use telegraft_generator::engine::{SECONDS_CAPACITY, Stop};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
@@ -21,19 +31,8 @@ use super::rows::{self, pass_seconds};
 use super::settle::{HEAL, Readers};
 use super::world::{Room, StressWorld, set_up};
 use super::{RunFailure, StressError, reread, verdict};
-use crate::driver::Promise;
-use crate::driver::telegraft::call::{Caller, Keys};
-use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::inspector::Inspector;
-use crate::driver::telegraft::routes::{Routes, RoutesError};
-use crate::engine::collect::{Collected, Collector};
-use crate::engine::recorder::{Recorder, Window};
-use crate::engine::{SECONDS_CAPACITY, Stop};
 use crate::faults::Injector;
 use crate::launch::Launcher;
-use crate::results::{ClusterRow, EventKind, EventRow, ResultsError, Word as _};
-use crate::suite::Targets;
-use crate::workload::counted;
 
 /// How long clients may take to end after the load: a little longer than the longest operation.
 const LAST_OPERATIONS: Duration = Duration::from_secs(15);

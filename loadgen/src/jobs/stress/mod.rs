@@ -10,7 +10,7 @@
 //! | `world.rs`, `client.rs`, `pages.rs` | the clients, and how their answers enter the history |
 //! | `reread.rs`, `stamps.rs` | reading everything from each new leader, and comparing the messages' times |
 //! | `listener.rs` | subscriptions that move between the replicas |
-//! | `nemesis.rs`, `tally.rs` | carrying out the faults, and counting those that had an effect |
+//! | `nemesis.rs` | carrying out the faults, and counting those that had an effect |
 //! | `monitor.rs`, `leaders.rs` | polling the replicas for the leader and for their digests, and checking their terms |
 //! | `journal.rs` | writing the history |
 //! | `settle.rs` | after the faults: waiting until all replicas have recovered, and reading everything |
@@ -38,12 +38,10 @@ mod progress;
 mod reread;
 mod rows;
 mod settle;
-#[doc(hidden)]
 pub mod situations;
 mod stamps;
 mod successes;
 mod summary;
-mod tally;
 mod verdict;
 mod world;
 
@@ -51,23 +49,21 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Duration;
 
-pub use course::{Reached, Situation};
 pub use error::{Impossible, ReadError, RunFailure, StressError, UsageError};
-pub(super) use lifecycle::Work;
+pub(super) use lifecycle::StressRun;
 use plan::Plan;
 use serde::{Deserialize, Serialize};
-pub use tally::{Tallies, Tally};
 use telegraft_cluster::node::Mailbox;
-pub use verdict::{Judgement, LinkTotals, StressVerdict};
+use telegraft_formats::results::BuildInfo;
+use telegraft_formats::results::stress::{FaultKind, StressVerdict};
+use telegraft_formats::settings::Added;
+use telegraft_formats::suite::HostList;
+use telegraft_formats::systems::System;
+use telegraft_generator::engine::Stop;
 
-use crate::driver::System;
-use crate::engine::Stop;
-pub use crate::faults::kind::{Action, FaultKind, Shape, Style, Which, Whom};
+pub use crate::faults::kind::{Action, Shape, Style, Which, Whom};
 pub use crate::faults::schedule::{Schedule, ScheduleOptions, ScheduledFault, TooShort, shortest};
 use crate::jobs::{Machines, Workplace, system_files};
-use crate::results::BuildInfo;
-use crate::settings::Added;
-use crate::suite::HostList;
 
 /// A stress run, as the user wants it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -115,7 +111,7 @@ pub struct MoreOptions {
 
 /// The outcome of a stress run. The files are in the result directory.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Outcome {
+pub struct StressResult {
     /// The result directory.
     pub directory: PathBuf,
     /// The content of `verdict/<run_id>.json`.
@@ -131,8 +127,8 @@ pub struct Outcome {
 /// is left running.
 ///
 /// # Errors
-/// When there is no verdict. Violations are no errors: the [`Outcome`] has them.
-pub async fn run(job: Job, interrupt: impl AsyncFnMut()) -> Result<Outcome, StressError> {
+/// When there is no verdict. Violations are no errors: the [`StressResult`] has them.
+pub async fn run(job: Job, interrupt: impl AsyncFnMut()) -> Result<StressResult, StressError> {
     run_with(job, MoreOptions::default(), interrupt).await
 }
 
@@ -144,7 +140,7 @@ pub async fn run_with(
     job: Job,
     more: MoreOptions,
     interrupt: impl AsyncFnMut(),
-) -> Result<Outcome, StressError> {
+) -> Result<StressResult, StressError> {
     run_tuned(job, more, Added::default(), interrupt).await
 }
 
@@ -152,13 +148,12 @@ pub async fn run_with(
 ///
 /// # Errors
 /// Those of [`run`].
-#[doc(hidden)]
 pub async fn run_tuned(
     job: Job,
     more: MoreOptions,
     added: Added,
     mut interrupt: impl AsyncFnMut(),
-) -> Result<Outcome, StressError> {
+) -> Result<StressResult, StressError> {
     plan::check(&job)?;
     let plan = Plan::of_job(job, more, added)?;
     let stop = Stop::default();
@@ -199,7 +194,7 @@ pub async fn run_tuned(
 fn boxed(
     plan: Plan,
     place: Workplace,
-) -> Pin<Box<dyn Future<Output = Result<Outcome, StressError>>>> {
+) -> Pin<Box<dyn Future<Output = Result<StressResult, StressError>>>> {
     Box::pin(lifecycle::run(plan, place))
 }
 
@@ -223,7 +218,6 @@ pub fn explain_with(job: Job, more: MoreOptions) -> Result<String, StressError> 
 ///
 /// # Errors
 /// Those of [`explain`].
-#[doc(hidden)]
 pub fn explain_tuned(job: Job, more: MoreOptions, added: Added) -> Result<String, StressError> {
     plan::check(&job)?;
     Ok(Plan::of_job(job, more, added)?.text())

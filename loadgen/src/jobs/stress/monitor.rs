@@ -6,15 +6,15 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use telegraft_formats::results::{ClusterRow, EventKind, EventRow, ReplicaRole, SCHEMA_VERSION};
+use telegraft_formats::systems::{Promise, Promises};
+use telegraft_generator::driver::telegraft::inspector::{Inspector, Statuses, leader};
+use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::journal::Journal;
 use super::live::LiveState;
-use crate::driver::telegraft::inspector::{Inspector, Statuses, leader};
-use crate::driver::{Promise, Promises};
-use crate::engine::Stop;
 use crate::faults::event_row;
-use crate::results::{ClusterRow, EventKind, EventRow, ReplicaRole, SCHEMA_VERSION};
 
 /// How often the replicas are polled.
 const POLL: Duration = Duration::from_millis(250);

@@ -11,23 +11,22 @@ use std::time::Duration;
 use members::{Away, all_join};
 use telegraft_cluster::local::{LinkCounts, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::EventKind;
+use telegraft_formats::results::stress::{FaultKind, Reached, Situation, Tallies, Tally};
+use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
+use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::RunFailure;
-use super::course::{Reached, Situation};
 use super::journal::Journal;
 use super::live::LiveState;
 use super::plan::Plan;
 use super::settle::Readers;
 use super::successes::UnderFaults;
-use super::tally::{Tallies, Tally};
-use crate::driver::telegraft::inspector::{Inspector, leader};
-use crate::engine::Stop;
-use crate::faults::kind::{Action, FaultKind, Whom};
+use crate::faults::kind::{Action, Whom};
 use crate::faults::schedule::{ScheduledFault, fits};
 use crate::faults::targets::{Aim, Choice, Link};
 use crate::faults::{Injector, Turn};
-use crate::results::EventKind;
 
 /// How often the nemesis checks whether a replica has ended by itself.
 const POLL: Duration = Duration::from_millis(200);

@@ -2,13 +2,15 @@
 
 use bytes::Bytes;
 use telegraft_cluster::http::api::{InboxPage, MessagePage, Problem};
+use telegraft_formats::systems::{Promise, Promises};
+use telegraft_generator::body;
+use telegraft_generator::body::MessageId;
+use telegraft_generator::driver::Trouble;
+use telegraft_generator::driver::telegraft::call::FailedTry;
 use telegraft_history::{Completion, Consistency};
 
 use super::ReadError;
 use super::live::LiveState;
-use crate::driver::telegraft::call::FailedTry;
-use crate::driver::{Promise, Promises, Trouble};
-use crate::workload::body::{self, MessageId};
 
 /// The length to which an altered body is cut in the history, in characters.
 const MAX_SHOWN: usize = 64;

@@ -7,16 +7,16 @@ use rand::rngs::SysRng;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
 use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Mailbox};
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::settings::Added;
+use telegraft_formats::systems::{Promise, System, SystemFile};
+use telegraft_formats::workload::units::duration_text;
 use telegraft_history::MAX_HISTORY_BYTES;
 
 use super::client::BALLAST_BYTES;
 use super::course::Course;
 use super::{Impossible, Job, MoreOptions, StressError, UsageError};
-use crate::driver::{Promise, System, SystemFile};
-use crate::faults::kind::FaultKind;
 use crate::faults::schedule::{Schedule, ScheduleOptions, TooShort, possible};
-use crate::settings::Added;
-use crate::workload::units::duration_text;
 
 /// The longest run: half a day.
 const MAX_DURATION: Duration = Duration::from_secs(12 * 60 * 60);

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use telegraft_cluster::say;
+use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::live::LiveState;
-use crate::engine::Stop;
 
 /// How often the bar is redrawn.
 const REDRAW: Duration = Duration::from_millis(250);

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use telegraft_generator::driver::Limits;
 use tokio::time::{Instant, sleep};
 
 use super::settle::Readers;
 use super::world::{Room, StressWorld};
-use crate::driver::Limits;
 
 /// How often the task looks for a new leader.
 const POLL: Duration = Duration::from_millis(50);

@@ -5,23 +5,23 @@ use std::time::{Duration, SystemTime};
 
 use serde::Serialize;
 use telegraft_cluster::node::Mailbox;
+use telegraft_formats::results::{
+    ArrivalModel, AuditResult, LogStorage, Measure, Measures, Operation, OrOther, ReadConsistency,
+    ReplicaMailbox, ResultDir, ResultsError, RunLine, RunRow, RunVerdict, Word as _, utc,
+};
+use telegraft_formats::settings::Added;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::Kind;
+use telegraft_generator::engine::collect::Collected;
+use telegraft_generator::engine::recorder::{Counts, Recorder, Second, Window};
+use telegraft_generator::engine::{Stop, collect};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::config;
 use super::plan::Plan;
-use crate::driver::Promise;
-use crate::engine::Stop;
-use crate::engine::collect::{self, Collected};
-use crate::engine::recorder::{Counts, Recorder, Second, Window};
 use crate::jobs::run::all;
-use crate::results::{
-    ArrivalModel, AuditResult, LogStorage, Measure, Measures, Operation, OrOther, ReadConsistency,
-    ReplicaMailbox, ResultDir, ResultsError, RunLine, RunRow, RunVerdict, Word as _, utc,
-};
-use crate::settings::Added;
-use crate::workload::plan::Kind;
 
 /// Returns the kinds of operations that clients do.
 pub(super) fn kinds(plan: &Plan) -> Vec<Kind> {

@@ -5,6 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use telegraft_formats::systems::{Promise, Promises};
+use telegraft_generator::driver::telegraft::call::{Caller, Request};
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
+use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
+use telegraft_generator::driver::{Limits, Tries, Trouble};
 use telegraft_history::{Completion, Consistency, Op};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -14,11 +20,6 @@ use super::live::LiveState;
 use super::pages::{self, Answer};
 use super::{ReadError, RunFailure};
 use crate::check::interface::stall::{self, Wait};
-use crate::driver::telegraft::call::{Caller, Request};
-use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::inspector::{Inspector, leader};
-use crate::driver::telegraft::routes::{ReplicaIndex, Routes};
-use crate::driver::{Limits, Promise, Promises, Tries, Trouble};
 
 /// How long the replicas may show no progress after the faults. One that was down may have to replay the whole run.
 pub(super) const HEAL: Duration = Duration::from_secs(60);

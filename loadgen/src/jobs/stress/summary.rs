@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use telegraft_formats::results::stress::{Judgement, StressVerdict};
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::counted;
 use telegraft_history::{Kind, Rule, USUAL_CAUSE};
 
 use super::plan::Plan;
 use super::situations;
-use super::verdict::{Judgement, MAX_DRAWN, StressVerdict};
-use crate::driver::Promise;
-use crate::workload::counted;
+use super::verdict::MAX_DRAWN;
 
 /// The highest number of violations that are printed, each of another rule. The verdict's file has more.
 const MAX_VIOLATIONS: usize = 3;

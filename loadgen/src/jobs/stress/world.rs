@@ -5,16 +5,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use telegraft_formats::systems::{Promise, Promises};
+use telegraft_formats::workload::Targets;
+use telegraft_generator::driver::telegraft::builder::Builder;
+use telegraft_generator::driver::telegraft::call::{Caller, Keys};
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::routes::Routes;
+use telegraft_generator::driver::{Limits, SetUpError};
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::recorder::Recorder;
+
 use super::journal::Journal;
 use super::live::LiveState;
-use crate::driver::telegraft::builder::Builder;
-use crate::driver::telegraft::call::{Caller, Keys};
-use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::routes::Routes;
-use crate::driver::{Limits, Promise, Promises, SetUpError};
-use crate::engine::Stop;
-use crate::engine::recorder::Recorder;
-use crate::suite::Targets;
 
 /// The number of users for each room, without the one who fills disks.
 const USERS_PER_ROOM: usize = 2;

@@ -15,7 +15,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_loadgen::suite::{self, Overrides, SuiteError};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, SuiteError};
 
 use super::{directory, replaced};
 

@@ -7,7 +7,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use telegraft_loadgen::suite::{self, Overrides};
+use telegraft_formats::suite;
+use telegraft_formats::suite::Overrides;
 
 #[test]
 fn workloads_are_explained() {
@@ -29,7 +30,7 @@ fn workloads_are_explained() {
         };
         let mut workload = suite::load_workload(source, &Overrides::default()).unwrap();
         // The directory of the recording depends on the checkout.
-        if let suite::Arrival::Trace { file, .. } = &mut workload.arrival {
+        if let telegraft_formats::workload::Arrival::Trace { file, .. } = &mut workload.arrival {
             *file = file.file_name().unwrap().into();
         }
         let text = suite::explain(&workload, Duration::from_secs(1), Duration::from_secs(10));

@@ -18,11 +18,13 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::node::Mailbox;
-use telegraft_loadgen::suite::{
-    self, Arrival, FaultAction, FaultTarget, Overrides, Popularity, ReadPage, Sizes, Spacing,
-    Stage, Suite, SuiteError, System, Targets, Think,
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite, SuiteError};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{
+    Arrival, FaultAction, FaultTarget, Kind, Popularity, ReadPage, Sizes, Spacing, Stage, Targets,
+    Think,
 };
-use telegraft_loadgen::workload::plan::Kind;
 
 const WORKLOAD: &str = r#"
 message_bytes = "1KiB"
@@ -106,7 +108,7 @@ const WORKLOADS: [&str; 8] = [
     "burst",
 ];
 
-fn built_in(name: &str) -> suite::Workload {
+fn built_in(name: &str) -> telegraft_formats::workload::Workload {
     suite::load_workload(name, &Overrides::default()).unwrap()
 }
 

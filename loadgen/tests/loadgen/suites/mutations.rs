@@ -4,7 +4,8 @@ use std::fs;
 
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use telegraft_loadgen::suite::{self, Overrides, SuiteError};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, SuiteError};
 
 use super::shipped_files;
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-use telegraft_loadgen::suite::{
-    self, Arrival, ConditionOverrides, Distance, Operations, Overrides, Spacing, Stage, System,
-    Targets, Think,
-};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{ConditionOverrides, Distance, Overrides};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{Arrival, Operations, Spacing, Stage, Targets, Think};
 
 #[test]
 fn overrides_replace_settings() {

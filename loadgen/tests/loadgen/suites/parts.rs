@@ -7,9 +7,10 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-use telegraft_loadgen::suite::{
-    self, Arrival, Configuration, Overrides, Spacing, Stage, Suite, System, Targets, Think,
-};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Configuration, Overrides, Suite};
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::{Arrival, Spacing, Stage, Targets, Think};
 
 use super::{SUITE, WORKLOAD, directory, load_in, replaced};
 

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
-use telegraft_loadgen::places::{Even, Places};
-use telegraft_loadgen::results::{RunLine, RunRow};
-use telegraft_loadgen::settings::{Added, Setting, Value};
-use telegraft_loadgen::suite::{self, Overrides, Suite, Targets};
+use telegraft_formats::places::{Even, Places};
+use telegraft_formats::results::{RunLine, RunRow};
+use telegraft_formats::settings::{Added, Setting, Value};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::workload::Targets;
 
 use super::{WORKLOAD, directory, load_in, replaced};
 

@@ -5,7 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
-use telegraft_loadgen::suite::{self, Overrides, Suite, Targets};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::workload::Targets;
 
 use super::SUITES;
 

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use telegraft_loadgen::suite::{self, Overrides, Setting};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Assignment as Setting, Overrides};
 
 use super::{SUITE, WORKLOAD, directory, load_in, replaced};
 

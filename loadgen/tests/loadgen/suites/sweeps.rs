@@ -4,7 +4,9 @@ use std::fs;
 use std::time::Duration;
 
 use telegraft_cluster::log::Durability;
-use telegraft_loadgen::suite::{self, Overrides, Setting, Sizes, Suite, SuiteError};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{Assignment as Setting, Overrides, Suite, SuiteError};
+use telegraft_formats::workload::Sizes;
 
 use super::{SUITE, WORKLOAD, directory, load_in};
 

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use telegraft_loadgen::settings::{Setting, Value};
-use telegraft_loadgen::suite::{self, ConditionOverrides, Overrides, System};
+use telegraft_formats::settings::{Setting, Value};
+use telegraft_formats::suite;
+use telegraft_formats::suite::{ConditionOverrides, Overrides};
+use telegraft_formats::systems::System;
 
 #[test]
 fn other_systems_run_workloads_that_only_send_and_read() {

@@ -13,22 +13,23 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use telegraft_cluster::http::{Consistency, HttpOptions, Null, serve as serve_http};
-use telegraft_loadgen::driver::telegraft::call::{Caller, Keys};
-use telegraft_loadgen::driver::telegraft::connections::Connections;
-use telegraft_loadgen::driver::telegraft::routes::Routes;
-use telegraft_loadgen::driver::telegraft::session::HttpSession;
-use telegraft_loadgen::driver::{Scene, System};
-use telegraft_loadgen::engine::client::Client;
-use telegraft_loadgen::engine::recorder::{ByKind, Second, Window, add};
-use telegraft_loadgen::engine::world::{Checks, World};
-use telegraft_loadgen::engine::{Load, Loaded, SECONDS_CAPACITY, Stop, Work, set_up};
-use telegraft_loadgen::run::Scenario;
-use telegraft_loadgen::suite::{
-    Arrival, Inbox, Operations, Popularity, Population, Read, ReadPage, Sizes, Targets, Think,
-    Weight, Workload,
+use telegraft_formats::systems::System;
+use telegraft_formats::workload::trace::{Recording, Selection};
+use telegraft_formats::workload::{
+    Arrival, Inbox, Operations, Popularity, Population, Read, ReadPage, Share, Sizes, Targets,
+    Think, Weight, Workload,
 };
-use telegraft_loadgen::workload::plan::{People, Share};
-use telegraft_loadgen::workload::trace::{Recording, Selection};
+use telegraft_generator::driver;
+use telegraft_generator::driver::Scene;
+use telegraft_generator::driver::telegraft::call::{Caller, Keys};
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::routes::Routes;
+use telegraft_generator::driver::telegraft::session::HttpSession;
+use telegraft_generator::engine::client::Client;
+use telegraft_generator::engine::recorder::{ByKind, Second, Window, add};
+use telegraft_generator::engine::world::{Checks, World};
+use telegraft_generator::engine::{Load, LoadPlan, Loaded, SECONDS_CAPACITY, Stop, set_up};
+use telegraft_generator::plan::{People, Scenario};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};
@@ -287,7 +288,7 @@ pub async fn set_up_clients(scenario: &Scenario, url: &str) -> Vec<Client> {
         deadline: Instant::now(),
     };
     let endpoints = [url.to_owned().into()];
-    let clients = set_up(System::Null.driver(), scene, &endpoints, Checks::Shape);
+    let clients = set_up(driver::of(System::Null), scene, &endpoints, Checks::Shape);
     clients.await.unwrap()
 }
 
@@ -323,18 +324,18 @@ impl<'a> Loadable<'a> {
         }
     }
 
-    fn work(&self, clients: &[Client]) -> Work {
+    fn work(&self, clients: &[Client]) -> LoadPlan {
         if self.scenario.workload().is_closed() {
             let plan = |client: &Client| {
                 let number = client.number() as usize;
                 self.scenario.client_plan(self.seed, number).unwrap()
             };
-            return Work::Closed(clients.iter().map(plan).collect());
+            return LoadPlan::Closed(clients.iter().map(plan).collect());
         }
         let timeline = self
             .scenario
             .timeline(self.seed, self.warmup, self.duration);
-        Work::Open(timeline.unwrap().of_machine(self.share))
+        LoadPlan::Open(timeline.unwrap().of_machine(self.share))
     }
 
     /// Runs the load. Returns its outcome, and the measurements of every thread for every second.

@@ -5,11 +5,11 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use gallery::{HOSTILE, gallery, small};
 use sha2::{Digest as _, Sha256};
 
 use super::*;
 use crate::report::table::{Cell, Column, Table};
-use gallery::{HOSTILE, gallery, small};
 
 /// Elements without an end tag.
 const VOID: [&str; 2] = ["meta", "img"];

@@ -1,6 +1,6 @@
 //! The controls of the experiment: pairs of overloaded configurations that differ in one setting of the actors.
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use super::{
     DEPTH, HEARTBEAT, Measure, REFUSALS, SYNCS, conditions, differ_only_in, elections, has_lanes,

@@ -4,8 +4,8 @@ mod controls;
 mod strain;
 
 pub(crate) use controls::{figure, lesson};
-use telegraft_loadgen::results::ReplicaMailbox;
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::results::ReplicaMailbox;
+use telegraft_formats::settings::Setting;
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::settings::Setting;
+use telegraft_formats::settings::Setting;
 
 use super::{BATCH, DEPTH, Measure, REFUSALS, conditions, differ_only_in, lag, overall};
 use crate::groups::group::Group;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_loadgen::jobs::stress::FaultKind;
-use telegraft_loadgen::results::{EventKind, EventRow, Word as _};
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::results::{EventKind, EventRow, Word as _};
 
+use super::tables::marked;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
@@ -15,8 +16,6 @@ use crate::report::cells::count_f64;
 use crate::report::colours;
 use crate::report::context::Context;
 use crate::report::document::Figure;
-
-use super::tables::marked;
 
 /// The maximum number of plots. Runs with violations come first.
 const MAX_DRAWN: usize = 6;
@@ -198,8 +197,9 @@ fn bands<'a>(
 
 #[cfg(test)]
 mod tests {
+    use telegraft_formats::results::SCHEMA_VERSION;
+
     use super::*;
-    use telegraft_loadgen::results::SCHEMA_VERSION;
 
     fn event(at_s: f64, event: &str, replica: u64, detail: &str) -> EventRow {
         EventRow {

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use telegraft_formats::results::EventKind;
+use telegraft_formats::results::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
 use telegraft_history::{Consistency, Kind, Percentiles};
-use telegraft_loadgen::jobs::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
-use telegraft_loadgen::results::EventKind;
 
 use super::answer::conditions;
 use crate::input::run::sum;

@@ -1,7 +1,7 @@
 //! Violations, with the lines of the history that contradict each other.
 
+use telegraft_formats::results::stress::StressVerdict;
 use telegraft_history::{Excerpt, USUAL_CAUSE, Violation};
-use telegraft_loadgen::jobs::stress::StressVerdict;
 
 use super::tables::marked;
 use crate::input::stress::{Stress, StressAnswer};

@@ -16,10 +16,11 @@ mod width;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use super::{Cell, MARK, Table};
-use crate::report::text::Text;
 use columns::{Align, Set};
 use layout::{Layout, Size, Space};
+
+use super::{Cell, MARK, Table};
+use crate::report::text::Text;
 
 /// The number of rows from which on groups of rows are separated by space.
 const ROWS_WITH_SPACE: usize = 6;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::workload::body::MessageId;
+use crate::body::MessageId;
 
 /// A server whose address says what it does: `leader`, `follower`, `breaks` (at each send) or `down`. It acknowledges a
 /// message with its address's length as the `seq`, plus 100 times the message's number.

@@ -8,10 +8,11 @@ use hyper::{Method, StatusCode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::http::api::{NewRoom, NewUser, RoomCreated, UserCreated};
+use telegraft_formats::systems::{Promise, Promises};
 use tokio::time::{Instant, sleep};
 
 use super::call::{Caller, Keys, Request};
-use crate::driver::{Failed, Promise, Promises, SetUpError, Tries, Trouble};
+use crate::driver::{Failed, SetUpError, Tries, Trouble};
 
 /// The pause between two look-ups of what another machine creates.
 const LOOK_UP_PAUSE: Duration = Duration::from_millis(50);

@@ -10,14 +10,14 @@ use http_body_util::Full;
 use hyper::Method;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, LEADER_HEADER, Problem};
+use telegraft_formats::workload::Transport;
+use telegraft_formats::workload::text::excerpt;
 
 use super::connections::Connections;
 use super::routes::{ReplicaIndex, Routes};
 use super::socket::Operation;
 use crate::driver::retry::{Retry, travel};
 use crate::driver::{Failed, Limits, Tries, Trouble};
-use crate::workload::Transport;
-use crate::workload::text::excerpt;
 
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");

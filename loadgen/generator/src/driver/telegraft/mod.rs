@@ -23,44 +23,22 @@ mod socket;
 pub mod subscription;
 pub mod target;
 
-use std::ops::RangeInclusive;
 use std::path::Path;
-use std::time::Duration;
 
 use inspector::{Inspector, leader};
 use members::Member;
-use strum::VariantArray as _;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{self, LocalOptions, Replica};
-use telegraft_cluster::node::ELECTION_TIMEOUT;
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::settings::Added;
+use telegraft_formats::systems::System;
 
-use super::{
-    Applied, Driver, Endpoint, MessageSink, Populated, Promise, Promises, ReadBackError, Scene,
-    SetUpError,
-};
-use crate::settings::Added;
+use super::{Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, Scene, SetUpError};
 
 #[derive(Debug)]
 pub(super) struct Telegraft;
 
 impl Driver for Telegraft {
-    fn description(&self) -> &'static str {
-        "The chat cluster"
-    }
-
-    fn promises(&self) -> Promises {
-        Promises::of(Promise::VARIANTS)
-    }
-
-    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
-        Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)
-    }
-
-    fn has_timing(&self) -> bool {
-        true
-    }
-
     fn forwards_as_client(&self) -> bool {
         true
     }
@@ -88,7 +66,11 @@ impl Driver for Telegraft {
         scene: &'a Scene,
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
-        Box::pin(populate::populate(scene, endpoints, self.promises()))
+        Box::pin(populate::populate(
+            scene,
+            endpoints,
+            System::Telegraft.promises(),
+        ))
     }
 
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
@@ -107,7 +89,7 @@ impl Driver for Telegraft {
             rooms,
             index,
             sink,
-            self.promises(),
+            System::Telegraft.promises(),
         ))
     }
 

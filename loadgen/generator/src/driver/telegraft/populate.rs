@@ -6,6 +6,8 @@
 use std::sync::Arc;
 
 use telegraft_cluster::http::api::{RoomFound, UserFound};
+use telegraft_formats::systems::{Promise, Promises};
+use telegraft_formats::workload::Transport;
 
 use super::builder::Builder;
 use super::call::Caller;
@@ -13,8 +15,7 @@ use super::connections::Connections;
 use super::routes::Routes;
 use super::session::HttpSession;
 use crate::driver::set_up::{MAX_OPENED_TOGETHER, distribute, paced, to_u32};
-use crate::driver::{Endpoint, Populated, Promise, Promises, Scene, Session, SetUpError};
-use crate::workload::Transport;
+use crate::driver::{Endpoint, Populated, Scene, Session, SetUpError};
 
 pub(in crate::driver) async fn populate(
     scene: &Scene,

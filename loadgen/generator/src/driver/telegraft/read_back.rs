@@ -5,9 +5,10 @@ use std::time::Duration;
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::MAX_LIMIT;
 use telegraft_cluster::http::api::MessagePage;
+use telegraft_formats::systems::{Promise, Promises};
 
 use super::inspector::{self, Status};
-use crate::driver::{Applied, MessageSink, Promise, Promises, ReadBackError};
+use crate::driver::{Applied, MessageSink, ReadBackError};
 
 /// How long a replica may take to answer one request. It has nothing else to do.
 const ANSWER: Duration = Duration::from_secs(20);

@@ -7,10 +7,10 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper::Request;
 use telegraft_cluster::client::{Server, UrlError};
+use telegraft_formats::workload::Targets;
 
 use crate::driver::Endpoint;
 pub use crate::driver::set_up::RoutesError;
-use crate::workload::Targets;
 
 /// The replicas' addresses, and the replica that is believed to lead.
 #[derive(Debug)]

@@ -7,14 +7,14 @@ use hyper::Method;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewRoom, RoomCreated};
+use telegraft_formats::systems::{Promise, Promises};
 
 use super::builder::Builder;
 use super::call::{Caller, Keys, Request};
+use crate::body;
 use crate::driver::{
-    Delivered, Failed, InboxRead, NewMessage, Page, Pool, Promise, Promises, Sent, Session,
-    SetUpError, Tries, Trouble,
+    Delivered, Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries, Trouble,
 };
-use crate::workload::body;
 
 /// A session with replicas that speak Telegraft's HTTP interface.
 #[derive(Clone, Debug)]

@@ -9,22 +9,23 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use telegraft_cluster::env::BoxFuture;
+use telegraft_formats::workload::{Kind, Step};
 use tokio::time::Instant;
 
 use super::findings::Findings;
 use super::inbox::InboxSoFar;
 use super::ledger::{Ledger, Receipt};
 use super::world::World;
+use crate::body;
+use crate::body::MessageId;
 use crate::driver::{Failed, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries};
-use crate::workload::body::{self, MessageId};
-use crate::workload::plan::{Kind, Step};
 
 /// The most pages of one read that catches up. A reader that is slower than the writers must end too.
 const MAX_PAGES: usize = 100;
 
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum Ending {
     /// It succeeded, and its answer is right.
     Ok,
     /// It certainly had no effect.
@@ -111,7 +112,7 @@ impl Client {
     }
 
     /// Does an operation.
-    pub async fn perform(&mut self, step: &Step) -> Outcome {
+    pub async fn perform(&mut self, step: &Step) -> Ending {
         self.tries.clear();
         let done = match step.kind {
             Kind::Send => self.send(step.user, step.room, step.size as usize).await,
@@ -121,10 +122,10 @@ impl Client {
             Kind::CreateRoom => self.create_room(step.user).await.map(drop),
         };
         match done {
-            Ok(()) => Outcome::Ok,
+            Ok(()) => Ending::Ok,
             // A read has no effect, so its outcome is never unknown.
-            Err(failed) if failed.maybe && step.kind.is_write() => Outcome::Unknown,
-            Err(_) => Outcome::Failed,
+            Err(failed) if failed.maybe && step.kind.is_write() => Ending::Unknown,
+            Err(_) => Ending::Failed,
         }
     }
 

@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use hyper::Method;
 use telegraft_cluster::http::api::MessageSent;
+use telegraft_generator::driver::telegraft::call::{Request, key};
+use telegraft_generator::driver::{Failed, Tries, Trouble};
 
 use super::{ONCE, StressClient};
-use crate::driver::telegraft::call::{Request, key};
-use crate::driver::{Failed, Tries, Trouble};
 
 /// An acknowledged write with a key.
 #[derive(Clone, Debug)]

@@ -7,11 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::Transport;
+use telegraft_generator::driver::Limits;
 use telegraft_history::Consistency;
 
 use super::{How, StressClient, TYPICAL_BYTES};
-use crate::driver::{Limits, Promise};
-use crate::workload::Transport;
 
 /// The limits of a probe's operation. They are shorter than most elections.
 pub(in crate::jobs::stress) const PROBE: Limits = Limits {

@@ -4,18 +4,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::Kind;
+use telegraft_generator::driver::telegraft::call::Request;
+use telegraft_generator::driver::telegraft::routes::ReplicaIndex;
+use telegraft_generator::driver::{Tries, Trouble};
 use telegraft_history::{Completion, Consistency, Op};
 use tokio::time::Instant;
 
 use super::{PAGE, PROBE, READ, StressClient};
-use crate::driver::telegraft::call::Request;
-use crate::driver::telegraft::routes::ReplicaIndex;
-use crate::driver::{Promise, Tries, Trouble};
 use crate::jobs::stress::ReadError;
 use crate::jobs::stress::live::Readable;
 use crate::jobs::stress::pages::{self, Answer};
 use crate::jobs::stress::world::Room;
-use crate::workload::plan::Kind;
 
 impl StressClient {
     /// Reads a page of a random room.

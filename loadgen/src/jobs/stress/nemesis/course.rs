@@ -6,17 +6,18 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::stress::Situation;
+use telegraft_generator::driver::Limits;
+use telegraft_generator::driver::telegraft::inspector::leader;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Aim, FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH};
-use crate::driver::Limits;
-use crate::driver::telegraft::inspector::leader;
 use crate::faults::kind::{Action, Shape, Style, Whom};
 use crate::faults::schedule::LEAD;
 use crate::faults::targets::Choice;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::client::PROBE;
-use crate::jobs::stress::course::{Course, LONGEST_SITUATION, Situation, Verbs};
+use crate::jobs::stress::course::{Course, LONGEST_SITUATION, Verbs};
 use crate::jobs::stress::live::LiveState;
 use crate::jobs::stress::situations::{Miss, Played, require};
 

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use telegraft_cluster::local::Replica;
+use telegraft_generator::driver::telegraft::inspector::Inspector;
+use telegraft_generator::driver::telegraft::members::Member;
+use telegraft_generator::engine::Stop;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::POLL;
-use crate::driver::telegraft::inspector::Inspector;
-use crate::driver::telegraft::members::Member;
-use crate::engine::Stop;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::settle::HEAL;
 

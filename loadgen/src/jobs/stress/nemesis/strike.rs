@@ -6,17 +6,18 @@ use std::time::Duration;
 
 use telegraft_cluster::local::LinkCounts;
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::EventKind;
+use telegraft_formats::results::stress::FaultKind;
 use tokio::time::{Instant, sleep};
 
 use super::members::Away;
 use super::{Current, EXTENSION, FaultId, LAST_ANSWERS, Nemesis, OVERTIME, POLL};
 use crate::faults::FaultError;
-use crate::faults::kind::{Action, FaultKind};
+use crate::faults::kind::Action;
 use crate::faults::schedule::ScheduledFault;
 use crate::faults::targets::{Aim, links_text};
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::plan::FLOOD;
-use crate::results::EventKind;
 
 /// The metric that counts how often a replica has found its disk full.
 const DISK_FULLS: &str = "telegraft_disk_fulls_total";

@@ -6,18 +6,21 @@ use std::time::Duration;
 use hyper::Method;
 use telegraft_cluster::http::api::{MessageSent, NewMessage};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::systems::Promises;
+use telegraft_formats::workload::Targets;
+use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
+use telegraft_generator::body;
+use telegraft_generator::body::MessageId;
+use telegraft_generator::driver::telegraft::call::{Caller, Request};
+use telegraft_generator::driver::telegraft::connections::Connections;
+use telegraft_generator::driver::telegraft::routes::Routes;
+use telegraft_generator::driver::{Limits, Tries};
 use telegraft_history::{Completion, Op};
 
-use crate::driver::telegraft::call::{Caller, Request};
-use crate::driver::telegraft::connections::Connections;
-use crate::driver::telegraft::routes::Routes;
-use crate::driver::{Limits, Promises, Tries};
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::settle::Readers;
 use crate::jobs::stress::world::set_up;
 use crate::jobs::stress::{RunFailure, pages};
-use crate::suite::Targets;
-use crate::workload::body::{self, MIN_BYTES, MessageId};
 
 pub(super) struct Clients {
     pub(super) readers: Readers,
@@ -79,7 +82,7 @@ impl Clients {
         async move {
             let (room, journal) = (readers.rooms[0], &readers.journal);
             let mut text = Vec::new();
-            body::write(&mut text, &readers.nonce, message, MIN_BYTES);
+            body::write(&mut text, &readers.nonce, message, MIN_BODY_BYTES);
             let body = String::from_utf8(text).expect("ASCII").into();
             let body = serde_json::to_vec(&NewMessage { author, body });
             let request = Request {

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use telegraft_formats::results::ResultsError;
 use telegraft_history::{Rule, USUAL_CAUSE};
 
 use super::mistakes::{self as m, Mistake};
-use super::stage::Stage;
+use super::stage::IdleCluster;
 use crate::jobs::stress::{StressError, verdict};
-use crate::results::ResultsError;
 
 /// What a try has shown so far.
 pub(super) struct Evidence {
@@ -20,7 +20,7 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
-    pub(super) async fn of(stage: &Stage, history: &Path) -> Result<Evidence, StressError> {
+    pub(super) async fn of(stage: &IdleCluster, history: &Path) -> Result<Evidence, StressError> {
         let readers = &stage.clients.readers;
         (readers.journal.flush()).map_err(ResultsError::io("write", history))?;
         let verdict = verdict::check(history).await?;

@@ -27,14 +27,14 @@ pub(super) use stage::{Miss, Played, require};
 use telegraft_cluster::local::Links;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
+use telegraft_formats::results::ResultsError;
+use telegraft_formats::settings::Added;
+use telegraft_formats::systems::System;
+use telegraft_generator::engine::Stop;
 use tries::Runner;
 
 use super::{Job, StressError};
-use crate::driver::System;
-use crate::engine::Stop;
 use crate::jobs::{create_data_dir, new_nonce, result_dir, system_files};
-use crate::results::ResultsError;
-use crate::settings::Added;
 
 /// The name that stands for all situations.
 const EVERY: &str = "all";

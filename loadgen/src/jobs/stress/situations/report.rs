@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use telegraft_formats::results::SCHEMA_VERSION;
+use telegraft_formats::workload::{counted, printable};
 
 use super::Request;
 use super::mistakes::Mistake;
 use super::scripts::Script;
 use super::stage::Step;
 use crate::jobs::stress::summary::field;
-use crate::results::SCHEMA_VERSION;
-use crate::workload::{counted, printable};
 
 /// What no situation can show.
 const NOT_TESTED: &str = "a missing fsync, because the kernel keeps what a killed process wrote (`telegraft bench` shows it); \
@@ -38,7 +38,7 @@ pub enum Standing {
 
 /// The outcome of a situation. The steps and the files are those of its last try.
 #[derive(Debug, Serialize)]
-pub(super) struct Outcome {
+pub(super) struct SituationResult {
     name: &'static str,
     text: &'static str,
     pub(super) standing: Standing,
@@ -67,9 +67,9 @@ fn lossy<S: serde::Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S
     path.as_deref().map(Path::to_string_lossy).serialize(to)
 }
 
-impl Outcome {
-    pub(super) fn skipped(script: &Script) -> Outcome {
-        Outcome {
+impl SituationResult {
+    pub(super) fn skipped(script: &Script) -> SituationResult {
+        SituationResult {
             name: script.name,
             text: script.text,
             standing: Standing::Skipped,
@@ -91,7 +91,7 @@ impl Outcome {
     }
 
     pub(super) fn line(&self) -> String {
-        let Outcome { name, text, .. } = self;
+        let SituationResult { name, text, .. } = self;
         let mut standing = self.standing.to_string();
         if self.needs_attention() {
             standing.make_ascii_uppercase();
@@ -159,7 +159,7 @@ pub struct Report {
     schema_version: u32,
     system: String,
     pub(super) interrupted: bool,
-    situations: Vec<Outcome>,
+    situations: Vec<SituationResult>,
     /// The command that runs the situations that went wrong or did not end.
     again: Option<String>,
     directory: String,
@@ -178,7 +178,7 @@ impl Report {
     }
 
     /// Takes the outcomes of the request's first situations. The others did not end.
-    pub(super) fn set(&mut self, request: &Request, outcomes: Vec<Outcome>) {
+    pub(super) fn set(&mut self, request: &Request, outcomes: Vec<SituationResult>) {
         self.situations = outcomes;
         let rest = request.scripts[self.situations.len()..].iter();
         let wrong = self.wrong().map(|it| it.name);
@@ -186,7 +186,7 @@ impl Report {
         self.again = (!names.is_empty()).then(|| request.command(&names));
     }
 
-    fn wrong(&self) -> impl Iterator<Item = &Outcome> {
+    fn wrong(&self) -> impl Iterator<Item = &SituationResult> {
         self.situations.iter().filter(|it| it.needs_attention())
     }
 

@@ -6,11 +6,12 @@
 use futures_util::future::LocalBoxFuture;
 use telegraft_cluster::local::Hold;
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::stress::Situation;
 use telegraft_history::USUAL_CAUSE;
 
 use super::mistakes::{self as m, Mistake};
-use super::stage::{MANY, Miss, Played, Stage, UNCOMMITTED, require};
-use crate::jobs::stress::course::{Situation, Verbs as _};
+use super::stage::{IdleCluster, MANY, Miss, Played, UNCOMMITTED, require};
+use crate::jobs::stress::course::Verbs as _;
 
 /// A situation, and how to bring it about.
 #[derive(Debug)]
@@ -20,7 +21,7 @@ pub(in crate::jobs::stress) struct Script {
     /// The fewest replicas that it needs.
     pub(super) replicas: usize,
     pub(super) exposes: &'static [Mistake],
-    pub(super) play: fn(&mut Stage) -> LocalBoxFuture<'_, Played>,
+    pub(super) play: fn(&mut IdleCluster) -> LocalBoxFuture<'_, Played>,
 }
 
 /// The simple situations come first, because a basic mistake shows in many later ones too.
@@ -178,7 +179,7 @@ enum Reply {
 }
 
 /// §5.4.1. The voter keeps hearing from the leader, so the outdated replica is the only candidate.
-async fn outdated_candidate(s: &mut Stage) -> Played {
+async fn outdated_candidate(s: &mut IdleCluster) -> Played {
     let [leader, voter, outdated] = s.begin().await?;
     let term = s.seen.term(leader);
     s.link_only(&[leader, voter])?;
@@ -192,7 +193,7 @@ async fn outdated_candidate(s: &mut Stage) -> Played {
 }
 
 /// §5.1 and §5.4.1. The old leader has the longer log, but the follower has a committed entry of a later term.
-async fn old_leader(s: &mut Stage, restart: Restart) -> Played {
+async fn old_leader(s: &mut IdleCluster, restart: Restart) -> Played {
     let [old, a, b] = s.begin().await?;
     s.link_only(&[a, b])?;
     s.open_writes(old, UNCOMMITTED).await?;
@@ -213,7 +214,7 @@ async fn old_leader(s: &mut Stage, restart: Restart) -> Played {
 }
 
 /// Other messages are committed at the indexes for which the old leader's clients wait.
-async fn open_writes(s: &mut Stage) -> Played {
+async fn open_writes(s: &mut IdleCluster) -> Played {
     let [old, a, b] = s.begin().await?;
     s.link_only(&[a, b])?;
     s.open_writes(old, 10).await?;
@@ -225,7 +226,7 @@ async fn open_writes(s: &mut Stage) -> Played {
 
 /// §5.3. After the second election, nextIndex points into the old leader's uncommitted entries. After a restart, it may be
 /// repaired from the start of the log, while leaderCommit is far ahead.
-async fn two_elections(s: &mut Stage, restart: Restart) -> Played {
+async fn two_elections(s: &mut IdleCluster, restart: Restart) -> Played {
     let [old, a, b] = s.begin().await?;
     s.send(old, MANY).await?;
     s.link_only(&[a, b])?;
@@ -243,7 +244,7 @@ async fn two_elections(s: &mut Stage, restart: Restart) -> Played {
 }
 
 /// §8. The next leader has an acknowledged entry, and does not know that it is committed.
-async fn read_at_election(s: &mut Stage) -> Played {
+async fn read_at_election(s: &mut IdleCluster) -> Played {
     let [old, next, outdated] = s.begin().await?;
     s.link_only(&[old, next])?;
     s.slow(old, next)?;
@@ -258,7 +259,7 @@ async fn read_at_election(s: &mut Stage) -> Played {
 }
 
 /// Replies to earlier requests arrive while the newest entries are still on their way.
-async fn first_ack(s: &mut Stage) -> Played {
+async fn first_ack(s: &mut IdleCluster) -> Played {
     let [old, a, b] = s.begin().await?;
     s.slow(old, a)?;
     s.slow(old, b)?;
@@ -270,7 +271,7 @@ async fn first_ack(s: &mut Stage) -> Played {
 }
 
 /// Elects `a` or `b`, and cuts all links before the voter gets an entry. Returns the leader and the voter.
-async fn elect_in_vain(s: &mut Stage, a: NodeId, b: NodeId) -> Played<(NodeId, NodeId)> {
+async fn elect_in_vain(s: &mut IdleCluster, a: NodeId, b: NodeId) -> Played<(NodeId, NodeId)> {
     let end = s.seen.last(a);
     s.link_only(&[a, b])?;
     s.slow(a, b)?;
@@ -286,7 +287,7 @@ async fn elect_in_vain(s: &mut Stage, a: NodeId, b: NodeId) -> Played<(NodeId, N
 }
 
 /// §5.2. The rival has slept through an election, and asks the same voter in the same term.
-async fn voter_restarts(s: &mut Stage) -> Played {
+async fn voter_restarts(s: &mut IdleCluster) -> Played {
     let [rival, a, b] = s.begin().await?;
     s.kill(&[rival]).await?;
     let (first, voter) = elect_in_vain(s, a, b).await?;
@@ -315,7 +316,7 @@ async fn voter_restarts(s: &mut Stage) -> Played {
 }
 
 /// Figure 8, with three replicas. `s1` and `s5` have the roles that they have there.
-async fn figure_8(s: &mut Stage) -> Played {
+async fn figure_8(s: &mut IdleCluster) -> Played {
     let first = s.elect(&s.all()).await?;
     s.linger(s.pace.round_trips(1)).await?;
     // If a leader appends an entry at its election, only many old entries can arrive before that one.
@@ -374,7 +375,7 @@ async fn figure_8(s: &mut Stage) -> Played {
 }
 
 /// §5.3. Only the follower has the last acknowledged entries when an old AppendEntries reaches it.
-async fn late_entries(s: &mut Stage) -> Played {
+async fn late_entries(s: &mut IdleCluster) -> Played {
     let [old, follower, outdated] = s.begin().await?;
     let (term, start) = (s.seen.term(old), s.seen.last(old));
     s.hold(old, follower, Hold::Wanted);
@@ -405,7 +406,7 @@ async fn late_entries(s: &mut Stage) -> Played {
 }
 
 /// §5.2. A vote is held back. The others commit entries, and the candidate gets the vote in a later election.
-async fn late_vote(s: &mut Stage) -> Played {
+async fn late_vote(s: &mut IdleCluster) -> Played {
     let [old, candidate, voter] = s.begin().await?;
     let first_term = s.seen.term(old);
     // The voter keeps hearing from the leader. So it does not stand itself, and its next message to the candidate is its vote.
@@ -448,7 +449,7 @@ async fn late_vote(s: &mut Stage) -> Played {
 
 /// §5.3. The witness had entries of the first term at indexes that the leader uses again. If it still counts, two of five
 /// replicas commit an entry.
-async fn leads_twice(s: &mut Stage, reply: Reply) -> Played {
+async fn leads_twice(s: &mut IdleCluster, reply: Reply) -> Played {
     let [twice, witness, c, d, e] = s.begin().await?;
     s.link_only(&[twice, witness])?;
     s.open_writes(twice, UNCOMMITTED).await?;

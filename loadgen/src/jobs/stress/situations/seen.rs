@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use telegraft_cluster::raft::NodeId;
-
-use crate::driver::telegraft::inspector::{Status, Statuses};
+use telegraft_generator::driver::telegraft::inspector::{Status, Statuses};
 
 /// The last status of each replica that runs. All numbers of another replica are 0.
 #[derive(Debug, Default)]

@@ -9,6 +9,10 @@ use futures_util::future::join_all;
 use serde::Serialize;
 use telegraft_cluster::local::{Hold, LinkCut, LinkFault, LocalCluster, LocalError};
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::{EventKind, Word as _};
+use telegraft_formats::workload::counted;
+use telegraft_generator::driver::START_LIMIT;
+use telegraft_generator::driver::telegraft::inspector::{Inspector, Statuses, leader};
 use telegraft_history::USUAL_CAUSE;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -17,13 +21,9 @@ use tokio::time::{Instant, sleep, timeout};
 use super::clients::Clients;
 use super::seen::{Pace, Seen};
 use crate::check::interface::stall::{self, WRONG_LAST_INDEX, Wait};
-use crate::driver::START_LIMIT;
-use crate::driver::telegraft::inspector::{Inspector, Statuses, leader};
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::course::Verbs;
 use crate::jobs::stress::leaders::CONFIRMATION;
-use crate::results::{EventKind, Word as _};
-use crate::workload::counted;
 
 /// The pause between two polls of the replicas.
 const POLL: Duration = Duration::from_millis(8);
@@ -78,7 +78,7 @@ pub(super) struct Step {
 }
 
 /// A cluster for one try of a script. Dropping it kills the replicas.
-pub(super) struct Stage {
+pub(super) struct IdleCluster {
     pub(super) seen: Seen,
     pub(super) pace: Pace,
     /// How long the cluster may stand still while the script waits for it.
@@ -114,11 +114,11 @@ fn list(ids: &[NodeId]) -> String {
 }
 
 // Watching
-impl Stage {
-    pub(super) fn new(cluster: LocalCluster, clients: Clients, pace: Pace) -> Stage {
+impl IdleCluster {
+    pub(super) fn new(cluster: LocalCluster, clients: Clients, pace: Pace) -> IdleCluster {
         let replicas = cluster.replicas().into_iter();
         let inspectors = replicas.map(|it| (it.id, Inspector::new(slice::from_ref(&it.url))));
-        let mut stage = Stage {
+        let mut stage = IdleCluster {
             seen: Seen::default(),
             pace,
             patience: pace.patience(false),
@@ -276,7 +276,7 @@ impl Stage {
 }
 
 // Links
-impl Stage {
+impl IdleCluster {
     fn note_links(&mut self, text: String) {
         self.first_fault.get_or_insert(self.began.elapsed());
         (self.clients.readers.journal).nemesis(EventKind::Partition.name(), None, &text);
@@ -381,7 +381,7 @@ impl Stage {
 }
 
 // Processes
-impl Stage {
+impl IdleCluster {
     pub(super) async fn kill(&mut self, ids: &[NodeId]) -> Played {
         self.fault(EventKind::Kill, ids, "kill");
         self.down.extend(ids);
@@ -404,7 +404,7 @@ impl Stage {
 }
 
 // Clients
-impl Stage {
+impl IdleCluster {
     /// Sends messages, and waits until all are acknowledged.
     pub(super) async fn send(&mut self, leader: NodeId, count: usize) -> Played {
         let (mut left, term) = (count, self.seen.term(leader));
@@ -495,7 +495,7 @@ impl Stage {
     }
 }
 
-impl Verbs for Stage {
+impl Verbs for IdleCluster {
     const KILLS: usize = 3;
 
     fn all(&self) -> Vec<NodeId> {
@@ -589,7 +589,7 @@ impl Verbs for Stage {
 }
 
 // The end
-impl Stage {
+impl IdleCluster {
     /// Watches two leaders of one term until that is confirmed or over.
     pub(super) async fn confirm_rivals(&mut self) -> Played {
         let live = Arc::clone(&self.clients.readers.live);

@@ -6,20 +6,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::local::LocalCluster;
+use telegraft_formats::results::ResultsError;
+use telegraft_generator::engine::Stop;
 use tokio::time::Instant;
 
 use super::clients::Clients;
 use super::evidence::Evidence;
-use super::report::{Outcome, Standing};
+use super::report::{SituationResult, Standing};
 use super::scripts::Script;
 use super::seen::Pace;
-use super::stage::{Miss, Played, Stage};
+use super::stage::{IdleCluster, Miss, Played};
 use super::{LINKS, Request, USUAL_REPLICAS};
-use crate::engine::Stop;
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
 use crate::launch::Spec;
-use crate::results::ResultsError;
 
 /// The most tries of a script. One in which an election goes another way takes only seconds.
 const MAX_TRIES: u32 = 10;
@@ -67,7 +67,7 @@ impl<'a> Runner<'a> {
         replicas: usize,
         history: &Path,
         data: &Path,
-    ) -> Result<Stage, StressError> {
+    ) -> Result<IdleCluster, StressError> {
         let Request { job, system, .. } = self.request;
         let spec = Spec {
             system: *system,
@@ -84,7 +84,7 @@ impl<'a> Runner<'a> {
         let journal = Arc::new(journal.map_err(ResultsError::io("write", history))?);
         let urls: Vec<String> = cluster.replicas().into_iter().map(|it| it.url).collect();
         let clients = Clients::set_up(&urls, system.promises(), &self.nonce, journal).await?;
-        Ok(Stage::new(cluster, clients, self.pace))
+        Ok(IdleCluster::new(cluster, clients, self.pace))
     }
 
     /// Times two elections, and takes the shorter one, because the other may have had a split vote. If the program fails
@@ -114,8 +114,11 @@ impl<'a> Runner<'a> {
     }
 
     /// Tries a script until it has an outcome.
-    pub(super) async fn outcome(&mut self, script: &Script) -> Result<Outcome, StressError> {
-        let (mut outcome, began) = (Outcome::skipped(script), Instant::now());
+    pub(super) async fn outcome(
+        &mut self,
+        script: &Script,
+    ) -> Result<SituationResult, StressError> {
+        let (mut outcome, began) = (SituationResult::skipped(script), Instant::now());
         if script.replicas > self.request.job.replicas {
             outcome.reason = Some(format!("it needs --replicas {}", script.replicas));
             return Ok(outcome);
@@ -173,7 +176,7 @@ impl<'a> Runner<'a> {
     }
 }
 
-async fn time_election(stage: &mut Stage) -> Played<Duration> {
+async fn time_election(stage: &mut IdleCluster) -> Played<Duration> {
     let [old, a, b] = stage.begin().await?;
     stage.link_only(&[a, b])?;
     let cut = Instant::now();
@@ -185,9 +188,9 @@ async fn time_election(stage: &mut Stage) -> Played<Duration> {
 /// Makes one try, and puts its steps and violations into `outcome`. Violations count even if the situation was not reached.
 async fn play(
     script: &Script,
-    mut stage: Stage,
+    mut stage: IdleCluster,
     history: &Path,
-    outcome: &mut Outcome,
+    outcome: &mut SituationResult,
 ) -> Result<Played, StressError> {
     stage.nth_try = outcome.tries;
     let mut played = (script.play)(&mut stage).await;

@@ -8,9 +8,11 @@ use std::time::Duration;
 pub use address::{AddressError, parse_target};
 use telegraft_cluster::client::{AskError, ReplicaClient};
 use telegraft_cluster::http::{LeaderInfo, NodeStatus, Null};
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::Targets;
 
-use crate::driver::{Endpoint, Promise, System};
-use crate::workload::Targets;
+use crate::driver;
+use crate::driver::Endpoint;
 
 /// How long a replica may take to report its status.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -254,7 +256,7 @@ fn check_system(system: System, url: &str, status: &NodeStatus) -> Result<(), Ta
     let is_null = status.cluster_id == Null::CLUSTER_ID
         && status.members.iter().all(|member| member.peer.is_empty());
     match (system, is_null) {
-        _ if system.driver().package().is_some() => Err(TargetError::Other(system)),
+        _ if driver::of(system).package().is_some() => Err(TargetError::Other(system)),
         (System::Telegraft, true) => Err(TargetError::IsNull(url.to_owned())),
         (System::Null, false) => Err(TargetError::IsReplica {
             url: url.to_owned(),

@@ -1,0 +1,13 @@
+//! Says where the built-in workloads are.
+//!
+//! In the repository, this crate's `workloads` is a symbolic link, from which `cargo package` makes a copy. Git for Windows
+//! writes such a link as a text file, so only a package reads that path.
+
+use std::fs;
+
+fn main() {
+    let is_package = fs::symlink_metadata("workloads").is_ok_and(|found| found.is_dir());
+    let above = if is_package { "" } else { "../../" };
+    println!("cargo:rustc-env=TELEGRAFT_WORKLOADS={above}workloads");
+    println!("cargo:rerun-if-changed=build.rs");
+}

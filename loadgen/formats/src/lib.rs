@@ -1,0 +1,28 @@
+//! What the files of Telegraft's load generator say. This crate starts nothing and sends nothing.
+//!
+//! Other programs use `telegraft-loadgen`, which re-exports what stays compatible. All other items may change.
+//!
+//! Each module uses only those above it in this table.
+//!
+//! | module | subject |
+//! |---|---|
+//! | [`csv_reader`] | CSV files as people save them |
+//! | [`workload`] | what clients do and when, and recordings of it |
+//! | [`systems`] | the systems that can be measured, and what each promises |
+//! | [`settings`] | the table of settings, from which options, keys, columns and phrases follow |
+//! | [`places`] | the sites of replicas and clients, and the floor that follows from them |
+//! | [`results`] | the result files and verdicts |
+//! | [`suite`] | the files that say which systems run which workloads |
+
+#![warn(
+    clippy::print_stderr,
+    reason = "it panics when stderr cannot be written: use `say!`"
+)]
+
+pub mod csv_reader;
+pub mod places;
+pub mod results;
+pub mod settings;
+pub mod suite;
+pub mod systems;
+pub mod workload;

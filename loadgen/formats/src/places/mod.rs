@@ -1,0 +1,319 @@
+//! Where the replicas, the leader and the clients of a run pretend to be, and which replica has a slow disk.
+//!
+//! The settings of [`Topic::Places`] say this. `floor.rs` computes what an operation then takes at least. `matrix.rs` and `unit.rs`
+//! read pasted tables of round trips.
+
+mod floor;
+mod matrix;
+mod unit;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+pub use floor::Even;
+pub use matrix::{MatrixError, read_matrix};
+use telegraft_cluster::node::ElectionTimeout;
+use telegraft_cluster::raft::NodeId;
+use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME, Uneven};
+
+use crate::settings::sites::{self, RoundTrips, WORLD};
+use crate::settings::{Added, MAX_DELAY, NO_CONDITION, Setting, TooSlow, Topic, Value};
+use crate::workload::Targets;
+use crate::workload::names::did_you_mean;
+use crate::workload::units::duration_text;
+
+/// Two directions differ much if the longer one takes more than this many times as long, and [`NOTABLE_GAP`] more.
+const NOTABLE_RATIO: f64 = 1.2;
+/// Published tables are rounded to milliseconds.
+const NOTABLE_GAP: Duration = Duration::from_millis(2);
+
+/// The places of one cluster and its clients.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Places {
+    /// Only the pairs in use.
+    round_trips: RoundTrips<'static>,
+    /// The site of each replica, from id 1 on. Without round trips, all have the same.
+    sites: Vec<&'static str>,
+    leader: NodeId,
+    /// Without a site, each client is beside the replica that it talks to.
+    clients: Option<&'static str>,
+    slow_disk: Option<(NodeId, Duration)>,
+}
+
+/// Why settings do not describe places.
+#[derive(Debug, thiserror::Error)]
+pub enum PlaceError {
+    /// A setting names sites, and there are none.
+    #[error("{} needs sites: add network = \"{WORLD}\" (--network {WORLD}), or [round_trips] in a suite", .0.key())]
+    NoSites(Setting),
+    /// A setting names a site that does not exist.
+    #[error("{} names the unknown site {site:?}{} (there are {}){}", setting.key(), did_you_mean(site, known.iter().copied()), known.join(", "), hyphen_hint(*setting, known))]
+    UnknownSite {
+        /// The setting.
+        setting: Setting,
+        /// The site that it names.
+        site: &'static str,
+        /// The sites that exist.
+        known: Vec<&'static str>,
+    },
+    /// The placement has another number of sites than the cluster has replicas.
+    #[error(
+        "placement {0} does not suit {1} replicas: name one site for each replica, with - between the sites, or change the number of replicas"
+    )]
+    Count(String, usize),
+    /// No replica is at the leader's site.
+    #[error("leader_site is {0}, and no replica is there: the placement is {1}")]
+    LeaderAlone(&'static str, String),
+    /// The slow replica is not in the cluster.
+    #[error("slow_replica is {0}, and the cluster has no such replica: the last one is {1}")]
+    NoSuchReplica(usize, usize),
+    /// Two sites in use have no round trip.
+    #[error("the round trip between {0} and {1} is missing")]
+    MissingPair(&'static str, &'static str),
+    /// A round trip is too long for requests.
+    #[error(
+        "the round trip between {0} and {1} is {time}, and at most {most} is possible: with more, requests would time out",
+        time = duration_text(*.2),
+        most = duration_text(MAX_DELAY)
+    )]
+    TooFar(&'static str, &'static str, Duration),
+    /// A delay is too long for elections.
+    #[error(transparent)]
+    TooSlow(#[from] TooSlow),
+}
+
+/// Explains how a placement names sites of several words, if there are any.
+fn hyphen_hint(setting: Setting, known: &[&str]) -> &'static str {
+    if setting == Setting::Placement && known.iter().any(|site| site.contains('_')) {
+        return ". A - separates two sites: write _ for it in a name, or join the sites with +";
+    }
+    ""
+}
+
+impl PlaceError {
+    /// Returns the setting to change.
+    pub fn setting(&self) -> Setting {
+        match self {
+            PlaceError::NoSites(setting) | PlaceError::UnknownSite { setting, .. } => *setting,
+            PlaceError::Count(..) => Setting::Placement,
+            PlaceError::LeaderAlone(..) => Setting::LeaderSite,
+            PlaceError::NoSuchReplica(..) => Setting::SlowReplica,
+            PlaceError::MissingPair(..) | PlaceError::TooFar(..) => Setting::RoundTrips,
+            PlaceError::TooSlow(_) => Setting::ElectionTimeout,
+        }
+    }
+}
+
+impl Places {
+    /// Returns the first of these settings that has not its default.
+    pub fn first_setting(added: &Added) -> Option<Setting> {
+        Added::settings().find(|setting| {
+            let row = setting.definition();
+            row.topic == Topic::Places && added.value(*setting) != row.usual
+        })
+    }
+
+    /// Returns the places of so many replicas; none if the settings have their defaults.
+    pub fn of(added: &Added, replicas: usize) -> Result<Option<Places>, PlaceError> {
+        if replicas == 0 || Places::first_setting(added).is_none() {
+            return Ok(None);
+        }
+        let word = |setting| match added.value(setting) {
+            Some(Value::Word(word)) if word != NO_CONDITION => Some(word),
+            _ => None,
+        };
+        let round_trips = RoundTrips::parse(word(Setting::RoundTrips).unwrap_or(NO_CONDITION));
+        let mut round_trips = round_trips.expect("the value was parsed");
+        let known = &round_trips.sites;
+        let site = |setting, site: &'static str| match known[..] {
+            [] => Err(PlaceError::NoSites(setting)),
+            _ if known.contains(&site) => Ok(site),
+            _ => Err(PlaceError::UnknownSite {
+                setting,
+                site,
+                known: known.clone(),
+            }),
+        };
+        let site_in = |setting| word(setting).map(|name| site(setting, name)).transpose();
+        let sites: Vec<&str> = match word(Setting::Placement) {
+            Some(names) => {
+                let sites = names.split('-').map(|name| site(Setting::Placement, name));
+                sites.collect::<Result<_, _>>()?
+            }
+            None if known.is_empty() => vec![NO_CONDITION; replicas],
+            None => known.iter().copied().cycle().take(replicas).collect(),
+        };
+        if sites.len() != replicas {
+            return Err(PlaceError::Count(sites.join("-"), replicas));
+        }
+        let leader_site = site_in(Setting::LeaderSite)?.unwrap_or(sites[0]);
+        let Some((leader, _)) = (1..).zip(&sites).find(|(_, it)| **it == leader_site) else {
+            return Err(PlaceError::LeaderAlone(leader_site, sites.join("-")));
+        };
+        let slow = [Setting::SlowReplica, Setting::SlowSyncTime].map(|it| added.value(it));
+        let slow_disk = match slow {
+            [Some(Value::Count(id)), Some(Value::Time(time))] if !time.is_zero() => {
+                if id > replicas {
+                    return Err(PlaceError::NoSuchReplica(id, replicas));
+                }
+                Some((id as NodeId, time))
+            }
+            _ => None,
+        };
+        let clients = site_in(Setting::ClientSite)?;
+        let ends: Vec<&str> = sites.iter().copied().chain(clients).collect();
+        let links = (0..ends.len()).flat_map(|a| (0..a).map(move |b| (a, b)));
+        let links: BTreeSet<_> = links.map(|(a, b)| [ends[b], ends[a]]).collect();
+        let is_used = |[a, b]: [_; 2]| links.contains(&[a, b]) || links.contains(&[b, a]);
+        round_trips.pairs.retain(|(pair, _)| is_used(*pair));
+        for &[one, other] in &links {
+            match round_trips.between(one, other) {
+                None => return Err(PlaceError::MissingPair(one, other)),
+                Some(time) if time > MAX_DELAY => return Err(PlaceError::TooFar(one, other, time)),
+                Some(_) => {}
+            }
+        }
+        Ok(Some(Places {
+            round_trips,
+            sites,
+            leader,
+            clients,
+            slow_disk,
+        }))
+    }
+
+    /// Returns the round trips of these settings, without those that so many replicas and their clients do not use.
+    pub(crate) fn round_trips_in_use(added: &Added, replicas: usize) -> Option<String> {
+        let table = added.text(Setting::RoundTrips)?;
+        let places = Places::of(added, replicas).ok()??;
+        let used: BTreeSet<&str> = places.sites.into_iter().chain(places.clients).collect();
+        // Without a placement, the replicas take the sites in the table's order. A single site may be in no pair of its own.
+        let is_placed = added.value(Setting::Placement) != Setting::Placement.definition().usual;
+        Some(sites::excerpt(table, &used, !is_placed || used.len() == 1))
+    }
+
+    /// Checks that the replicas can elect a leader with this timeout, if every link has `rtt` too.
+    pub fn check_with(&self, rtt: Duration, timeout: ElectionTimeout) -> Result<(), PlaceError> {
+        if let Some(((a, b), time)) = self.links().max_by_key(|(_, time)| *time) {
+            let (one, other, time) = (self.site(b), self.site(a), time + rtt);
+            if time > MAX_DELAY {
+                return Err(PlaceError::TooFar(one, other, time));
+            }
+            let what = format!("the round trip between {one} and {other}");
+            TooSlow::check(&what, time, MAX_ROUND_TRIP, timeout)?;
+        }
+        if let Some((_, time)) = self.slow_disk {
+            TooSlow::check("--slow-sync-time", time, MAX_SYNC_TIME, timeout)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the longest round trip between two replicas.
+    pub fn longest_round_trip(&self) -> Duration {
+        self.links().map(|(_, time)| time).max().unwrap_or_default()
+    }
+
+    /// Names the pairs in use whose two directions differ much.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        let pairs = self.round_trips.pairs.iter();
+        pairs.filter_map(|&([from, to], there)| {
+            let back = self.round_trips.directed(to, from)?;
+            let differs = there > back.mul_f64(NOTABLE_RATIO) && there > back + NOTABLE_GAP;
+            let mean = self.round_trips.between(from, to)?;
+            let [there, back, mean] = [there, back, mean].map(|it| it.as_micros() as f64 / 1e3);
+            differs.then(|| {
+                format!(
+                    "the round trip takes {there} ms from {from} to {to}, and {back} ms from {to} to {from}: both get the mean, {mean} ms"
+                )
+            })
+        })
+    }
+
+    /// Whether both have the same sites and delays. The order of the replicas, and the rest of the tables, do not matter.
+    pub fn is_like(&self, other: &Places) -> bool {
+        let essence = |places: &Places| {
+            let sync_time = |id| places.slow_disk.filter(|it| it.0 == id).map(|it| it.1);
+            let replica = |id| (places.site(id), id == places.leader, sync_time(id));
+            let mut replicas: Vec<_> = places.ids().map(replica).collect();
+            replicas.sort_unstable();
+            let pairs = places.pairs().filter(|(_, time)| !time.is_zero());
+            let pairs: BTreeSet<_> = pairs
+                .map(|([a, b], time)| (a.min(b), a.max(b), time))
+                .collect();
+            (replicas, places.clients, pairs)
+        };
+        essence(self) == essence(other)
+    }
+
+    /// Returns each connection from one replica to another, with its round trip.
+    fn links(&self) -> impl Iterator<Item = ((NodeId, NodeId), Duration)> {
+        let all = self.ids().flat_map(|a| self.ids().map(move |b| (a, b)));
+        let links = all.filter(|(a, b)| a != b);
+        links.map(|(a, b)| ((a, b), self.between(self.site(a), b)))
+    }
+
+    fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        1..=self.sites.len() as NodeId
+    }
+
+    /// Returns the site of a replica.
+    pub fn site(&self, id: NodeId) -> &'static str {
+        self.sites[id as usize - 1]
+    }
+
+    /// Returns the site of each replica; none if the run has no sites.
+    pub fn sites(&self) -> Option<&[&'static str]> {
+        (!self.round_trips.sites.is_empty()).then_some(&self.sites[..])
+    }
+
+    /// Returns the replica that must lead.
+    pub fn leader(&self) -> NodeId {
+        self.leader
+    }
+
+    /// Returns the site of the clients, if they have one.
+    pub fn clients(&self) -> Option<&'static str> {
+        self.clients
+    }
+
+    /// Returns the replica with the slow disk, and the shortest time of its syncs.
+    pub fn slow_disk(&self) -> Option<(NodeId, Duration)> {
+        self.slow_disk
+    }
+
+    /// Returns the pairs of sites that the replicas and the clients use, with their round trips.
+    pub fn pairs(&self) -> impl Iterator<Item = ([&'static str; 2], Duration)> {
+        let mut seen = BTreeSet::new();
+        let pairs = self.round_trips.pairs.iter().map(|(sites, _)| *sites);
+        let once = pairs.filter(move |&[a, b]| seen.insert([a.min(b), a.max(b)]));
+        once.filter_map(|[a, b]| Some(([a, b], self.round_trips.between(a, b)?)))
+    }
+
+    fn between(&self, site: &str, id: NodeId) -> Duration {
+        let time = self.round_trips.between(site, self.site(id));
+        time.expect("each pair in use has a round trip")
+    }
+
+    /// Returns the replica that all clients talk to, and their round trip to it. Clients at a site take the leader or else the
+    /// nearest replica. None if the clients spread over the replicas.
+    pub fn entry(&self, targets: Targets) -> Option<(NodeId, Duration)> {
+        let way = |id| {
+            self.clients
+                .map_or(Duration::ZERO, |it| self.between(it, id))
+        };
+        let id = match (targets, self.clients) {
+            (Targets::Leader, _) => self.leader,
+            (_, Some(_)) => self.ids().min_by_key(|id| (way(*id), *id != self.leader))?,
+            (_, None) => return None,
+        };
+        Some((id, way(id)))
+    }
+
+    /// Returns what the replicas must pretend.
+    pub fn uneven(&self) -> Uneven {
+        Uneven {
+            round_trips: self.links().filter(|(_, time)| !time.is_zero()).collect(),
+            slow_disk: self.slow_disk,
+        }
+    }
+}

@@ -1,0 +1,466 @@
+//! A result directory.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::environment::Environment;
+use super::error::{Problem, ResultsError};
+use super::hlog::{Hlog, HlogInterval, HlogRest, HlogWriter};
+use super::lock::DirectoryLock;
+use super::rows::{
+    ClusterRow, ElectionRow, EventRow, IntervalRow, ProbeRow, RefusalRow, RunLine, RunRow, StageRow,
+};
+use super::table::{self, Row, Rows};
+use super::{SCHEMA_VERSION, is_mac_companion, read, utc};
+
+/// The most directories of one suite that can be created in one second.
+const MAX_SAME_SECOND: u32 = 100;
+
+/// A result directory, which holds the results of one suite.
+///
+/// Every file is synced before the call that writes it returns. A crash loses at most the current run.
+#[derive(Clone, Debug)]
+pub struct ResultDir {
+    path: PathBuf,
+    /// Held while results are written.
+    _lock: Option<Arc<DirectoryLock>>,
+}
+
+impl ResultDir {
+    /// Creates the directory `<UTC yyyymmddThhmmssZ>-<suite>` in `root`. If that name is taken, a number
+    /// follows it.
+    ///
+    /// # Errors
+    /// The directory cannot be created.
+    pub fn create(
+        root: &Path,
+        suite_name: &str,
+        started_at: SystemTime,
+    ) -> Result<Self, ResultsError> {
+        let suite: String = suite_name
+            .chars()
+            .map(|c| {
+                if c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-') {
+                    c
+                } else {
+                    '-'
+                }
+            })
+            .collect();
+        let name = format!("{}-{suite}", utc::compact(started_at));
+        fs::create_dir_all(root).map_err(ResultsError::io("make", root))?;
+        for attempt in 1..=MAX_SAME_SECOND {
+            let path = root.join(match attempt {
+                1 => name.clone(),
+                n => format!("{name}-{n}"),
+            });
+            match fs::create_dir(&path) {
+                Ok(()) => return Self::prepare(path),
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+                Err(error) => return Err(ResultsError::io("make", &path)(error)),
+            }
+        }
+        let exists = io::Error::from(ErrorKind::AlreadyExists);
+        Err(ResultsError::io("make", &root.join(name))(exists))
+    }
+
+    /// Creates the directory `path`. It may exist if it is empty, so that results are never mixed.
+    ///
+    /// # Errors
+    /// The directory cannot be created, or is not empty.
+    pub fn create_at(path: &Path) -> Result<Self, ResultsError> {
+        fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
+        let mut entries = fs::read_dir(path).map_err(ResultsError::io("read", path))?;
+        if !entries.all(|entry| entry.is_ok_and(|it| is_mac_companion(&it.file_name()))) {
+            let full = io::Error::from(ErrorKind::DirectoryNotEmpty);
+            return Err(ResultsError::io("write results into", path)(full));
+        }
+        Self::prepare(path.to_owned())
+    }
+
+    fn prepare(path: PathBuf) -> Result<Self, ResultsError> {
+        let lock = Some(Arc::new(DirectoryLock::take(&path)?));
+        let latency = path.join("latency");
+        fs::create_dir(&latency).map_err(ResultsError::io("make", &latency))?;
+        sync_directory(&path)?;
+        if let Some(parent) = path.parent().filter(|parent| parent.is_dir()) {
+            sync_directory(parent)?;
+        }
+        Ok(ResultDir { path, _lock: lock })
+    }
+
+    /// Opens an existing directory to write more results. No other process can do so until this
+    /// value and its clones are dropped.
+    ///
+    /// # Errors
+    /// There is no such directory, or another process writes into it.
+    pub fn open_to_write(path: &Path) -> Result<Self, ResultsError> {
+        let directory = Self::open(path)?;
+        Ok(ResultDir {
+            _lock: Some(Arc::new(DirectoryLock::take(path)?)),
+            ..directory
+        })
+    }
+
+    /// Opens an existing directory to read it or to write a report. Another process may write results
+    /// meanwhile.
+    ///
+    /// # Errors
+    /// There is no such directory.
+    pub fn open(path: &Path) -> Result<Self, ResultsError> {
+        fs::read_dir(path).map_err(ResultsError::io("read", path))?;
+        Ok(ResultDir {
+            path: path.to_owned(),
+            _lock: None,
+        })
+    }
+
+    /// The directory's path.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Writes `suite.toml`, the resolved configuration.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_suite(&self, toml: &str) -> Result<(), ResultsError> {
+        self.write("suite.toml", toml.as_bytes())
+    }
+
+    /// Writes `environment.json`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_environment(&self, environment: &Environment) -> Result<(), ResultsError> {
+        self.write_json("environment.json", environment)
+    }
+
+    /// Appends the rows of one run to `runs.csv`: one for each operation, and `all` last. A crash
+    /// may leave only some of them.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_run(&self, rows: &[RunRow]) -> Result<(), ResultsError> {
+        let (columns, fields) = (RunLine::columns(), RunRow::columns().len());
+        let append = |width: usize| {
+            let lines = rows.iter().map(|row| (row, vec![""; width - fields]));
+            table::append_to(
+                &self.path,
+                RunRow::FILE,
+                &columns[..width],
+                &Vec::from_iter(lines),
+            )
+        };
+        match append(columns.len()) {
+            // An earlier version may have begun the file, without the last columns.
+            Err(ResultsError::Unreadable(_))
+                if (fields..columns.len()).any(|it| append(it).is_ok()) =>
+            {
+                Ok(())
+            }
+            appended => appended,
+        }
+    }
+
+    /// Appends the rows of one run to `intervals.csv`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_intervals(&self, rows: &[IntervalRow]) -> Result<(), ResultsError> {
+        table::append(&self.path, rows)
+    }
+
+    /// Appends the rows of one run to `cluster.csv`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_cluster(&self, rows: &[ClusterRow]) -> Result<(), ResultsError> {
+        table::append(&self.path, rows)
+    }
+
+    /// Appends the rows of one run to `stages.csv`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_stages(&self, rows: &[StageRow]) -> Result<(), ResultsError> {
+        table::append(&self.path, rows)
+    }
+
+    /// Appends the rows of one run to `events.csv`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_events(&self, rows: &[EventRow]) -> Result<(), ResultsError> {
+        table::append(&self.path, rows)
+    }
+
+    /// Appends the row of one probe to `find-max.csv`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_probe(&self, row: &ProbeRow) -> Result<(), ResultsError> {
+        table::append(&self.path, std::slice::from_ref(row))
+    }
+
+    /// Creates the missing files that runs are recorded in, and checks that rows can be appended. So a
+    /// problem shows before the first run and not after it.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn begin(&self) -> Result<(), ResultsError> {
+        let latency = self.path.join("latency");
+        fs::create_dir_all(&latency).map_err(ResultsError::io("make", &latency))?;
+        self.append_run(&[])?;
+        self.append_intervals(&[])?;
+        self.append_cluster(&[])?;
+        self.append_stages(&[])?;
+        self.append_events(&[])
+    }
+
+    /// Creates `latency/<run_id>.total.hlog`, which has one histogram per operation for the whole run.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn create_total_hlog(
+        &self,
+        run_id: &str,
+        started_at: SystemTime,
+    ) -> Result<HlogWriter, ResultsError> {
+        HlogWriter::create(&self.hlog_path(run_id, ".total")?, started_at)
+    }
+
+    /// Creates `latency/<run_id>.hlog`, which has one histogram per operation and second.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn create_interval_hlog(
+        &self,
+        run_id: &str,
+        started_at: SystemTime,
+    ) -> Result<HlogWriter, ResultsError> {
+        HlogWriter::create(&self.hlog_path(run_id, "")?, started_at)
+    }
+
+    /// Replaces a whole file, for example a report. Readers see either the old file or the new one.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write(&self, name: &str, bytes: &[u8]) -> Result<(), ResultsError> {
+        let path = self.path.join(name);
+        let new = self.path.join(format!("{name}.new"));
+        let put = || {
+            let mut file = File::create(&new)?;
+            file.write_all(bytes)?;
+            file.sync_all()?;
+            fs::rename(&new, &path)
+        };
+        if let Err(error) = put() {
+            // Half a file is useless, and the disk may be full.
+            let _ = fs::remove_file(&new);
+            return Err(ResultsError::io("write", &path)(error));
+        }
+        sync_directory(&self.path)
+    }
+
+    /// Reads `suite.toml`.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn read_suite(&self) -> Result<String, ResultsError> {
+        self.read("suite.toml")
+    }
+
+    /// Reads `environment.json`.
+    ///
+    /// # Errors
+    /// The file cannot be read, cannot be parsed, or has a later format version.
+    pub fn read_environment(&self) -> Result<Environment, ResultsError> {
+        self.read_json("environment.json")
+    }
+
+    /// Reads `runs.csv`. Bad rows are left out and listed.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has a row of a later format version.
+    pub fn read_runs(&self) -> Result<Rows<RunRow>, ResultsError> {
+        read::read(&self.path)
+    }
+
+    /// Reads `intervals.csv` like [`read_runs`](ResultDir::read_runs).
+    ///
+    /// # Errors
+    /// See [`read_runs`](ResultDir::read_runs).
+    pub fn read_intervals(&self) -> Result<Rows<IntervalRow>, ResultsError> {
+        read::read(&self.path)
+    }
+
+    /// Reads `cluster.csv` like [`read_runs`](ResultDir::read_runs).
+    ///
+    /// # Errors
+    /// See [`read_runs`](ResultDir::read_runs).
+    pub fn read_cluster(&self) -> Result<Rows<ClusterRow>, ResultsError> {
+        read::read(&self.path)
+    }
+
+    /// Reads `stages.csv` like [`read_runs`](ResultDir::read_runs).
+    ///
+    /// # Errors
+    /// See [`read_runs`](ResultDir::read_runs). Early versions did not write this file.
+    pub fn read_stages(&self) -> Result<Rows<StageRow>, ResultsError> {
+        read::read(&self.path)
+    }
+
+    /// Reads `events.csv` like [`read_runs`](ResultDir::read_runs).
+    ///
+    /// # Errors
+    /// See [`read_runs`](ResultDir::read_runs). Early versions did not write this file.
+    pub fn read_events(&self) -> Result<Rows<EventRow>, ResultsError> {
+        read::read(&self.path)
+    }
+
+    /// Reads `find-max.csv` like [`read_runs`](ResultDir::read_runs).
+    ///
+    /// # Errors
+    /// See [`read_runs`](ResultDir::read_runs).
+    pub fn read_probes(&self) -> Result<Rows<ProbeRow>, ResultsError> {
+        read::read(&self.path)
+    }
+
+    /// Reads a CSV file in bounded memory, and passes every good row to `each` with the number of
+    /// its first line. Returns the first problems and the number of the others. Unlike the methods
+    /// above, it leaves out rows of a later format version.
+    ///
+    /// # Errors
+    /// The file cannot be read or lacks a column. `each` may have been called before the error.
+    pub fn for_each<T: Row>(&self, each: impl FnMut(u64, T)) -> Result<Vec<Problem>, ResultsError> {
+        read::for_each(&self.path, each)
+    }
+
+    /// Reads `latency/<run_id>.total.hlog`, as [`Hlog::read`] does.
+    ///
+    /// # Errors
+    /// See [`Hlog::read`].
+    pub fn read_total_hlog(&self, run_id: &str) -> Result<Hlog, ResultsError> {
+        let path = self.hlog_path(run_id, ".total")?;
+        Hlog::read_named(&path, &hlog_name(&path))
+    }
+
+    /// Reads `latency/<run_id>.total.hlog` histogram by histogram, as [`Hlog::for_each`] does.
+    ///
+    /// # Errors
+    /// See [`Hlog::for_each`].
+    pub fn for_each_total_hlog(
+        &self,
+        run_id: &str,
+        each: impl FnMut(HlogInterval),
+    ) -> Result<HlogRest, ResultsError> {
+        let path = self.hlog_path(run_id, ".total")?;
+        Hlog::for_each_named(&path, &hlog_name(&path), each)
+    }
+
+    /// Reads `latency/<run_id>.hlog`, as [`Hlog::read`] does.
+    ///
+    /// # Errors
+    /// See [`Hlog::read`].
+    pub fn read_interval_hlog(&self, run_id: &str) -> Result<Hlog, ResultsError> {
+        let path = self.hlog_path(run_id, "")?;
+        Hlog::read_named(&path, &hlog_name(&path))
+    }
+
+    fn hlog_path(&self, run_id: &str, kind: &str) -> Result<PathBuf, ResultsError> {
+        if !table::is_plain_name(run_id) {
+            return Err(ResultsError::Name(run_id.to_owned()));
+        }
+        Ok(self
+            .path
+            .join("latency")
+            .join(format!("{run_id}{kind}.hlog")))
+    }
+
+    fn read(&self, name: &str) -> Result<String, ResultsError> {
+        let path = self.path.join(name);
+        fs::read_to_string(&path).map_err(|error| match error.kind() {
+            ErrorKind::NotFound => ResultsError::unreadable(name, None, "there is no such file"),
+            ErrorKind::InvalidData => ResultsError::unreadable(name, None, "it is not UTF-8 text"),
+            _ => ResultsError::io("read", &path)(error),
+        })
+    }
+}
+
+#[doc(hidden)]
+impl ResultDir {
+    pub fn write_json(&self, file: &str, value: &impl Serialize) -> Result<(), ResultsError> {
+        let mut text =
+            serde_json::to_string_pretty(value).expect("numbers and text are always JSON");
+        text.push('\n');
+        self.write(file, text.as_bytes())
+    }
+
+    /// Does the same as [`append_run`](ResultDir::append_run), with all columns.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_lines(&self, lines: &[RunLine]) -> Result<(), ResultsError> {
+        table::append(&self.path, lines)
+    }
+
+    /// Appends the rows of one run to `refusals.csv`. The first refusal creates the file.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append_refusals(&self, rows: &[RefusalRow]) -> Result<(), ResultsError> {
+        if rows.is_empty() {
+            return Ok(());
+        }
+        table::append(&self.path, rows)
+    }
+
+    /// Appends the rows of one run to `elections.csv`. Only a directory with elections has the file.
+    pub fn append_elections(&self, rows: &[ElectionRow]) -> Result<(), ResultsError> {
+        if rows.is_empty() {
+            return Ok(());
+        }
+        table::append(&self.path, rows)
+    }
+
+    pub fn read_json<T: DeserializeOwned>(&self, file: &str) -> Result<T, ResultsError> {
+        let text = self.read(file)?;
+        let wrong = |error: &serde_json::Error| {
+            ResultsError::unreadable(file, Some(error.line() as u64), error.to_string())
+        };
+        let json: serde_json::Value = serde_json::from_str(&text).map_err(|error| wrong(&error))?;
+        let version = json.get("schema_version").and_then(|v| v.as_u64());
+        if let Some(version) = version.filter(|v| *v > u64::from(SCHEMA_VERSION)) {
+            return Err(ResultsError::Newer {
+                file: file.to_owned(),
+                line: 1,
+                found: version.to_string(),
+            });
+        }
+        serde_json::from_str(&text).map_err(|error| wrong(&error))
+    }
+}
+
+/// The path of a histogram log within its result directory.
+fn hlog_name(path: &Path) -> String {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    format!("latency/{name}")
+}
+
+pub(super) fn sync_directory(path: &Path) -> Result<(), ResultsError> {
+    let path = if path.as_os_str().is_empty() {
+        Path::new(".")
+    } else {
+        path
+    };
+    File::open(path)
+        .and_then(|directory| directory.sync_all())
+        .map_err(ResultsError::io("sync", path))
+}

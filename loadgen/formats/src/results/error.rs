@@ -1,0 +1,171 @@
+//! Errors of result files.
+
+use std::path::{Path, PathBuf};
+use std::{fmt, io};
+
+use super::SCHEMA_VERSION;
+use crate::csv_reader::{Cause, USE_ORIGINAL, Wrong};
+
+/// Why a result file could not be written, or not be read at all.
+#[derive(Debug, thiserror::Error)]
+pub enum ResultsError {
+    /// The operating system reported an error.
+    #[error("cannot {action} {}: {source}", path.display())]
+    Io {
+        /// What failed: `write`.
+        action: &'static str,
+        /// The file or directory.
+        path: PathBuf,
+        /// The system's error.
+        source: io::Error,
+    },
+    /// A later version of this program wrote the file.
+    #[error("{file}:{line}: {}", newer(found))]
+    Newer {
+        /// The file's name in its directory.
+        file: String,
+        /// The line's number, from 1.
+        line: u64,
+        /// The format version in the file.
+        found: String,
+    },
+    /// The whole file is unusable.
+    #[error("{0}")]
+    Unreadable(Problem),
+    /// A run's name has characters that must not be in a file's name.
+    #[error("{0:?} is no name for a run: letters, digits, '.', '_' and '-' are")]
+    Name(String),
+}
+
+/// Says that a later version of this program wrote something.
+pub(super) fn newer(found: &str) -> String {
+    format!(
+        "this is format version {found}, and this program knows versions up to \
+         {SCHEMA_VERSION}: a later telegraft wrote it"
+    )
+}
+
+impl ResultsError {
+    #[doc(hidden)]
+    pub fn io<'a>(
+        action: &'static str,
+        path: &'a Path,
+    ) -> impl FnOnce(io::Error) -> ResultsError + 'a {
+        move |source| ResultsError::Io {
+            action,
+            path: path.to_owned(),
+            source,
+        }
+    }
+
+    pub(crate) fn unreadable(file: &str, line: Option<u64>, reason: impl Into<Reason>) -> Self {
+        ResultsError::Unreadable(Problem {
+            file: file.to_owned(),
+            line,
+            reason: reason.into(),
+        })
+    }
+}
+
+/// A part of a result file that was left out. The rest of the file was still read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// The file's name in its result directory.
+    pub file: String,
+    /// The line's number, from 1; none for the whole file.
+    pub line: Option<u64>,
+    /// What is wrong.
+    pub reason: Reason,
+}
+
+/// Why a part of a result file was left out.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Reason {
+    /// A writer was interrupted in this line. A crash leaves such a line, and no whole row is lost with
+    /// it.
+    #[error("{}", Cause::HalfWritten)]
+    HalfWrittenLine,
+    /// Another reason, as a text for the user.
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<String> for Reason {
+    fn from(text: String) -> Self {
+        Reason::Other(text)
+    }
+}
+
+impl From<&str> for Reason {
+    fn from(text: &str) -> Self {
+        Reason::Other(text.to_owned())
+    }
+}
+
+impl From<Wrong> for Reason {
+    fn from(wrong: Wrong) -> Self {
+        if wrong.cause == Cause::HalfWritten {
+            Reason::HalfWrittenLine
+        } else {
+            Reason::Other(wrong.to_string())
+        }
+    }
+}
+
+impl Problem {
+    /// Whether the reason is [`Reason::HalfWrittenLine`].
+    pub fn is_half_written_line(&self) -> bool {
+        self.reason == Reason::HalfWrittenLine
+    }
+}
+
+#[doc(hidden)]
+impl Problem {
+    /// Returns a problem of a whole file.
+    pub fn of_file(file: impl fmt::Display, reason: impl Into<Reason>) -> Problem {
+        Problem {
+            file: file.to_string(),
+            line: None,
+            reason: reason.into(),
+        }
+    }
+
+    /// Whether a spreadsheet has probably changed the file.
+    pub fn is_spreadsheet_damage(&self) -> bool {
+        matches!(&self.reason, Reason::Other(text) if text.ends_with(USE_ORIGINAL))
+    }
+}
+
+impl From<ResultsError> for Problem {
+    fn from(error: ResultsError) -> Self {
+        match error {
+            ResultsError::Unreadable(problem) => problem,
+            ResultsError::Newer { file, line, found } => Problem {
+                file,
+                line: Some(line),
+                reason: newer(&found).into(),
+            },
+            ResultsError::Io {
+                action,
+                path,
+                source,
+            } => {
+                let file = path.file_name().unwrap_or_default().to_string_lossy();
+                Problem::of_file(file, format!("cannot {action} it: {source}"))
+            }
+            ResultsError::Name(name) => {
+                Problem::of_file("latency", format!("{name:?} is no name of a run"))
+            }
+        }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.file)?;
+        if let Some(line) = self.line {
+            write!(f, ":{line}")?;
+        }
+        write!(f, ": {}", self.reason)
+    }
+}

@@ -1,0 +1,74 @@
+//! The files of a result directory: their formats, and how they are written and read.
+//!
+//! The analysis needs these files and nothing else. `docs/files.md` describes each file for users.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `directory.rs` | a result directory |
+//! | `rows/`, `keywords.rs` | the rows of the CSV files, and the words in their columns |
+//! | `wording.rs` | the settings of a recorded run, in the words of reports |
+//! | `cause.rs` | what limited or disturbed a recorded run, and what to change |
+//! | `slo.rs` | whether a recorded operation met its goals |
+//! | `stress/` | the verdict of a stress run |
+//! | `table.rs`, `read.rs` | writing and reading the CSV files |
+//! | `ceiling.rs`, `companion.rs` | the damage that spreadsheets do, and the files that Macs add |
+//! | `hlog/` | the histogram logs |
+//! | `latencies.rs` | histograms in little memory |
+//! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs` | the machine and the build |
+//! | `resume.rs` | an interrupted suite's directory |
+//! | `lock.rs` | one writer per directory |
+//! | `error.rs` | errors |
+//! | `utc.rs` | times as text |
+
+pub mod cause;
+mod ceiling;
+mod companion;
+mod directory;
+mod disk;
+mod environment;
+mod error;
+mod hlog;
+mod hosts;
+mod keywords;
+mod latencies;
+mod later;
+mod lock;
+mod memory;
+mod read;
+mod resume;
+mod rows;
+pub mod slo;
+pub mod stress;
+mod table;
+pub mod utc;
+mod wording;
+
+pub use ceiling::Ceiling;
+pub use companion::is_mac_companion;
+pub use directory::ResultDir;
+pub use disk::{PROBE_FILE, SyncStalls};
+pub use environment::{
+    BUILD, BuildInfo, Environment, HOST, MACHINE, OfEnvironment, Probed, SyncTimes,
+};
+pub use error::{Problem, Reason, ResultsError};
+pub use hlog::{
+    Hlog, HlogInterval, HlogRest, HlogWriter, MAX_LATENCY_US, SERVICE_SUFFIX, add,
+    latency_histogram,
+};
+pub use hosts::{Testbed, TestbedHost};
+pub use keywords::{
+    ArrivalModel, AuditResult, DelayBy, EventKind, LogStorage, Operation, OrOther, ReadConsistency,
+    ReplicaMailbox, ReplicaRole, RunVerdict, SloResult, SteadyResult, Word,
+};
+pub use latencies::{Buckets, Latencies};
+pub use later::LaterEnvironment;
+pub use resume::Recorded;
+pub use rows::{
+    ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, IntervalRow, LAST_WRITE, LatencyUs,
+    Measure, Measures, ProbeRow, RefusalRow, RunLine, RunRow, SAME_BUILD, Shard, StageRow, Tenths,
+};
+pub use table::{BadValue, Row, Rows};
+pub use wording::{NOTHING, SettingValue};
+
+/// The format version of every file. Files of later versions are refused.
+pub const SCHEMA_VERSION: u32 = 1;

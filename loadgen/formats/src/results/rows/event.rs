@@ -1,0 +1,48 @@
+//! `events.csv`.
+
+use serde::{Deserialize, Serialize};
+
+use crate::results::ceiling::{Ceiling, THREE_DIGITS};
+use crate::results::keywords::{EventKind, OrOther};
+use crate::results::table::{BadValue, Row, finite, plain_name};
+
+/// The event after which no write of the run succeeded, although clients tried. `failover_ms` is then a lower bound.
+pub const LAST_WRITE: &str = "last-write";
+
+/// One row of `events.csv`: something that happened to a replica during a run. The rows of a run are in
+/// the order of time.
+///
+/// A fault has the time at which it was injected. That is later than the workload's time if there was no
+/// leader to hit. A replica that is down at the end of the run is started again for the audit, which has
+/// no row.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct EventRow {
+    /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).
+    pub schema_version: u32,
+    /// The run's name.
+    pub run_id: String,
+    /// Seconds since measuring began.
+    pub at_s: f64,
+    /// What happened. A fault of links has one row, a fault of several replicas one row for each.
+    pub event: OrOther<EventKind>,
+    /// The replica's id. For `leader` it is the new leader, for faults of links 0.
+    pub replica: u64,
+    /// For `kill`, `pause` and `restart` the replica's role, `leader` or `follower`. For `leader` the
+    /// term: `term 5`. In stress runs the fault with its targets and the leader at that time:
+    /// `partition: a ring, in silence: 1–3 2–4 (2 leads)`. Otherwise empty.
+    pub detail: String,
+}
+
+impl Row for EventRow {
+    const FILE: &'static str = "events.csv";
+
+    fn check(&self) -> Result<(), BadValue> {
+        plain_name("run_id", &self.run_id)?;
+        plain_name("event", self.event.as_str())?;
+        finite("at_s", Some(self.at_s))
+    }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        vec![Ceiling::Likely("at_s", THREE_DIGITS)]
+    }
+}

@@ -1,0 +1,168 @@
+//! A whole line of `runs.csv`: a [`RunRow`], a column for each added setting, and one for each [`Measure`].
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::sync::LazyLock;
+
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{Error as _, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use strum::VariantArray as _;
+
+use super::{Measure, Measures, RunRow};
+use crate::csv_reader::USE_ORIGINAL;
+use crate::places::Places;
+use crate::results::ceiling::{Ceiling, SLACK};
+use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::settings::{Added, Setting};
+
+/// Ends the `system_version` of a baseline that is the program which measured it.
+pub const SAME_BUILD: &str = ".same";
+
+/// The most characters that Excel keeps of a cell. Earlier versions wrote longer tables of round trips.
+const CELL_CHARS: usize = 32_767;
+
+/// A [`RunRow`] with the columns that it has no fields for.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RunLine {
+    row: RunRow,
+    pub(in crate::results) added: Added,
+    /// The measured values that the row has no fields for.
+    pub measures: Measures,
+}
+
+impl RunLine {
+    /// Returns the line of a run with these added settings. It keeps only the round trips that the run uses, because a published
+    /// table is longer than a cell of a spreadsheet may be.
+    pub fn new(row: RunRow, mut added: Added) -> RunLine {
+        if let Some(excerpt) = Places::round_trips_in_use(&added, row.replicas) {
+            added.set(Setting::RoundTrips, excerpt);
+        }
+        RunLine {
+            row,
+            added,
+            measures: Measures::default(),
+        }
+    }
+
+    /// Gives the line these measured values.
+    pub fn with(self, measures: Measures) -> RunLine {
+        RunLine { measures, ..self }
+    }
+
+    /// Returns the columns of the added settings with their texts; none for an empty cell.
+    pub fn added_cells(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
+        Added::settings().map(|setting| (setting.key(), self.added.text(setting)))
+    }
+
+    /// Returns the places of the run, if it had any that this version understands.
+    pub fn places(&self) -> Option<Places> {
+        Places::of(&self.added, self.replicas).ok()?
+    }
+
+    /// Returns the run's id without its trial: `telegraft-3-chat` for `telegraft-3-chat-t1`.
+    pub fn configuration_name(&self) -> &str {
+        let name = self.run_id.strip_suffix(&format!("-t{}", self.trial));
+        name.unwrap_or_default()
+    }
+}
+
+impl From<RunRow> for RunLine {
+    fn from(row: RunRow) -> RunLine {
+        RunLine::new(row, Added::default())
+    }
+}
+
+impl Deref for RunLine {
+    type Target = RunRow;
+
+    fn deref(&self) -> &RunRow {
+        &self.row
+    }
+}
+
+impl DerefMut for RunLine {
+    fn deref_mut(&mut self) -> &mut RunRow {
+        &mut self.row
+    }
+}
+
+impl Row for RunLine {
+    const FILE: &'static str = RunRow::FILE;
+    const ADDED_FROM: Option<&'static str> = RunRow::ADDED_FROM;
+
+    fn columns() -> &'static [&'static str] {
+        static COLUMNS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+            let own = RunRow::columns().iter().copied();
+            let measures = Measure::VARIANTS.iter().map(|measure| measure.column());
+            own.chain(Added::settings().map(Setting::key))
+                .chain(measures)
+                .collect()
+        });
+        &COLUMNS
+    }
+
+    fn check(&self) -> Result<(), BadValue> {
+        for (column, text) in self.added_cells() {
+            text.map_or(Ok(()), |text| plain_name(column, text))?;
+        }
+        for (column, value) in self.measures.cells() {
+            finite(column, value)?;
+        }
+        self.row.check()
+    }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        let mut all = self.row.ceilings();
+        all.push(Ceiling::Certain(Measure::MachineOthers.column(), SLACK));
+        all
+    }
+}
+
+impl Serialize for RunLine {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let cells = self.added_cells().map(|(_, text)| text);
+        // As text, a count has no decimals.
+        let measures = self
+            .measures
+            .cells()
+            .map(|(_, value)| value.map(|it| it.to_string()));
+        (&self.row, Vec::from_iter(cells), Vec::from_iter(measures)).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RunLine {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<RunLine, D::Error> {
+        deserializer.deserialize_seq(Cells)
+    }
+}
+
+/// Reads the cells of a line in the order of its columns.
+struct Cells;
+
+impl<'de> Visitor<'de> for Cells {
+    type Value = RunLine;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the cells of a line")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<RunLine, A::Error> {
+        let mut line = RunLine::from(RunRow::deserialize(SeqAccessDeserializer::new(&mut cells))?);
+        for setting in Added::settings() {
+            if let Some(Some(text)) = cells.next_element::<Option<String>>()? {
+                if text.len() >= CELL_CHARS && setting.definition().kind.parse(&text).is_err() {
+                    return Err(A::Error::custom(format!(
+                        "column {}: the text is cut off, as spreadsheets do with long cells: {USE_ORIGINAL}",
+                        setting.key()
+                    )));
+                }
+                line.added.set(setting, text);
+            }
+        }
+        for measure in Measure::VARIANTS {
+            line.measures.set(*measure, cells.next_element()?.flatten());
+        }
+        Ok(line)
+    }
+}

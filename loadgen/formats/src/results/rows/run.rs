@@ -1,0 +1,279 @@
+//! `runs.csv`.
+
+use serde::{Deserialize, Serialize};
+
+use super::latency::LatencyUs;
+use super::shard::Shard;
+use crate::results::ceiling::{Ceiling, MANY_CORES, SLACK, THREE_DIGITS, WIDE_SLACK};
+use crate::results::keywords::{
+    ArrivalModel, AuditResult, DelayBy, LogStorage, Operation, OrOther, ReadConsistency,
+    ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
+};
+use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::systems::{Promise, Promises, System};
+use crate::workload::{SEEN, Targets, Tls, Transport};
+
+/// One row of `runs.csv`: one operation of a run, or all its operations together.
+///
+/// The default row is empty: texts are empty, and counts are 0.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RunRow {
+    /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).
+    pub schema_version: u32,
+    /// The run's name, unique in its directory: `telegraft-3-write-heavy-t1`.
+    pub run_id: String,
+    /// A hash of everything but trial, seed and time: equal for runs of one configuration.
+    pub config_hash: String,
+    /// The suite's name.
+    pub suite: String,
+    /// The workload's name.
+    pub workload: String,
+    /// The system under test.
+    pub system: OrOther<System>,
+    /// The number of replicas; 0 for `null`, which has none.
+    pub replicas: usize,
+    /// Where the replicas keep their logs.
+    pub durability: OrOther<LogStorage>,
+    /// The consistency that reads asked for.
+    pub consistency: OrOther<ReadConsistency>,
+    /// The replicas' mailbox.
+    pub mailbox: OrOther<ReplicaMailbox>,
+    /// The replicas that clients talk to. Stress runs have `mixed`.
+    pub targets: OrOther<Targets>,
+    /// What decides when operations are due.
+    pub arrival: OrOther<ArrivalModel>,
+    /// The number of closed-loop clients. Other loads have the same value as in `connections`.
+    pub clients: usize,
+    /// The number of connections; 0 if the run took as many as it needed.
+    pub connections: usize,
+    /// Bytes of a message's body.
+    pub message_bytes: usize,
+    /// Operations per second that an open loop offers.
+    pub target_rate_per_s: Option<f64>,
+    /// The trial's number, from 1.
+    pub trial: u32,
+    /// Seed of the workload's plan.
+    pub seed: u64,
+    /// When measuring began: RFC 3339, UTC.
+    pub started_at: String,
+    /// Seconds of warm-up, which are not measured.
+    pub warmup_s: f64,
+    /// Seconds that were measured.
+    pub duration_s: f64,
+    /// The operation.
+    pub op: OrOther<Operation>,
+    /// Requests sent, including retries.
+    pub attempts: u64,
+    /// Retries.
+    pub retries: u64,
+    /// Operations that succeeded.
+    pub ok: u64,
+    /// Operations that certainly had no effect.
+    pub failed: u64,
+    /// Operations that may have had an effect.
+    pub unknown: u64,
+    /// Operations that were due but not completed when the run drained.
+    pub unfinished: u64,
+    /// `ok` over `duration_s`.
+    pub ok_per_s: f64,
+    /// Mean response time, which counts from the moment when the operation was due.
+    pub response_mean_us: Option<f64>,
+    /// Median response time.
+    pub response_p50_us: LatencyUs,
+    /// 90th percentile of response times.
+    pub response_p90_us: LatencyUs,
+    /// 95th percentile of response times.
+    pub response_p95_us: LatencyUs,
+    /// 99th percentile of response times.
+    pub response_p99_us: LatencyUs,
+    /// 99.9th percentile of response times.
+    pub response_p999_us: LatencyUs,
+    /// The longest response time.
+    pub response_max_us: LatencyUs,
+    /// Median service time, which counts from sending.
+    pub service_p50_us: LatencyUs,
+    /// 99th percentile of service times.
+    pub service_p99_us: LatencyUs,
+    /// 99.9th percentile of service times.
+    pub service_p999_us: LatencyUs,
+    /// Cores that the generator used.
+    pub generator_cpu_cores: f64,
+    /// Cores that the cluster's processes used.
+    pub cluster_cpu_cores: f64,
+    /// 99th percentile of how late an open loop's operations started although a connection was free.
+    pub schedule_lag_p99_us: Option<u64>,
+    /// The audit's result.
+    pub audit: OrOther<AuditResult>,
+    /// Whether the run counts, or why not.
+    pub verdict: OrOther<RunVerdict>,
+    /// For a run with faults: the longest time in milliseconds from losing the leader to the next
+    /// acknowledged write. Earlier versions did not write this column and the ones below.
+    pub failover_ms: Option<f64>,
+    /// Which of several generators measured this. The configuration in the row (clients,
+    /// connections, rate) is the one of all generators together.
+    pub shard: Shard,
+    /// 99th percentile of how long operations that were due waited for a connection.
+    pub queue_p99_us: Option<u64>,
+    /// 99th percentile of how late the generator's own timers fired.
+    pub generator_delay_p99_us: Option<u64>,
+    /// Whether the throughput was steady.
+    pub steady: OrOther<SteadyResult>,
+    /// Whether the run met its SLOs.
+    pub slo: OrOther<SloResult>,
+    /// How many of the `replicas` the audit read, if `audit` is `ok`: the ones that `--target` named.
+    pub audited_replicas: Option<usize>,
+    /// The share of the time for which the busiest thread of the generator had a processor, from 0 to 1.
+    pub generator_busy: Option<f64>,
+    /// The share of all processors' time that the busiest machine used, from 0 to 1.
+    pub machine_busy: Option<f64>,
+    /// The share of all processors' time that the host of this virtual machine gave to others.
+    pub machine_stolen: Option<f64>,
+    /// The round trip between replicas that was added to that of the machine. This and the next three are none for
+    /// systems without replicas and for clusters that were already running.
+    pub rtt_us: Option<u64>,
+    /// The largest random delay of a message between replicas.
+    pub jitter_us: Option<u64>,
+    /// The limit of each connection between replicas; none without a limit.
+    pub bandwidth_bytes_per_s: Option<u64>,
+    /// The shortest time of a sync; 0 for that of the disk.
+    pub sync_time_us: Option<u64>,
+    /// The round trip between clients and replicas that was added.
+    pub client_rtt_us: Option<u64>,
+    /// The disk's flushes for each write of a single client, which shows whether the system syncs a write before it
+    /// acknowledges it; none if the disk does not count them, or if nothing was compared with other systems.
+    pub flushes_per_write: Option<f64>,
+    /// The version of another system than Telegraft.
+    pub system_version: Option<String>,
+    /// What the system promises. Use [`RunRow::promises`], which knows those of older results too.
+    pub promises: Option<Promises>,
+    /// What made the delay between the replicas; none without a delay. In older results it was always the replicas.
+    pub delay_by: Option<OrOther<DelayBy>>,
+    /// The shortest time without a leader after which a replica starts an election; none for a system without replicas.
+    pub election_min_ms: Option<u64>,
+    /// The longest such time. Replicas draw it at random.
+    pub election_max_ms: Option<u64>,
+    /// How long a client waited for an answer before it tried again.
+    pub attempt_limit_ms: Option<u64>,
+    /// How sends and reads reached the replicas; none for other protocols, and for stress runs. Older results used HTTP.
+    pub transport: Option<OrOther<Transport>>,
+    /// Whether clients and replicas used TLS. Older results did not.
+    pub tls: Option<OrOther<Tls>>,
+    /// The host of each replica, with spaces between them; none unless the command had `--hosts`.
+    pub hosts: Option<String>,
+    /// The host that `machine_busy` is about; none for the generator's machine.
+    pub busiest_host: Option<String>,
+    /// How far the clock of a shard's generator was ahead of the cluster's.
+    pub clock_offset_ms: Option<f64>,
+}
+
+impl RunRow {
+    /// Returns what the system promised in this run. Older results do not say it, so it follows from the system's name.
+    pub fn promises(&self) -> Promises {
+        let older = || match self.system.known() {
+            // Messages had no ids then.
+            Some(System::Nats) => Promises::of(&[Promise::Stores, Promise::Order]),
+            Some(system) => system.promises(),
+            None => Promises::of(&[Promise::Stores]),
+        };
+        self.promises.unwrap_or_else(older)
+    }
+
+    /// Whether the verdict lets the row count. A stalled or unsteady run counts with what it achieved, also if an earlier
+    /// version has marked it.
+    pub fn counts(&self) -> bool {
+        match self.verdict.known() {
+            Some(RunVerdict::Valid | RunVerdict::NotSteady) => true,
+            Some(RunVerdict::NothingDue) => self.arrival == ArrivalModel::Closed,
+            _ => false,
+        }
+    }
+
+    /// Whether `telegraft stress` wrote it. A suite or a workload of this name may exist elsewhere.
+    pub fn is_stress(&self) -> bool {
+        self.suite == RunRow::STRESS
+            && self.workload == RunRow::STRESS
+            && self.consistency == ReadConsistency::Mixed
+    }
+}
+
+#[doc(hidden)]
+impl RunRow {
+    /// Whether the system has one kind of reads, whatever a suite asks for.
+    pub fn has_only_local_reads(&self) -> bool {
+        self.promises().has(Promise::Stores) && !self.promises().has(Promise::FreshReads)
+    }
+
+    /// The suite and the workload of stress runs.
+    pub const STRESS: &str = "stress";
+
+    /// The targets of stress runs, whose clients differ in them.
+    pub const MIXED_TARGETS: &str = "mixed";
+}
+
+impl Row for RunRow {
+    const FILE: &'static str = "runs.csv";
+    const ADDED_FROM: Option<&'static str> = Some("failover_ms");
+
+    fn check(&self) -> Result<(), BadValue> {
+        plain_name("run_id", &self.run_id)?;
+        plain_name("op", self.op.as_str())?;
+        finite("warmup_s", Some(self.warmup_s))?;
+        finite("duration_s", Some(self.duration_s))?;
+        finite("target_rate_per_s", self.target_rate_per_s)?;
+        finite("ok_per_s", Some(self.ok_per_s))?;
+        finite("response_mean_us", self.response_mean_us)?;
+        finite("generator_cpu_cores", Some(self.generator_cpu_cores))?;
+        finite("cluster_cpu_cores", Some(self.cluster_cpu_cores))?;
+        finite("failover_ms", self.failover_ms)?;
+        finite("generator_busy", self.generator_busy)?;
+        finite("machine_busy", self.machine_busy)?;
+        finite("machine_stolen", self.machine_stolen)?;
+        finite("clock_offset_ms", self.clock_offset_ms.map(f64::abs))?;
+        finite("flushes_per_write", self.flushes_per_write)
+    }
+
+    fn ceilings(&self) -> Vec<Ceiling> {
+        use Ceiling::{Certain, Likely};
+        let ok = self.ok as f64;
+        let rate_of = |operations: f64| operations / self.duration_s;
+        let mut all = vec![
+            Certain("generator_busy", SLACK),
+            Certain("machine_stolen", SLACK),
+            Certain("machine_busy", SLACK),
+            Likely("generator_cpu_cores", MANY_CORES),
+            Likely("cluster_cpu_cores", MANY_CORES),
+            Likely("clock_offset_ms", THREE_DIGITS),
+        ];
+        if self.op.as_str() == SEEN {
+            // Its rate leaves out the end of the run, in which nobody polls any more.
+            all.push(Likely("ok_per_s", WIDE_SLACK * rate_of(ok + 1.0)));
+        } else if self.ok_per_s > 0.0 {
+            all.push(Certain("ok_per_s", SLACK * rate_of(ok + 1.0)));
+            all.push(Certain(
+                "ok",
+                SLACK * (self.ok_per_s * self.duration_s + 1.0),
+            ));
+        }
+        for (column, higher, factor) in [
+            ("response_p50_us", self.response_p90_us, 1.0),
+            ("response_p90_us", self.response_p95_us, 1.0),
+            ("response_p95_us", self.response_p99_us, 1.0),
+            ("response_p99_us", self.response_p999_us, 1.0),
+            ("response_p999_us", self.response_max_us, 1.0),
+            ("response_mean_us", self.response_max_us, SLACK),
+            ("service_p50_us", self.service_p99_us, 1.0),
+            ("service_p99_us", self.service_p999_us, 1.0),
+        ] {
+            if let LatencyUs::Known(us) = higher {
+                all.push(Certain(column, factor * us as f64));
+            }
+        }
+        if self.op == Operation::All && self.counts() {
+            let missed = [self.failed, self.unknown, self.unfinished].map(|count| count as f64);
+            let shards = self.shard.share().map_or(1.0, |share| share.of.into());
+            let due = (ok + missed.iter().sum::<f64>() + 1.0) * shards;
+            all.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(due)));
+        }
+        all
+    }
+}

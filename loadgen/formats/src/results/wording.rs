@@ -1,0 +1,239 @@
+//! The settings of a recorded run, in the words of reports and comparisons.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use super::{ArrivalModel, RunLine};
+use crate::settings::{Kind, NO_CONDITION, Setting, Value};
+use crate::systems::Promise;
+use crate::workload::{AS_NEEDED, with_commas};
+
+/// The value of a setting that the system does not have, such as the mailbox of `null`.
+pub const NOTHING: &str = "-";
+
+/// The value of a setting in a report.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(untagged)]
+pub enum SettingValue {
+    /// A number in the unit that the setting's [`head`](crate::settings::Names::head) names.
+    Number(f64),
+    /// A word.
+    Word(String),
+}
+
+impl fmt::Display for SettingValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SettingValue::Number(number) => {
+                let digits = format!("{number:.6}");
+                let digits = digits.trim_end_matches('0').trim_end_matches('.');
+                f.write_str(&with_commas(digits))
+            }
+            SettingValue::Word(word) => f.write_str(word),
+        }
+    }
+}
+
+impl Setting {
+    /// Converts a value to the unit of reports.
+    fn shown(self, value: Value) -> SettingValue {
+        SettingValue::Number(match value {
+            Value::Bytes(rate) if matches!(self.definition().kind, Kind::Bandwidth) => {
+                rate as f64 / 1e6
+            }
+            Value::Count(number) | Value::Bytes(number) => number as f64,
+            Value::Rate(rate) => rate,
+            Value::Time(time) => time.as_nanos() as f64 / 1e6,
+            Value::Timeout(range) => {
+                let ends = [range.shortest(), range.longest()];
+                let [least, most] = ends.map(|end| self.shown(Value::Time(end)));
+                return SettingValue::Word(format!("{least}–{most} ms"));
+            }
+            Value::Word(_) => return SettingValue::Word(self.definition().kind.short(value)),
+        })
+    }
+
+    fn usual(self) -> Option<SettingValue> {
+        self.definition().usual.map(|value| self.shown(value))
+    }
+
+    /// Returns what the setting's column says. If a result lacks the column, the run had the default.
+    fn recorded(self, row: &RunLine) -> Option<SettingValue> {
+        let count = |count: usize| Some(SettingValue::Number(count as f64));
+        let time = |us: Option<u64>| us.map(|us| SettingValue::Number(us as f64 / 1e3));
+        let word = |word: &str| (word != NOTHING).then(|| SettingValue::Word(word.to_owned()));
+        match self {
+            Setting::Part => word(row.configuration_name()),
+            Setting::System => word(row.system.as_str()),
+            Setting::Replicas => count(row.replicas),
+            Setting::Clients if row.clients == AS_NEEDED => None,
+            Setting::Clients => count(row.clients),
+            Setting::Rate => row.target_rate_per_s.map(SettingValue::Number),
+            Setting::MessageBytes => count(row.message_bytes),
+            Setting::Rtt => time(row.rtt_us),
+            Setting::Jitter => time(row.jitter_us),
+            Setting::Bandwidth => match row.bandwidth_bytes_per_s {
+                Some(rate) => Some(SettingValue::Number(rate as f64 / 1e6)),
+                None => row.rtt_us.and(self.usual()),
+            },
+            Setting::SyncTime => time(row.sync_time_us),
+            Setting::ClientRtt => time(row.client_rtt_us),
+            Setting::Consistency => word(row.consistency.as_str()),
+            Setting::Targets => word(row.targets.as_str()),
+            Setting::Durability => word(row.durability.as_str()),
+            Setting::Mailbox => word(row.mailbox.as_str()),
+            Setting::Transport => match &row.transport {
+                Some(transport) => word(transport.as_str()),
+                None => {
+                    let has = |promise| row.promises().has(promise);
+                    let speaks_http = !has(Promise::Stores) || has(Promise::Numbers);
+                    self.usual().filter(|_| speaks_http)
+                }
+            },
+            Setting::Tls => row
+                .tls
+                .as_ref()
+                .map_or(self.usual(), |it| word(it.as_str())),
+            _ => {
+                let (text, value) = (row.added.text(self), row.added.value(self));
+                let applies =
+                    text.is_some() || row.system.known().is_some_and(self.definition().reaches);
+                let known = value.filter(|_| applies).map(|value| self.shown(value));
+                known.or_else(|| word(text?))
+            }
+        }
+    }
+
+    /// Returns the value in a row; `None` if the system has no such setting.
+    pub fn of(self, row: &RunLine) -> Option<SettingValue> {
+        let is_missing = |value: &SettingValue| match self.definition().kind {
+            Kind::Count(..) | Kind::Size(_) => *value == SettingValue::Number(0.0),
+            _ => self == Setting::Consistency && row.has_only_local_reads(),
+        };
+        self.recorded(row).filter(|value| !is_missing(value))
+    }
+
+    /// Whether a row's value differs from the default.
+    pub fn is_unusual(self, row: &RunLine) -> bool {
+        let Some((value, usual)) = self.of(row).zip(self.usual()) else {
+            return false;
+        };
+        value != usual
+            && match self {
+                Setting::Clients => row.arrival == ArrivalModel::Closed,
+                // These columns also have words that nobody has chosen, such as `unknown`.
+                Setting::Consistency | Setting::Durability | Setting::Mailbox => {
+                    self.definition().kind.parse(&value.to_string()).is_ok()
+                }
+                _ => true,
+            }
+    }
+
+    /// Whether the rows have different values.
+    pub fn varies<'r>(self, rows: impl IntoIterator<Item = &'r RunLine>) -> bool {
+        let mut values = rows.into_iter().filter_map(|row| self.of(row));
+        let first = values.next();
+        values.any(|value| Some(value) != first)
+    }
+
+    /// Orders the values, whatever the order of the runs: the others are compared with the lowest. The words of an added
+    /// setting have the table's order. Other words have none, except that the suite's own configuration has a shorter name
+    /// than those of its parts.
+    pub fn rank(self, row: &RunLine) -> f64 {
+        match self.recorded(row) {
+            Some(SettingValue::Number(number)) => number,
+            Some(SettingValue::Word(name)) if self == Setting::Part => name.len() as f64,
+            // By the middle of the range.
+            Some(_) if self == Setting::ElectionTimeout => {
+                let ends = [row.election_min_ms, row.election_max_ms];
+                ends.into_iter().flatten().map(|ms| ms as f64).sum()
+            }
+            Some(SettingValue::Word(word)) if self.is_added() => {
+                let words = self.definition().kind.words();
+                words.take_while(|known| *known != word).count() as f64
+            }
+            _ => 0.0,
+        }
+    }
+
+    fn with_unit(self, value: &SettingValue) -> String {
+        match (self.definition().kind, value) {
+            (Kind::Delay(_), SettingValue::Number(0.0)) => NO_CONDITION.to_owned(),
+            (Kind::Delay(_) | Kind::Interval, SettingValue::Number(_)) => format!("{value} ms"),
+            (Kind::Bandwidth, SettingValue::Number(_)) => format!("{value} MB/s"),
+            (Kind::Size(_), SettingValue::Number(_)) => format!("{value} bytes"),
+            _ => value.to_string(),
+        }
+    }
+
+    /// Returns a row's value with its unit, for a sentence that has named the setting: `20 ms`.
+    pub fn amount(self, row: &RunLine) -> String {
+        let value = self.of(row);
+        value.map_or_else(String::new, |value| self.with_unit(&value))
+    }
+
+    /// Returns a row's value as it follows the setting's [`label`](crate::settings::Definition::label).
+    pub fn text(self, row: &RunLine) -> String {
+        match (self.definition().kind, self.recorded(row)) {
+            (Kind::Rate, Some(rate)) => format!("{} at {rate} ops/s", row.arrival),
+            (Kind::Rate, None) => row.arrival.to_string(),
+            (_, Some(value)) => self.value_text(&value),
+            (_, None) if self.is_condition() => NO_CONDITION.to_owned(),
+            (_, None) => NOTHING.to_owned(),
+        }
+    }
+
+    fn value_text(self, value: &SettingValue) -> String {
+        match (self.definition().kind, value) {
+            (Kind::Count(..) | Kind::Size(_), SettingValue::Number(count)) => count.to_string(),
+            _ => self.with_unit(value),
+        }
+    }
+
+    /// Whether a [`text`](Self::text) is that of the default.
+    pub fn is_usual_text(self, text: &str) -> bool {
+        let usual = self.usual();
+        usual.is_some_and(|usual| text == self.value_text(&usual))
+    }
+
+    /// Names the setting with a row's value: `8 clients`, `added rtt 20 ms`.
+    pub fn phrase(self, row: &RunLine) -> String {
+        let amount = self.amount(row);
+        let counted =
+            |noun: &str| format!("{amount} {noun}{}", if amount == "1" { "" } else { "s" });
+        match self {
+            _ if amount.is_empty() => amount,
+            Setting::System => amount,
+            Setting::Replicas => counted("replica"),
+            Setting::Clients => counted("client"),
+            Setting::Elections => counted("election"),
+            Setting::Rate => format!("{} a second", counted("operation")),
+            Setting::MessageBytes => format!("{} messages", amount.replace(" bytes", "-byte")),
+            _ if amount == NO_CONDITION && self.is_condition() => {
+                format!("no {}", self.names().title)
+            }
+            _ => format!("{} {amount}", self.names().title),
+        }
+    }
+
+    /// Returns the same as a part of a group's label.
+    pub fn label(self, row: &RunLine) -> String {
+        match self {
+            Setting::Consistency | Setting::Mailbox | Setting::Transport => self.amount(row),
+            Setting::Clients if row.clients > 1 => format!("{} clients", row.clients),
+            Setting::MessageBytes => format!("message bytes {}", row.message_bytes),
+            Setting::Rate => format!("at {} ops/s", self.amount(row)),
+            _ => self.phrase(row),
+        }
+    }
+
+    /// Returns a row's value for one side of a comparison: `8 clients`, `20 ms`.
+    pub fn value(self, row: &RunLine) -> String {
+        match (self, self.of(row)) {
+            (Setting::Clients | Setting::MessageBytes, Some(_)) => self.phrase(row),
+            (Setting::Rate, Some(rate)) => format!("{rate} ops/s"),
+            _ => self.text(row),
+        }
+    }
+}

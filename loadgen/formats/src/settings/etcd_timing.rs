@@ -1,0 +1,177 @@
+//! The election timeouts and heartbeats that etcd can have.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use telegraft_cluster::node::ElectionTimeout;
+
+use super::Added;
+
+/// The defaults of etcd.
+const DEFAULT_TIMING: EtcdTiming = EtcdTiming {
+    timeout: Duration::from_secs(1),
+    heartbeat: Duration::from_millis(100),
+};
+/// The longest election timeout that etcd accepts.
+const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
+/// etcd wants at least so many heartbeats in an election timeout.
+const FEWEST_HEARTBEATS: u32 = 5;
+/// etcd rounds its election timeout down to whole heartbeats. It may lose one part in so many by that.
+const ROUNDING_PARTS: u32 = 50;
+
+/// Why etcd cannot have an election timeout or a heartbeat.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum UnfitTiming {
+    #[error(
+        "etcd draws its election timeout from one time to twice as much, so it cannot have {0}"
+    )]
+    NotDouble(ElectionTimeout),
+    #[error("etcd allows an election timeout from {MAX_ELECTION_TIMEOUT:?} at most, not {0:?}")]
+    TooLong(Duration),
+    #[error("etcd counts in whole milliseconds from 1, so it cannot have {0:?}")]
+    Fraction(Duration),
+    #[error(
+        "etcd wants {FEWEST_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
+    )]
+    SlowHeartbeat(Duration, Duration),
+    #[error(
+        "etcd counts its election timeout in whole heartbeats, so with a heartbeat of {:?} it would have {:?} instead of {:?}",
+        .0.heartbeat, .0.real_timeout(), .0.timeout
+    )]
+    Rounded(EtcdTiming),
+}
+
+/// The shortest election timeout and the heartbeat that etcd is given.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct EtcdTiming {
+    timeout: Duration,
+    heartbeat: Duration,
+}
+
+impl EtcdTiming {
+    /// Returns the timeout in whole heartbeats.
+    fn real_timeout(self) -> Duration {
+        self.timeout.saturating_sub(Duration::from_nanos_u128(
+            self.timeout.as_nanos() % self.heartbeat.as_nanos(),
+        ))
+    }
+
+    /// Returns the range of a replica's random timeout. It draws whole heartbeats, fewer than twice those of the shortest.
+    fn real_range(self) -> RangeInclusive<Duration> {
+        self.real_timeout()..=self.real_timeout() * 2 - self.heartbeat
+    }
+
+    /// Whether the real timeout is close to the given one.
+    fn is_close(self) -> bool {
+        self.real_timeout() + self.timeout / ROUNDING_PARTS >= self.timeout
+    }
+
+    fn flags(self) -> [String; 2] {
+        [
+            format!("--election-timeout={}", self.timeout.as_millis()),
+            format!("--heartbeat-interval={}", self.heartbeat.as_millis()),
+        ]
+    }
+}
+
+/// Returns the options that give etcd these settings.
+///
+/// # Panics
+/// If etcd cannot have them. A suite has checked that.
+pub fn etcd_flags(added: &Added) -> Vec<String> {
+    let timing = timing(added).expect("the suite has checked it");
+    timing.into_iter().flat_map(EtcdTiming::flags).collect()
+}
+
+/// Returns the election timeout that etcd really has with these settings.
+pub(super) fn real_election_timeout(added: &Added) -> Option<RangeInclusive<Duration>> {
+    Some(timing(added).ok()?.unwrap_or(DEFAULT_TIMING).real_range())
+}
+
+/// Says why etcd cannot have these settings, if it cannot.
+pub(super) fn refusal(added: &Added) -> Option<String> {
+    let why = timing(added).err()?;
+    Some(format!("{why}: choose other values, or leave etcd out"))
+}
+
+/// Gives etcd the timing of Telegraft's replicas; none if both have their own.
+fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
+    let whole = |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
+    let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {
+        (None, None) => return Ok(None),
+        (None, Some(heartbeat)) => (DEFAULT_TIMING.timeout, heartbeat),
+        (Some(range), _) if range.longest() != range.shortest() * 2 => {
+            return Err(UnfitTiming::NotDouble(range));
+        }
+        (Some(range), Some(heartbeat)) => (range.shortest(), heartbeat),
+        (Some(range), None) => {
+            let of_telegraft = added
+                .timing()
+                .expect("a derived heartbeat fits")
+                .heartbeat();
+            (range.shortest(), whole(of_telegraft))
+        }
+    };
+    let is_fraction = |time: &Duration| time.is_zero() || whole(*time) != *time;
+    if let Some(time) = [timeout, heartbeat].into_iter().find(is_fraction) {
+        return Err(UnfitTiming::Fraction(time));
+    }
+    if timeout > MAX_ELECTION_TIMEOUT {
+        return Err(UnfitTiming::TooLong(timeout));
+    }
+    if heartbeat > timeout / FEWEST_HEARTBEATS {
+        return Err(UnfitTiming::SlowHeartbeat(timeout, heartbeat));
+    }
+    let mut timing = EtcdTiming { timeout, heartbeat };
+    // A heartbeat that nobody asked for may be shorter. One of a millisecond divides every timeout.
+    while !timing.is_close() {
+        if added.heartbeat().is_some() {
+            return Err(UnfitTiming::Rounded(timing));
+        }
+        timing.heartbeat -= Duration::from_millis(1);
+    }
+    Ok(Some(timing))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::Setting;
+
+    #[test]
+    fn etcd_gets_the_timing_that_it_can_have() {
+        let flags = |timeout: &str, heartbeat: &str| {
+            let mut added = Added::default();
+            added.set(Setting::ElectionTimeout, timeout.to_owned());
+            added.set(Setting::Heartbeat, heartbeat.to_owned());
+            let text = |it: EtcdTiming| {
+                format!(
+                    "{} {:?}",
+                    it.flags().join(" "),
+                    real_election_timeout(&added)
+                )
+            };
+            timing(&added).map_or_else(|why| why.to_string(), |it| it.map(text).unwrap_or_default())
+        };
+        assert_eq!(flags("default", "default"), "");
+        for (timeout, heartbeat, expected) in [
+            (
+                "200ms",
+                "default",
+                "timeout=200 --heartbeat-interval=33 Some(198ms..=363ms)",
+            ),
+            ("3s", "default", "interval=200 Some(3s..=5.8s)"),
+            ("1s", "200ms", "Some(1s..=1.8s)"),
+            ("20ms", "default", "timeout=20 --heartbeat-interval=2 "),
+            ("3s", "510ms", "would have 2.55s instead of 3s"),
+            ("default", "200ms", "timeout=1000 --heartbeat-interval=200"),
+            ("150ms-155ms", "default", "twice as much"),
+            ("150ms", "75ms", "5 heartbeats"),
+            ("150ms", "1500us", "whole milliseconds"),
+            ("51s", "default", "at most"),
+        ] {
+            let found = flags(timeout, heartbeat);
+            assert!(found.contains(expected), "{found}");
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! The table of settings. Each row describes one setting, and the rest follows from it.
+//!
+//! | what follows | where |
+//! |---|---|
+//! | the option, and `compare --by` | `src/options.rs` and `src/compare.rs` of the program |
+//! | the key in a suite, the sweep, the run's name, `--explain` | `suite/sweep.rs` |
+//! | the column in `runs.csv` | `results/rows/line.rs` |
+//! | the words of reports and comparisons | `results/wording.rs` |
+//!
+//! The settings up to [`Setting::Tls`] have fields in public structs, which cannot grow. A later one needs only its row in
+//! `table.rs`, and the code that acts on it. That code finds the value in the run's [`Added`]. If the row says that
+//! `telegraft node` has an option of the same name, the replicas get the value without further code.
+
+mod added;
+mod etcd_timing;
+pub mod sites;
+mod table;
+
+mod timing;
+mod value;
+
+pub use added::Added;
+pub use etcd_timing::etcd_flags;
+use strum::VariantArray as _;
+pub use table::Setting;
+pub(crate) use timing::MAX_DELAY;
+pub use timing::{TooSlow, check_delays};
+pub use value::{Kind, Refusal, Value, count, rate, within};
+
+use crate::systems::{Promise, System};
+
+/// The value of a condition that slows nothing down.
+pub const NO_CONDITION: &str = "none";
+
+/// A row of the table.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Definition {
+    /// The key in suites.
+    pub key: &'static str,
+    /// What it is about.
+    pub topic: Topic,
+    /// Its unit and its bounds.
+    pub kind: Kind,
+    /// The default, or the value of the built-in closed loops. Reports name only other values.
+    pub usual: Option<Value>,
+    /// Whether suites and `bench` take a list of values. Every added setting does.
+    pub sweeps: bool,
+    /// Whether it changes anything for a system. If not, the system runs once for a whole list.
+    pub reaches: fn(System) -> bool,
+    /// Whether the replicas get it as the option of `telegraft node` with the same name, unless it has its default. A
+    /// system with replicas that it does not reach then refuses it.
+    pub(crate) is_node_option: bool,
+    /// The name of the option's value, and its help. None if the option is written by hand.
+    pub option: Option<(&'static str, &'static str)>,
+    /// Describes it in the help of `compare --by`.
+    pub about: &'static str,
+    /// Its name before its value, in a list of all settings.
+    pub label: &'static str,
+    /// Its other names in reports.
+    pub names: Names,
+}
+
+/// What a setting is about. A command takes the options of whole topics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Topic {
+    /// What is measured.
+    Subject,
+    /// How much a workload sends at once.
+    Volume,
+    /// How often operations are due.
+    Arrival,
+    /// How requests are made.
+    Requests,
+    /// A slower network between clients and replicas.
+    ClientNetwork,
+    /// How the replicas work.
+    Replicas,
+    /// Further options of the replicas, which `cluster` and `stress` take too.
+    Tuning,
+    /// How the connections are protected.
+    Security,
+    /// A slower network between the replicas, and slower disks.
+    Conditions,
+    /// Where replicas and clients are, and a single slow disk.
+    Places,
+    /// How other systems are used.
+    Peers,
+    /// The elections after the load.
+    Elections,
+}
+
+/// The names of a setting in reports.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Names {
+    /// The key in CSV and JSON.
+    pub key: &'static str,
+    /// The name in a title, after `by`.
+    pub title: &'static str,
+    /// The name of a column or an axis, with the unit.
+    pub head: &'static str,
+    /// The name of a column in a terminal.
+    pub short: &'static str,
+}
+
+impl Setting {
+    /// The setting's name in options, as in `compare --by`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+}
+
+impl Setting {
+    /// All settings of a configuration. Its part is none of them.
+    pub const ALL: [Setting; Setting::VARIANTS.len() - 1] =
+        *Setting::VARIANTS.last_chunk().expect("one is left out");
+
+    /// Returns all settings but the system and its replicas, which every row and sentence names anyway.
+    pub fn further() -> impl Iterator<Item = Setting> {
+        Setting::ALL.into_iter().skip(2)
+    }
+
+    /// Returns its key in suites.
+    pub fn key(self) -> &'static str {
+        self.definition().key
+    }
+
+    /// Returns its names in reports.
+    pub fn names(self) -> Names {
+        self.definition().names
+    }
+
+    /// Whether no public struct has a field for it.
+    pub fn is_added(self) -> bool {
+        self > Setting::Tls
+    }
+
+    /// Says why the system's replicas cannot have this value, if they cannot.
+    pub fn refusal(self, value: Value, system: System) -> Option<String> {
+        let (row, name) = (self.definition(), self.name());
+        let is_refused = row.is_node_option
+            && row.usual != Some(value)
+            && system.promises().has(Promise::Stores)
+            && !(row.reaches)(system);
+        is_refused.then(|| {
+            format!("--{name} {value} cannot reach {system}: leave {system} out, or --{name}")
+        })
+    }
+
+    /// Whether each workload has its own value, which readers cannot assume.
+    pub fn is_load(self) -> bool {
+        matches!(self.definition().topic, Topic::Volume | Topic::Arrival)
+    }
+
+    /// Whether it slows down the network or the disk.
+    pub fn is_condition(self) -> bool {
+        let topic = self.definition().topic;
+        matches!(topic, Topic::Conditions | Topic::ClientNetwork)
+    }
+
+    /// Whether it slows them down by a time.
+    pub fn is_delay(self) -> bool {
+        matches!(self.definition().kind, Kind::Delay(_))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use strum::VariantNames;
+    use telegraft_cluster::http::Consistency;
+    use telegraft_cluster::log::Durability;
+    use telegraft_cluster::node::Mailbox;
+
+    use super::*;
+    use crate::workload::{Targets, Tls, Transport};
+
+    #[test]
+    fn every_row_is_complete() {
+        for setting in Setting::ALL {
+            let row = setting.definition();
+            assert_eq!(row.key.replace('_', "-"), setting.name());
+            assert!(!row.about.is_empty(), "{setting:?}");
+            if setting.is_added() {
+                let usual = row.usual.expect("earlier results have the default");
+                assert_eq!(row.kind.parse(&usual.to_string()).ok(), Some(usual));
+                assert!(row.sweeps, "{setting:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn words_and_defaults_are_those_of_their_types() {
+        fn check<T: VariantNames + Default + ToString>(setting: Setting) {
+            let row = setting.definition();
+            let words: Vec<&str> = row.kind.words().collect();
+            assert_eq!(words, T::VARIANTS);
+            assert_eq!(row.usual, row.kind.parse(&T::default().to_string()).ok());
+        }
+        check::<Consistency>(Setting::Consistency);
+        check::<Targets>(Setting::Targets);
+        check::<Durability>(Setting::Durability);
+        check::<Mailbox>(Setting::Mailbox);
+        check::<Transport>(Setting::Transport);
+        check::<Tls>(Setting::Tls);
+    }
+}

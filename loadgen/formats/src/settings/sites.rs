@@ -1,0 +1,209 @@
+//! Sites, the round trips between them, and the texts that settings have for both.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::settings::NO_CONDITION;
+use crate::workload::units::{duration_text, parse_duration};
+
+/// The name of the built-in sites.
+pub const WORLD: &str = "world";
+
+/// Where the round trips of [`WORLD`] come from.
+pub const WORLD_SOURCE: &str = "mean pings between regions of AWS on 2020-06-05, from latency_aws/ in \
+                                github.com/vitorenesduarte/fantoch";
+
+/// The regions us-east-1, eu-central-1, ap-northeast-1, us-east-2 and us-west-2, rounded to milliseconds. The first three
+/// are on three continents.
+const WORLD_PAIRS: &str = "virginia-frankfurt-86ms-virginia-tokyo-152ms-virginia-ohio-11ms-virginia-oregon-73ms-\
+                           frankfurt-tokyo-244ms-frankfurt-ohio-96ms-frankfurt-oregon-158ms-\
+                           tokyo-ohio-155ms-tokyo-oregon-101ms-ohio-oregon-49ms";
+
+/// The names of all sites of a cluster are part of a file's name. Google's `northamerica-northeast1` has 23 letters.
+const MAX_LETTERS: usize = 32;
+/// Azure publishes a table of 50 regions.
+const MAX_SITES: usize = 64;
+/// How the name of a user's table begins. Its hash follows.
+const OWN: &str = "own-";
+
+/// What a text names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Form {
+    /// One site.
+    Site,
+    /// A site for each replica: `virginia-ohio-tokyo`, or `us-east-1+eu-west-1+sa-east-1`.
+    Placement,
+    /// [`WORLD`], or pairs of sites with their round trips: `a-b-10ms-a-c-80ms-b-c-75ms`. A pair may have both directions.
+    /// An excerpt of a table begins with the name of the whole: `own-0c4f1e-a-b-10ms`.
+    RoundTrips,
+}
+
+/// Why a text has not the form that its setting needs.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum BadText {
+    /// A name has other characters, or too many.
+    #[error("{0:?} is no name for a site: use 1 to {MAX_LETTERS} letters, digits, spaces, - or _")]
+    Name(String),
+    /// A site has the name that stands for no site.
+    #[error("no site can be called {NO_CONDITION}")]
+    Reserved,
+    /// The text is no list of pairs.
+    #[error("{0:?} is neither \"{WORLD}\" nor a table, as {{ home = {{ office = \"10ms\" }} }}")]
+    Pairs(String),
+    /// The round trip from one site to another is there twice.
+    #[error("the round trip from {0} to {1} is given twice")]
+    SparePair(String, String),
+    /// The table is too large.
+    #[error("round_trips takes at most {MAX_SITES} sites")]
+    TooManySites,
+}
+
+impl Form {
+    /// Checks a text, and keeps it for the life of the process, as values of settings need it. Equal texts are kept once.
+    pub fn parse(self, text: &str) -> Result<&'static str, BadText> {
+        static KEPT: Mutex<[BTreeSet<&str>; 3]> = Mutex::new([const { BTreeSet::new() }; 3]);
+        let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = &mut kept[self as usize];
+        // A report reads the setting very often, and a table may be long.
+        if let Some(known) = kept.get(text) {
+            return Ok(known);
+        }
+        let text = match self {
+            Form::Site => site_name(text)?,
+            Form::Placement => {
+                let names = text.split(if text.contains('+') { '+' } else { '-' });
+                let names: Result<Vec<_>, _> = names.map(site_name).collect();
+                names?.join("-")
+            }
+            Form::RoundTrips => RoundTrips::parse(text).map(|_| text.to_owned())?,
+        };
+        let known = kept.get(text.as_str()).copied();
+        let text = known.unwrap_or_else(|| &*text.leak());
+        kept.insert(text);
+        Ok(text)
+    }
+
+    /// Returns a text as names of runs and labels have it. A list of pairs would be too long there.
+    pub(crate) fn short(self, text: &str) -> String {
+        match self {
+            Form::RoundTrips if text.contains('-') => match split_excerpt(text) {
+                Some((hash, _)) => format!("{OWN}{hash}"),
+                None => format!("{OWN}{:06x}", xxh3_64(text.as_bytes()) >> 40),
+            },
+            _ => text.to_owned(),
+        }
+    }
+}
+
+/// Returns the pairs of a table that are between `used` sites, after the table's name. So the runs of one table keep one name,
+/// whichever sites they use. With `keeps_order`, the pair that first names a used site stays too.
+pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> String {
+    // A text that a later version wrote stays as it is.
+    let all = RoundTrips::parse(table).unwrap_or_default();
+    if table == WORLD || all.sites.iter().all(|site| used.contains(site)) {
+        return table.to_owned();
+    }
+    let (mut text, mut unnamed) = (Form::RoundTrips.short(table), used.clone());
+    for ([one, other], time) in all.pairs {
+        let is_first = unnamed.remove(one) | unnamed.remove(other);
+        if (is_first && keeps_order) || (used.contains(one) && used.contains(other)) {
+            text += &format!("-{one}-{other}-{}", duration_text(time));
+        }
+    }
+    text
+}
+
+/// Splits an excerpt into the hash of its table and its pairs. A list of pairs has three words for each, also if it begins with
+/// a site that is called `own`.
+fn split_excerpt(text: &str) -> Option<(&str, &str)> {
+    let parts = text.strip_prefix(OWN)?.split_once('-');
+    parts.filter(|(_, pairs)| pairs.split('-').count().is_multiple_of(3))
+}
+
+/// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for `São Paulo`.
+fn site_name(written: &str) -> Result<String, BadText> {
+    let words = written.split(|c: char| c.is_whitespace() || "-.()".contains(c));
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    let plain = |c: char| match c {
+        // macOS writes an accent as a character of its own.
+        '\u{300}'..='\u{36f}' => String::new(),
+        _ if c.is_ascii() || !c.is_alphabetic() => c.to_string(),
+        _ => slug::slugify(c.to_string()),
+    };
+    let name: String = words.join("_").chars().map(plain).collect();
+    if is_name(&name) {
+        return Ok(name);
+    }
+    Err(BadText::Name(written.to_owned()))
+}
+
+fn is_name(name: &str) -> bool {
+    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    is_plain && (1..=MAX_LETTERS).contains(&name.len())
+}
+
+/// Sites with the round trips that a table has for them.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct RoundTrips<'a> {
+    /// In the order in which the text names them first.
+    pub(crate) sites: Vec<&'a str>,
+    /// From one site to another, or within one.
+    pub(crate) pairs: Vec<([&'a str; 2], Duration)>,
+}
+
+impl<'a> RoundTrips<'a> {
+    pub(crate) fn parse(text: &'a str) -> Result<Self, BadText> {
+        let (mut all, mut seen) = (RoundTrips::default(), HashSet::new());
+        let words: Vec<&str> = match text {
+            NO_CONDITION => Vec::new(),
+            WORLD => WORLD_PAIRS.split('-').collect(),
+            _ => (split_excerpt(text)
+                .map_or(text, |(_, pairs)| pairs)
+                .split('-'))
+            .collect(),
+        };
+        let wrong = || BadText::Pairs(text.to_owned());
+        for pair in words.chunks(3) {
+            let &[one, other, time] = pair else {
+                return Err(wrong());
+            };
+            if !seen.insert([one, other]) {
+                return Err(BadText::SparePair(one.to_owned(), other.to_owned()));
+            }
+            let time = parse_duration(time).map_err(|_| wrong())?;
+            all.pairs.push(([one, other], time));
+            for site in [one, other] {
+                if !is_name(site) {
+                    return Err(BadText::Name(site.to_owned()));
+                }
+                if site == NO_CONDITION {
+                    return Err(BadText::Reserved);
+                }
+                if !all.sites.contains(&site) {
+                    all.sites.push(site);
+                }
+            }
+            if all.sites.len() > MAX_SITES {
+                return Err(BadText::TooManySites);
+            }
+        }
+        Ok(all)
+    }
+
+    /// Returns the round trip as it was measured from one site.
+    pub(crate) fn directed(&self, from: &str, to: &str) -> Option<Duration> {
+        let found = self.pairs.iter().find(|(sites, _)| *sites == [from, to]);
+        found.map(|(_, time)| *time)
+    }
+
+    /// Returns the round trip between two sites, or the mean of both directions. Within a site, it takes no time by default.
+    pub(crate) fn between(&self, one: &str, other: &str) -> Option<Duration> {
+        match (self.directed(one, other), self.directed(other, one)) {
+            (Some(there), Some(back)) => Some(there.saturating_add(back) / 2),
+            (there, back) => there.or(back).or((one == other).then_some(Duration::ZERO)),
+        }
+    }
+}

@@ -1,0 +1,562 @@
+//! The settings, one row each.
+
+use std::time::Duration;
+
+use strum::{EnumString, IntoStaticStr, VariantArray};
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::node::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
+
+use super::timing::MAX_DELAY;
+use super::value::DEFAULT;
+use super::{Definition, Kind, NO_CONDITION, Names, Topic, Value};
+use crate::settings::sites::Form;
+use crate::systems::{Promise, System};
+use crate::workload::bounds::{CONNECTIONS, MESSAGE_BYTES, REPLICAS};
+
+/// A setting in which the configurations of a suite can differ.
+// Names of runs and columns of tables have this order, so a new setting goes to the end.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr, VariantArray,
+)]
+#[strum(serialize_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Setting {
+    /// The `[[also]]` table of a configuration that a suite has several times. Nothing else differs,
+    /// so every difference is a false alarm.
+    Part,
+    /// The system under test. Every cluster is compared with `null`, which has no replicas and no log.
+    System,
+    /// The number of replicas.
+    Replicas,
+    /// The number of clients, or of connections in an open loop.
+    Clients,
+    /// The rate of an open loop.
+    Rate,
+    /// The size of a message.
+    MessageBytes,
+    /// The added round trip between replicas.
+    Rtt,
+    /// The largest random delay of a message between replicas.
+    Jitter,
+    /// The limit of each connection between replicas.
+    Bandwidth,
+    /// The shortest time of a sync to disk.
+    SyncTime,
+    /// The added round trip between clients and replicas.
+    ClientRtt,
+    /// The consistency level of reads.
+    Consistency,
+    /// Which replicas clients connect to.
+    Targets,
+    /// Whether writes are synced to disk.
+    Durability,
+    /// How the consensus actor receives its messages.
+    Mailbox,
+    /// How sends and reads reach the replicas.
+    Transport,
+    /// Whether clients and replicas use TLS.
+    Tls,
+    /// Whether the replicas are those of `bench --baseline-bin`, or this program's.
+    Build,
+    /// Whether sends to NATS have ids, so that they can be repeated.
+    Ids,
+    /// The most messages that an actor takes at a wake-up.
+    Batch,
+    /// The most requests of clients that wait for the consensus actor.
+    MailboxSize,
+    /// How long a replica waits for a leader before it starts an election.
+    ElectionTimeout,
+    /// The time between a leader's heartbeats.
+    Heartbeat,
+    /// How often the leader is killed after the load.
+    Elections,
+    /// The sites, and the round trips between them.
+    RoundTrips,
+    /// The site of each replica.
+    Placement,
+    /// The site of the leader.
+    LeaderSite,
+    /// The site of the clients.
+    ClientSite,
+    /// The shortest time of a sync at one replica.
+    SlowSyncTime,
+    /// That replica.
+    SlowReplica,
+}
+
+impl Setting {
+    /// Whether it says where replicas or clients are.
+    pub fn is_place(self) -> bool {
+        self.definition().topic == Topic::Places
+    }
+
+    /// Returns its row.
+    pub fn definition(self) -> Definition {
+        match self {
+            Setting::Part => Definition {
+                about: "Parts of a suite that repeat a configuration: what noise looks like",
+                ..row("part", Topic::Subject, Kind::Words(&[]))
+            },
+            Setting::System => Definition {
+                about: "What was measured: telegraft, null",
+                ..row("system", Topic::Subject, Kind::Words(&[]))
+            },
+            Setting::Replicas => Definition {
+                about: "The number of replicas: 1, 3, 5",
+                names: names("replicas", "number of replicas", "replicas", "replicas"),
+                ..row("replicas", Topic::Subject, Kind::Count(REPLICAS, ""))
+            },
+            Setting::Clients => Definition {
+                usual: Some(Value::Count(64)),
+                sweeps: true,
+                option: Some((
+                    "N",
+                    "Number of clients.\n\n\
+                     In a closed loop, each client waits for an answer before it sends its next request. \
+                     In an open loop, requests are due at times that do not depend on the answers, and \
+                     this is a fixed number of connections. Without it, an open loop takes as many as it needs.",
+                )),
+                about: "The number of clients",
+                names: names("clients", "number of clients", "clients", "clients"),
+                ..row(
+                    "clients",
+                    Topic::Volume,
+                    Kind::Count(CONNECTIONS, " clients or connections"),
+                )
+            },
+            Setting::Rate => Definition {
+                sweeps: true,
+                option: Some((
+                    "RATE",
+                    "Operations per second, whether or not earlier ones are answered.\n\n\
+                     This makes the workload an open loop: a slow cluster gets as many requests as a \
+                     fast one.",
+                )),
+                about: "The rate of open loops",
+                label: "arrival",
+                names: names("rate_per_s", "offered rate", "offered (ops/s)", "rate"),
+                ..row("rate", Topic::Arrival, Kind::Rate)
+            },
+            Setting::MessageBytes => Definition {
+                usual: Some(Value::Bytes(128)),
+                sweeps: true,
+                option: Some(("BYTES", "Size of every message, such as 128 or 4KiB")),
+                about: "The size of messages",
+                label: "message bytes",
+                names: names("message_bytes", "message size", "message bytes", "bytes"),
+                ..row("message_bytes", Topic::Volume, Kind::Size(MESSAGE_BYTES))
+            },
+            Setting::Rtt => Definition {
+                sweeps: true,
+                reaches: stores,
+                option: Some((
+                    "TIME",
+                    "Add a delay between replicas: the time of a round trip, such as 10ms",
+                )),
+                about: "The added round trip between replicas",
+                label: "added rtt",
+                names: names("rtt_ms", "added rtt", "added rtt (ms)", "rtt ms"),
+                ..row("rtt", Topic::Conditions, Kind::Delay(MAX_DELAY))
+            },
+            Setting::Jitter => Definition {
+                reaches: stores,
+                option: Some((
+                    "TIME",
+                    "Add a random delay of up to this time to each message between replicas",
+                )),
+                about: "The added random delay between replicas",
+                label: "added jitter",
+                names: names(
+                    "jitter_ms",
+                    "added jitter",
+                    "added jitter (ms)",
+                    "jitter ms",
+                ),
+                ..row("jitter", Topic::Conditions, Kind::Delay(MAX_DELAY))
+            },
+            Setting::Bandwidth => Definition {
+                usual: Some(Value::Word(NO_CONDITION)),
+                reaches: stores,
+                option: Some((
+                    "BYTES",
+                    "Limit each connection between replicas to so many bytes a second, such as 10MB",
+                )),
+                about: "The limit of each connection between replicas",
+                label: "bandwidth limit",
+                names: names(
+                    "bandwidth_mb_per_s",
+                    "bandwidth limit",
+                    "bandwidth (MB/s)",
+                    "MB/s",
+                ),
+                ..row("bandwidth", Topic::Conditions, Kind::Bandwidth)
+            },
+            Setting::SyncTime => Definition {
+                sweeps: true,
+                reaches: stores,
+                option: Some((
+                    "TIME",
+                    "Let each sync to disk take at least this time, such as 5ms",
+                )),
+                about: "The shortest time of a sync to disk",
+                label: "least sync time",
+                names: names(
+                    "sync_time_ms",
+                    "least sync time",
+                    "least sync time (ms)",
+                    "sync ms",
+                ),
+                ..row("sync_time", Topic::Conditions, Kind::Delay(MAX_DELAY))
+            },
+            Setting::ClientRtt => Definition {
+                option: Some((
+                    "TIME",
+                    "Add a delay between clients and replicas: the time of a round trip, such as 10ms",
+                )),
+                about: "The added round trip between clients and replicas",
+                label: "added client rtt",
+                names: names(
+                    "client_rtt_ms",
+                    "added client rtt",
+                    "added client rtt (ms)",
+                    "client rtt ms",
+                ),
+                ..row("client_rtt", Topic::ClientNetwork, Kind::Delay(MAX_DELAY))
+            },
+            Setting::Consistency => Definition {
+                sweeps: true,
+                reaches: |system| {
+                    system.promises().consistency(Consistency::Linearizable) != Consistency::Local
+                },
+                option: Some(("LEVEL", "How fresh the answers to reads must be")),
+                about: "How fresh reads are: linearizable, lease, local",
+                ..row(
+                    "consistency",
+                    Topic::Requests,
+                    Kind::Words(&[
+                        (
+                            "linearizable",
+                            "A read sees every write that was acknowledged before it began",
+                        ),
+                        (
+                            "lease",
+                            "The same, but faster. It relies on the clocks of the machines, even while a \
+                         virtual machine is paused",
+                        ),
+                        (
+                            "local",
+                            "A read sees what the replica has, which may be old",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Targets => Definition {
+                option: Some(("WHICH", "Replicas that the clients send to")),
+                about: "Which replicas the clients talk to: leader, any, round-robin",
+                ..row(
+                    "targets",
+                    Topic::Requests,
+                    Kind::Words(&[
+                        ("leader", "All clients send to the leader"),
+                        ("any", "Each client sends to one replica"),
+                        ("round-robin", "Each client sends to all replicas in turn"),
+                    ]),
+                )
+            },
+            Setting::Durability => Definition {
+                sweeps: true,
+                reaches: stores,
+                option: Some((
+                    "MODE",
+                    "Whether replicas sync a write to disk before they acknowledge it",
+                )),
+                about: "Whether writes are synced to disk: fsync, none",
+                ..row(
+                    "durability",
+                    Topic::Replicas,
+                    Kind::Words(&[
+                        ("fsync", "Sync each write: it survives a power cut"),
+                        (
+                            "none",
+                            "Do not sync: writes survive a killed process, but not a power cut",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Mailbox => Definition {
+                sweeps: true,
+                reaches: |system| has_or_refuses(system, Promise::Mailbox),
+                option: Some(("ORDER", "Order in which a replica handles its messages")),
+                about: "How replicas queue their messages: lanes, fifo",
+                ..row(
+                    "mailbox",
+                    Topic::Replicas,
+                    Kind::Words(&[
+                        ("lanes", "Timers and other replicas first, then clients"),
+                        ("fifo", "In the order of arrival"),
+                    ]),
+                )
+            },
+            Setting::Transport => Definition {
+                sweeps: true,
+                reaches: |system| has_or_refuses(system, Promise::Socket),
+                option: Some(("NAME", "How sends and reads reach the replicas")),
+                about: "How sends and reads reach the replicas: http, websocket",
+                ..row(
+                    "transport",
+                    Topic::Requests,
+                    Kind::Words(&[
+                        ("http", "Each client has a connection of its own"),
+                        (
+                            "websocket",
+                            "Up to 1,024 clients share one socket to each replica",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Tls => Definition {
+                sweeps: true,
+                reaches: |system| system.promises().has(Promise::Socket),
+                option: Some((
+                    "NAME",
+                    "Whether clients and replicas use TLS [default: on with --hosts]",
+                )),
+                about: "Whether clients and replicas use TLS: off, on",
+                ..row(
+                    "tls",
+                    Topic::Security,
+                    Kind::Words(&[
+                        ("off", "Nothing is encrypted"),
+                        (
+                            "on",
+                            "All connections are encrypted, and clients send a token",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Build => Definition {
+                usual: Some(Value::Word("current")),
+                sweeps: true,
+                reaches: |system| system == System::Telegraft,
+                about: "The replicas of bench --baseline-bin, and then this build's",
+                ..row(
+                    "build",
+                    Topic::Subject,
+                    Kind::Words(&[
+                        ("baseline", "The program of --baseline-bin"),
+                        ("current", "This program"),
+                    ]),
+                )
+            },
+            Setting::Ids => Definition {
+                sweeps: true,
+                reaches: |system| system.has_optional_ids(),
+                option: Some(("NAME", "Whether each send to NATS has an id")),
+                about: "Whether sends to NATS have ids: on, off",
+                ..row(
+                    "ids",
+                    Topic::Peers,
+                    Kind::Words(&[
+                        ("on", "A send is repeated after an error, and stored once"),
+                        (
+                            "off",
+                            "NATS is faster, and a send whose outcome is unknown is not repeated",
+                        ),
+                    ]),
+                )
+            },
+            Setting::Batch => Definition {
+                usual: Some(Value::Count(MAX_BATCH)),
+                option: Some((
+                    "N",
+                    "Most messages that an actor of a replica takes at a wake-up [default: 1024].\n\n\
+                     With 1, each send has a sync of its own at every replica.",
+                )),
+                about: "The most messages that an actor takes at a wake-up",
+                ..tuning("batch", Kind::Count(1..=MAX_BATCH, " messages"))
+            },
+            Setting::MailboxSize => Definition {
+                usual: Some(Value::Count(DEFAULT_MAILBOX_SIZE)),
+                option: Some((
+                    "N",
+                    "Most requests that wait in a replica's mailbox [default: 4096].\n\n\
+                     The replica refuses further ones with 503.",
+                )),
+                about: "The most requests that wait in a replica's mailbox",
+                label: "mailbox size",
+                names: names(
+                    "mailbox_size",
+                    "mailbox size",
+                    "mailbox size",
+                    "mailbox size",
+                ),
+                ..tuning(
+                    "mailbox_size",
+                    Kind::Count(1..=MAX_MAILBOX_SIZE, " requests"),
+                )
+            },
+            Setting::ElectionTimeout => Definition {
+                reaches: System::has_timing,
+                option: Some((
+                    "RANGE",
+                    "How long a replica waits for a leader, such as 150ms-300ms [default: 600ms-1.2s].\n\n\
+                     Each replica draws a time from this range, and then starts an election. One value \
+                     means from that to twice as much.",
+                )),
+                about: "How long a replica waits for a leader",
+                label: "election timeout",
+                names: names(
+                    "election_timeout",
+                    "election timeout",
+                    "election timeout",
+                    "timeout",
+                ),
+                ..tuning("election_timeout", Kind::Timeout)
+            },
+            Setting::Heartbeat => Definition {
+                reaches: System::has_timing,
+                option: Some((
+                    "TIME",
+                    "Time between a leader's heartbeats [default: a sixth of the shortest election timeout, at most 200ms]",
+                )),
+                about: "The time between a leader's heartbeats",
+                names: names(
+                    "heartbeat_interval_ms",
+                    "heartbeat",
+                    "heartbeat (ms)",
+                    "heartbeat ms",
+                ),
+                ..tuning("heartbeat", Kind::Interval)
+            },
+            Setting::Elections => Definition {
+                usual: Some(Value::Count(0)),
+                sweeps: true,
+                reaches: stores,
+                option: Some((
+                    "N",
+                    "Kill the leader so many times after the load of each run, and time each election.\n\n\
+                     Before each kill, all replicas run and have caught up. It needs three replicas or more, of \
+                     Telegraft or of a system file.",
+                )),
+                about: "How often the leader is killed after the load",
+                ..row(
+                    "elections",
+                    Topic::Elections,
+                    Kind::Count(0..=10_000, " elections in a run"),
+                )
+            },
+            Setting::RoundTrips => Definition {
+                about: "The sites, and the round trips between them",
+                ..place("round_trips", "sites", Kind::Sites(Form::RoundTrips))
+            },
+            Setting::Placement => Definition {
+                option: Some((
+                    "SITES",
+                    "Site of each replica, as virginia-ohio-tokyo [default: the sites in turn].\n\n\
+                     Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
+                )),
+                about: "The site of each replica",
+                ..place("placement", "placement", Kind::Sites(Form::Placement))
+            },
+            Setting::LeaderSite => Definition {
+                option: Some(("SITE", "Site of the leader [default: that of replica 1]")),
+                about: "The site of the leader",
+                ..place("leader_site", "leader site", Kind::Sites(Form::Site))
+            },
+            Setting::ClientSite => Definition {
+                option: Some((
+                    "SITE",
+                    "Site of the clients [default: beside their replica].\n\n\
+                     They send to the leader, or with another --targets to the nearest replica.",
+                )),
+                about: "The site of the clients",
+                ..place("client_site", "client site", Kind::Sites(Form::Site))
+            },
+            Setting::SlowSyncTime => Definition {
+                option: Some((
+                    "TIME",
+                    "Let each sync of one replica take at least this time, such as 50ms",
+                )),
+                about: "The shortest time of a sync at one replica",
+                names: names(
+                    "slow_sync_time_ms",
+                    "slow replica's sync",
+                    "slow replica's sync (ms)",
+                    "slow sync ms",
+                ),
+                ..place(
+                    "slow_sync_time",
+                    "slow replica's sync",
+                    Kind::Delay(MAX_DELAY),
+                )
+            },
+            Setting::SlowReplica => Definition {
+                usual: Some(Value::Count(2)),
+                option: Some(("N", "Replica that has --slow-sync-time [default: 2]")),
+                about: "The replica with the slow disk",
+                ..place("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
+            },
+        }
+    }
+}
+
+/// Returns a row about places. Other systems with replicas get it too, so that the suite can refuse it by name.
+fn place(key: &'static str, label: &'static str, kind: Kind) -> Definition {
+    Definition {
+        sweeps: true,
+        reaches: stores,
+        label,
+        names: names(key, label, label, label),
+        ..row(key, Topic::Places, kind)
+    }
+}
+
+/// Returns a row that reaches every system, and has its key for all its names. The default is no delay, or the first word.
+fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
+    Definition {
+        key,
+        topic,
+        usual: match kind {
+            Kind::Delay(_) => Some(Value::Time(Duration::ZERO)),
+            Kind::Timeout | Kind::Interval => Some(Value::Word(DEFAULT)),
+            Kind::Sites(_) => Some(Value::Word(NO_CONDITION)),
+            _ => kind.words().next().map(Value::Word),
+        },
+        kind,
+        sweeps: false,
+        reaches: |_| true,
+        is_node_option: false,
+        option: None,
+        about: "",
+        label: key,
+        names: names(key, key, key, key),
+    }
+}
+
+/// Returns the row of an option that only Telegraft's replicas have.
+fn tuning(key: &'static str, kind: Kind) -> Definition {
+    Definition {
+        sweeps: true,
+        reaches: |system| system == System::Telegraft,
+        is_node_option: true,
+        ..row(key, Topic::Tuning, kind)
+    }
+}
+
+fn names(key: &'static str, title: &'static str, head: &'static str, short: &'static str) -> Names {
+    Names {
+        key,
+        title,
+        head,
+        short,
+    }
+}
+
+fn stores(system: System) -> bool {
+    system.promises().has(Promise::Stores)
+}
+
+/// A system file gets the setting too, so that the suite can refuse it by name.
+fn has_or_refuses(system: System, promise: Promise) -> bool {
+    system.promises().has(promise) || system.file().is_some()
+}

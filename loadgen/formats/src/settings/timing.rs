@@ -1,0 +1,143 @@
+//! What the election timeout, the heartbeat and the number of elections mean for a run.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use telegraft_cluster::node::{ELECTION_TIMEOUT, ElectionTimeout, Timing, TimingError};
+use telegraft_cluster::testbed::conditions::{Conditions, MAX_ROUND_TRIP, MAX_SYNC_TIME};
+
+use super::{Added, Setting, Value, etcd_timing};
+use crate::systems::System;
+use crate::workload::units::duration_text;
+
+/// It is fixed in the server.
+const NATS_ELECTION_TIMEOUT: RangeInclusive<Duration> =
+    Duration::from_secs(4)..=Duration::from_secs(9);
+/// The fewest replicas that can elect a leader while one is down.
+const FEWEST_VOTERS: usize = 3;
+/// Longer timeouts do not lengthen the waits any further, so that no time overflows.
+const MAX_SLOWNESS: u32 = 1_000;
+/// The longest round trip or sync with any election timeout. A send may wait for several, and a request has 5 s.
+pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
+
+/// A delay with which elections would time out.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{what} is {}, and at most {} is possible with this election timeout: use --election-timeout {}ms or more",
+    duration_text(*delay),
+    duration_text(*longest),
+    delay.as_millis().next_multiple_of(100) * 3
+)]
+pub struct TooSlow {
+    what: String,
+    delay: Duration,
+    longest: Duration,
+}
+
+impl TooSlow {
+    /// A delay may take half of the shortest timeout. It may always take as long as is `usual`, because experiments on
+    /// elections need timeouts that are too short.
+    pub(crate) fn check(
+        what: &str,
+        delay: Duration,
+        usual: Duration,
+        timeout: ElectionTimeout,
+    ) -> Result<(), TooSlow> {
+        let longest = usual.max(timeout.shortest() / 2);
+        if delay <= longest {
+            return Ok(());
+        }
+        Err(TooSlow {
+            what: what.to_owned(),
+            delay,
+            longest,
+        })
+    }
+}
+
+/// Checks that replicas with these conditions can elect a leader.
+pub fn check_delays(conditions: &Conditions, timeout: ElectionTimeout) -> Result<(), TooSlow> {
+    let network = conditions.network;
+    TooSlow::check("--rtt", network.round_trip, MAX_ROUND_TRIP, timeout)?;
+    TooSlow::check("--jitter", network.jitter, MAX_ROUND_TRIP, timeout)?;
+    TooSlow::check("--sync-time", conditions.sync_time, MAX_SYNC_TIME, timeout)
+}
+
+impl Added {
+    /// Returns the election timeout, unless it is the system's own.
+    pub fn election_timeout(&self) -> Option<ElectionTimeout> {
+        match self.value(Setting::ElectionTimeout)? {
+            Value::Timeout(range) => Some(range),
+            _ => None,
+        }
+    }
+
+    /// Returns the election timeout that the system's replicas really have; none if it has no replicas, or if that is unknown.
+    pub fn election_timeout_of(&self, system: System) -> Option<RangeInclusive<Duration>> {
+        let given = self
+            .election_timeout()
+            .map(|it| it.shortest()..=it.longest());
+        match system {
+            System::Etcd => etcd_timing::real_election_timeout(self),
+            System::Telegraft => given.or(Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)),
+            System::Nats => given.or(Some(NATS_ELECTION_TIMEOUT)),
+            System::Null | System::File(_) => given,
+        }
+    }
+
+    /// Returns the time between heartbeats, unless the system chooses it.
+    pub fn heartbeat(&self) -> Option<Duration> {
+        match self.value(Setting::Heartbeat)? {
+            Value::Time(time) => Some(time),
+            _ => None,
+        }
+    }
+
+    /// Returns how often the leader is killed after the load.
+    pub fn elections(&self) -> usize {
+        match self.value(Setting::Elections) {
+            Some(Value::Count(count)) => count,
+            _ => 0,
+        }
+    }
+
+    /// Estimates how long the elections of a run take: one and a half of the longest timeouts for each.
+    pub fn time_of_elections(&self) -> Duration {
+        let longest = self.election_timeout().unwrap_or_default().longest();
+        let count = u32::try_from(self.elections()).unwrap_or(u32::MAX);
+        (longest * 3 / 2).saturating_mul(count)
+    }
+
+    /// Returns the timing of Telegraft's replicas.
+    ///
+    /// # Errors
+    /// The heartbeat does not fit the timeout.
+    pub fn timing(&self) -> Result<Timing, TimingError> {
+        Timing::new(
+            self.election_timeout().unwrap_or_default(),
+            self.heartbeat(),
+        )
+    }
+
+    /// Returns how many default elections fit into one with this timeout, rounded up. Waits that must outlast an election
+    /// are multiplied by it.
+    pub fn slowness(&self) -> u32 {
+        let given = self.election_timeout().unwrap_or_default();
+        let [given, usual] = [given, ElectionTimeout::default()].map(|it| it.longest().as_nanos());
+        u32::try_from(given.div_ceil(usual)).map_or(MAX_SLOWNESS, |it| it.min(MAX_SLOWNESS))
+    }
+
+    /// Says why a cluster cannot have this timing or these elections, if it cannot.
+    pub fn timing_refusal(&self, system: System, replicas: usize) -> Option<String> {
+        match self.elections() {
+            1.. if system != System::Telegraft && system.file().is_none() => Some(format!(
+                "the elections of {system} cannot be timed: leave {system} out, or --elections"
+            )),
+            1.. if replicas < FEWEST_VOTERS => Some(format!(
+                "--elections kills the leader: fewer than {FEWEST_VOTERS} replicas could not elect another"
+            )),
+            _ if system == System::Etcd => etcd_timing::refusal(self),
+            _ => self.timing().err().map(|why| why.to_string()),
+        }
+    }
+}

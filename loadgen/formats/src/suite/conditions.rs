@@ -1,0 +1,143 @@
+//! A slower network and disk than the machine has, so that results can be told for other places.
+
+use std::num::NonZeroU64;
+use std::time::Duration;
+
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
+use telegraft_cluster::testbed::conditions::{Conditions as ClusterConditions, Network};
+
+use super::document::{Invalid, Item, Table};
+use super::{Overrides, SuiteError, sweep};
+use crate::settings::sites::WORLD;
+use crate::settings::{Added, Setting, check_delays};
+use crate::workload::names::UnknownName;
+
+/// What the systems and the clients of a suite pretend to have.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Conditions {
+    /// The network between the replicas, and their disks.
+    pub cluster: ClusterConditions,
+    /// The delay of a request and its answer together, between a client and a replica.
+    pub client_rtt: Duration,
+}
+
+/// A network that has a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(
+    serialize_all = "kebab-case",
+    parse_err_ty = UnknownName,
+    parse_err_fn = UnknownName::among::<Distance>
+)]
+pub enum Distance {
+    /// Replicas in one rack.
+    Rack,
+    /// Replicas in the data centres of one region.
+    Region,
+    /// Replicas in several regions of a continent.
+    Continent,
+}
+
+impl Distance {
+    /// Every distance.
+    pub const ALL: [Distance; 3] = [Distance::Rack, Distance::Region, Distance::Continent];
+
+    /// Returns its name in files and on the command line.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Returns a typical network over this distance.
+    pub fn network(self) -> Network {
+        let (round_trip, jitter) = match self {
+            Distance::Rack => (100, 10),
+            Distance::Region => (1_000, 100),
+            Distance::Continent => (30_000, 1_000),
+        };
+        Network {
+            round_trip: Duration::from_micros(round_trip),
+            jitter: Duration::from_micros(jitter),
+            bytes_per_s: None,
+        }
+    }
+}
+
+/// Conditions that replace those of a suite. `None` keeps what the suite says.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ConditionOverrides {
+    /// The network between replicas as a whole. The next three change parts of it.
+    pub network: Option<Distance>,
+    /// The time of a round trip between replicas.
+    pub rtt: Option<Duration>,
+    /// The largest random delay of a message between replicas.
+    pub jitter: Option<Duration>,
+    /// Bytes a second of each connection between replicas.
+    pub bandwidth: Option<NonZeroU64>,
+    /// The shortest time of a sync to disk.
+    pub sync_time: Option<Duration>,
+    /// The time of a round trip between clients and replicas.
+    pub client_rtt: Option<Duration>,
+}
+
+impl ConditionOverrides {
+    /// Returns `conditions` with the replacements.
+    pub fn applied_to(&self, conditions: Conditions) -> Conditions {
+        let network = match self.network {
+            Some(distance) => distance.network(),
+            None => conditions.cluster.network,
+        };
+        Conditions {
+            cluster: ClusterConditions {
+                network: Network {
+                    round_trip: self.rtt.unwrap_or(network.round_trip),
+                    jitter: self.jitter.unwrap_or(network.jitter),
+                    bytes_per_s: self.bandwidth.or(network.bytes_per_s),
+                },
+                sync_time: self.sync_time.unwrap_or(conditions.cluster.sync_time),
+            },
+            client_rtt: self.client_rtt.unwrap_or(conditions.client_rtt),
+        }
+    }
+}
+
+/// Checks that the conditions suit the election timeout.
+pub(super) fn check(conditions: &Conditions, added: &Added) -> Result<(), SuiteError> {
+    let timeout = added.election_timeout().unwrap_or_default();
+    check_delays(&conditions.cluster, timeout).map_err(|why| SuiteError::Override(why.to_string()))
+}
+
+const NETWORK_EXAMPLE: &str =
+    "a distance, as \"region\", or a table, as { rtt = \"10ms\", jitter = \"1ms\" }";
+
+/// The settings in the table `network`.
+const NETWORK: [Setting; 3] = [Setting::Rtt, Setting::Jitter, Setting::Bandwidth];
+
+/// Reads the network of a suite or a part, and applies its `singles`. What neither mentions is that of `inherited`.
+pub(super) fn read(
+    table: &Table<'_>,
+    singles: &Overrides,
+    mut inherited: Conditions,
+) -> Result<Conditions, Invalid> {
+    if let Some(network) = table.read("network", network)? {
+        inherited.cluster.network = network;
+    }
+    Ok(singles.conditions.applied_to(inherited))
+}
+
+fn network(item: &Item<'_>) -> Result<Network, Invalid> {
+    if item.as_text().is_some() {
+        let names = [Distance::VARIANTS, &[WORLD][..]].concat();
+        let distance = item.name_among("distance", &names)?.parse::<Distance>();
+        // The sites of the world have their own round trips, which the sweep holds.
+        return Ok(distance.map_or(Network::default(), Distance::network));
+    }
+    let table = item.table(NETWORK_EXAMPLE)?;
+    table.only(&NETWORK.map(Setting::key))?;
+    let mut parts = Overrides::default();
+    for setting in NETWORK {
+        if let Some(item) = table.get(setting.key()) {
+            parts.set(setting, &[sweep::value(setting, &item)?]);
+        }
+    }
+    let conditions = parts.conditions.applied_to(Conditions::default());
+    Ok(conditions.cluster.network)
+}

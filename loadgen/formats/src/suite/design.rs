@@ -1,0 +1,381 @@
+//! The configurations of a suite: every system with every replica count, workload and swept value, and
+//! then those of the suite's parts.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::node::Mailbox;
+
+use super::fields::Assignment;
+use super::sweep::Combination;
+use super::{Conditions, Overrides, Suite, SuiteError, Sweep, conditions, overrides, places};
+use crate::settings::Added;
+use crate::systems::{Promise, System};
+use crate::workload::bounds::MAX_RUNS;
+use crate::workload::{ListenOn, Targets, Tls, Transport, Workload};
+
+/// Further configurations of a suite, with settings of their own: an `[[also]]` table.
+///
+/// A trial runs the configurations of the suite together with those of each part. Changes on the machine
+/// during the suite therefore affect all of them alike.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Part {
+    /// Its name. It ends the names of the part's configurations, as in `telegraft-3-write-heavy-fifo`.
+    pub name: String,
+    /// The systems.
+    pub systems: Vec<System>,
+    /// The replica counts, for systems that have replicas.
+    pub replicas: Vec<usize>,
+    /// The workloads, in order, without the changes below.
+    /// [`workloads_as_run`](Part::workloads_as_run) applies these.
+    pub workloads: Vec<Workload>,
+    /// The number of trials.
+    pub trials: u32,
+    /// Whether the replicas sync writes to disk.
+    pub durability: Durability,
+    /// The mailbox of the replicas.
+    pub mailbox: Mailbox,
+    /// The network and the disks.
+    pub conditions: Conditions,
+    /// The consistency that reads ask for. `None` keeps that of each workload.
+    pub consistency: Option<Consistency>,
+    /// The replicas that clients send to. `None` keeps those of each workload.
+    pub targets: Option<Targets>,
+    /// Clients of closed loops, and connections of other workloads. `None` keeps those of each workload.
+    pub clients: Option<usize>,
+    /// Arrivals per second: makes every workload an open loop, as [`Overrides::rate`] does. `None` keeps
+    /// the arrival of each workload.
+    pub rate: Option<f64>,
+    /// Lists of values that replace the settings above, with those that it inherits from the suite.
+    pub sweep: Sweep,
+}
+
+impl Part {
+    /// Returns its workloads with the part's changes.
+    ///
+    /// # Errors
+    /// The part has a rate, and one of the workloads cannot have one: it replays a recording, or only
+    /// polls. [`load`](super::load()) refuses such parts.
+    pub fn workloads_as_run(&self) -> Result<Vec<Workload>, SuiteError> {
+        let changes = Overrides {
+            consistency: self.consistency,
+            targets: self.targets,
+            clients: self.clients,
+            rate: self.rate,
+            ..Overrides::default()
+        };
+        let mut workloads = self.workloads.clone();
+        overrides::apply_to_workloads(&mut workloads, &changes)?;
+        Ok(workloads)
+    }
+}
+
+/// A system under a workload. Each trial runs it once.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Configuration {
+    /// Its name, which is unique in the suite: `telegraft-3-write-heavy`, or
+    /// `telegraft-3-write-heavy-fifo` in the part `fifo`. Swept values end it: `-clients-8`.
+    pub name: String,
+    /// The system.
+    pub system: System,
+    /// The number of replicas. 0 for a system without replicas.
+    pub replicas: usize,
+    /// The workload.
+    pub workload: Workload,
+    /// The number of trials that include it. These are the first ones of the suite.
+    pub trials: u32,
+    /// The time before measuring begins.
+    pub warmup: Duration,
+    /// The measured time of each run.
+    pub duration: Duration,
+    /// Whether the replicas sync writes to disk.
+    pub durability: Durability,
+    /// The mailbox of the replicas.
+    pub mailbox: Mailbox,
+    /// The network and the disks.
+    pub conditions: Conditions,
+    /// Whether the cluster uses TLS.
+    pub tls: Tls,
+}
+
+impl Configuration {
+    /// Returns the id of its run in a trial, as `telegraft-3-write-heavy-t1`.
+    pub fn run_id(&self, trial: u32) -> String {
+        format!("{}-t{trial}", self.name)
+    }
+}
+
+/// Returns the name of a configuration.
+pub fn configuration_name(
+    system: System,
+    replicas: usize,
+    workload: &str,
+    part: Option<&str>,
+) -> String {
+    let size = if system.promises().has(Promise::Stores) {
+        format!("-{replicas}")
+    } else {
+        String::new()
+    };
+    let part = part.map_or_else(String::new, |part| format!("-{part}"));
+    format!("{system}{size}-{workload}{part}")
+}
+
+impl Suite {
+    /// Returns its configurations: first those of the suite, then those of each part.
+    ///
+    /// # Errors
+    /// There are too many runs, or an error of [`Part::workloads_as_run`].
+    pub fn configurations(&self) -> Result<Vec<Configuration>, SuiteError> {
+        Ok(self.configurations_and_added()?.0)
+    }
+
+    fn check_runs(&self, runs: u64) -> Result<(), SuiteError> {
+        if runs > MAX_RUNS {
+            return Err(SuiteError::Override(format!(
+                "suite {} has {runs} runs, and a result directory is meant for {MAX_RUNS} at most: run \
+                 parts of it one after the other, and put them together with telegraft report",
+                self.name
+            )));
+        }
+        Ok(())
+    }
+}
+
+#[doc(hidden)]
+impl Suite {
+    /// Returns its configurations, and the added settings of each by its name.
+    pub fn configurations_and_added(
+        &self,
+    ) -> Result<(Vec<Configuration>, BTreeMap<String, Added>), SuiteError> {
+        let product = Product {
+            suite: self,
+            part: None,
+            sweep: &self.sweep,
+            systems: &self.systems,
+            replicas: &self.replicas,
+            trials: self.trials,
+            durability: self.durability,
+            mailbox: self.mailbox,
+            conditions: self.conditions,
+        };
+        let mut all = product.configurations(&self.workloads)?;
+        for part in &self.also {
+            all.extend(part.configurations(self)?);
+        }
+        let (mut configurations, mut by_name) = (Vec::new(), BTreeMap::new());
+        for (configuration, added) in all {
+            by_name.insert(configuration.name.clone(), added);
+            configurations.push(configuration);
+        }
+        if let Some(short) = self.short {
+            short.apply(&mut configurations, &by_name);
+        }
+        let trials = configurations.iter().map(|each| u64::from(each.trials));
+        self.check_runs(trials.sum())?;
+        Ok((configurations, by_name))
+    }
+
+    /// Turns TLS on wherever the suite does not mention it.
+    pub fn use_tls_by_default(&mut self) {
+        let of_parts = self.also.iter_mut().map(|part| &mut part.sweep);
+        for sweep in of_parts
+            .chain([&mut self.sweep])
+            .filter(|sweep| sweep.tls().is_none())
+        {
+            sweep.add([Assignment::Tls(Tls::On)]);
+        }
+    }
+
+    /// Describes what the suite and its parts sweep: `clients over 1, 8, 64`.
+    pub fn sweeps(&self) -> Vec<String> {
+        let of_parts = self.also.iter().flat_map(|part| part.sweep.descriptions());
+        let mut sweeps: Vec<String> = self.sweep.descriptions().collect();
+        for sweep in of_parts {
+            if !sweeps.contains(&sweep) {
+                sweeps.push(sweep);
+            }
+        }
+        sweeps
+    }
+}
+
+impl Part {
+    /// Returns the configurations that it adds to a suite.
+    pub(super) fn configurations(
+        &self,
+        suite: &Suite,
+    ) -> Result<Vec<(Configuration, Added)>, SuiteError> {
+        let mut sweep = self.sweep.clone();
+        sweep.keep_clients(self.clients);
+        let product = Product {
+            suite,
+            part: Some(&self.name),
+            sweep: &sweep,
+            systems: &self.systems,
+            replicas: &self.replicas,
+            trials: self.trials,
+            durability: self.durability,
+            mailbox: self.mailbox,
+            conditions: self.conditions,
+        };
+        product.configurations(&self.workloads_as_run()?)
+    }
+}
+
+/// Returns the runs of `configurations` trial by trial: the first run of each, then the second, and so
+/// on. The number is that of the trial.
+///
+/// The configurations of one workload are compared, so they run next to each other. Their order changes: every second
+/// trial runs them backwards, which cancels a steady change of the machine's speed, and each pair of trials begins with
+/// the next one, so that none always follows another workload.
+pub fn in_turn(configurations: &[Configuration]) -> impl Iterator<Item = (u32, &Configuration)> {
+    let mut workloads: Vec<Vec<&Configuration>> = Vec::new();
+    for each in configurations {
+        let is_same =
+            |group: &&mut Vec<&Configuration>| group[0].workload.name == each.workload.name;
+        match workloads.iter_mut().find(is_same) {
+            Some(group) => group.push(each),
+            None => workloads.push(vec![each]),
+        }
+    }
+    let trials = configurations.iter().map(|each| each.trials).max();
+    let mut runs = Vec::new();
+    for trial in 1..=trials.unwrap_or(0) {
+        for group in &workloads {
+            let mut order = group.clone();
+            order.retain(|each| trial <= each.trials);
+            let first = (trial as usize - 1) / 2 % order.len().max(1);
+            order.rotate_left(first);
+            if trial.is_multiple_of(2) {
+                order.reverse();
+            }
+            runs.extend(order.into_iter().map(|each| (trial, each)));
+        }
+    }
+    runs.into_iter()
+}
+
+/// The settings of a suite or a part, whose configurations are all combinations of its systems, replica
+/// counts, workloads and swept values.
+struct Product<'a> {
+    suite: &'a Suite,
+    part: Option<&'a str>,
+    sweep: &'a Sweep,
+    systems: &'a [System],
+    replicas: &'a [usize],
+    trials: u32,
+    durability: Durability,
+    mailbox: Mailbox,
+    conditions: Conditions,
+}
+
+impl Product<'_> {
+    fn configurations(
+        &self,
+        workloads: &[Workload],
+    ) -> Result<Vec<(Configuration, Added)>, SuiteError> {
+        if self.sweep.size() > 1 {
+            // Long lists could fill the memory before their runs are counted.
+            let others = (workloads.len() * self.replicas.len()) as u64;
+            self.suite
+                .check_runs(self.sweep.size().saturating_mul(others))?;
+        }
+        let mut configurations = Vec::new();
+        for workload in workloads {
+            for system in self.systems {
+                let promises = system.promises();
+                if promises.missing_for(workload).is_some() {
+                    continue;
+                }
+                if let Some(why) = self.sweep.refusal(*system) {
+                    return Err(SuiteError::Override(why));
+                }
+                // A system without replicas runs once.
+                let counts = if promises.has(Promise::Stores) {
+                    self.replicas
+                } else {
+                    &[0]
+                };
+                let combinations = self.sweep.combinations(*system);
+                for replicas in counts {
+                    for combination in &combinations {
+                        let one = self.configuration(workload, *system, *replicas, combination);
+                        let (one, added) = (one?, combination.changes.sweep.added());
+                        places::check_configuration(&one, &added)?;
+                        configurations.push((one, added));
+                    }
+                }
+            }
+        }
+        Ok(configurations)
+    }
+
+    fn configuration(
+        &self,
+        workload: &Workload,
+        system: System,
+        replicas: usize,
+        Combination { changes, suffix }: &Combination,
+    ) -> Result<Configuration, SuiteError> {
+        let conditions = changes.conditions.applied_to(self.conditions);
+        let can_pretend = system.promises().has(Promise::Conditions);
+        if replicas > 0 && !can_pretend && !conditions.cluster.sync_time.is_zero() {
+            return Err(SuiteError::Override(format!(
+                "{system} cannot have a slower disk than the machine: leave {system} out, or --sync-time"
+            )));
+        }
+        if let Some(most) = system.max_replicas().filter(|most| replicas > *most) {
+            return Err(SuiteError::Override(format!(
+                "{system} allows {most} replicas at most: leave {system} out, or {replicas} replicas"
+            )));
+        }
+        let added = changes.sweep.added();
+        if let Some(why) = added.timing_refusal(system, replicas) {
+            return Err(SuiteError::Override(why));
+        }
+        if replicas > 0 {
+            conditions::check(&conditions, &added)?;
+        }
+        let mut workload = workload.clone();
+        overrides::apply_to_workloads(std::slice::from_mut(&mut workload), changes)?;
+        let durability = changes.durability.unwrap_or(self.durability);
+        let mailbox = changes.mailbox.unwrap_or(self.mailbox);
+        let file = system.file();
+        if let Some(why) = file.and_then(|it| it.refusal(durability, mailbox, &workload)) {
+            return Err(SuiteError::Override(why));
+        }
+        if !system.promises().has(Promise::Socket) {
+            // Its driver has only one way to reach it.
+            workload.transport = Transport::default();
+        }
+        if replicas == 1
+            && workload
+                .listening
+                .is_some_and(|it| it.on == ListenOn::Followers)
+        {
+            return Err(SuiteError::Override(format!(
+                "the users of workload {} listen at followers, and one replica has none",
+                workload.name
+            )));
+        }
+        if let Some(why) = workload.too_short_for_seen(self.suite.duration) {
+            return Err(SuiteError::Override(why));
+        }
+        Ok(Configuration {
+            name: configuration_name(system, replicas, &workload.name, self.part) + suffix,
+            system,
+            replicas,
+            workload,
+            trials: self.trials,
+            warmup: self.suite.warmup,
+            duration: self.suite.duration,
+            durability,
+            mailbox,
+            conditions,
+            tls: changes.sweep.tls().unwrap_or_default(),
+        })
+    }
+}

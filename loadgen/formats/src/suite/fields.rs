@@ -1,0 +1,118 @@
+//! The fields and variants that the public types have for the first settings. These lists are complete: a later setting
+//! travels in the [`Sweep`](super::Sweep), where a single value is a list of one.
+
+use std::num::NonZeroU64;
+use std::time::Duration;
+
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::node::Mailbox;
+
+use super::Overrides;
+use crate::settings::{Setting, Value};
+use crate::workload::{Tls, Transport};
+
+/// A setting with one value.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Assignment {
+    /// As [`Overrides::clients`].
+    Clients(usize),
+    /// As [`Overrides::rate`].
+    Rate(f64),
+    /// As [`Overrides::message_bytes`].
+    MessageBytes(usize),
+    /// The added round trip between replicas.
+    Rtt(Duration),
+    /// The shortest time of a sync.
+    SyncTime(Duration),
+    /// As [`Overrides::consistency`].
+    Consistency(Consistency),
+    /// As [`Overrides::durability`].
+    Durability(Durability),
+    /// As [`Overrides::mailbox`].
+    Mailbox(Mailbox),
+    /// As [`Overrides::transport`].
+    Transport(Transport),
+    /// Whether the cluster uses TLS. Only a sweep has this setting, so a single value is a list of one.
+    Tls(Tls),
+}
+
+/// Returns a word of the setting's own type as a value.
+fn word(setting: Setting, word: impl ToString) -> Value {
+    let value = setting.definition().kind.parse(&word.to_string());
+    value.expect("the table has every word of the type")
+}
+
+impl Assignment {
+    /// Puts the value into the overrides.
+    pub fn set_in(self, overrides: &mut Overrides) {
+        let (setting, value) = self.split();
+        overrides.set(setting, &[value]);
+    }
+
+    pub(super) fn split(self) -> (Setting, Value) {
+        let named = |setting, name: &dyn ToString| (setting, word(setting, name.to_string()));
+        match self {
+            Assignment::Clients(clients) => (Setting::Clients, Value::Count(clients)),
+            Assignment::Rate(rate) => (Setting::Rate, Value::Rate(rate)),
+            Assignment::MessageBytes(bytes) => (Setting::MessageBytes, Value::Bytes(bytes)),
+            Assignment::Rtt(time) => (Setting::Rtt, Value::Time(time)),
+            Assignment::SyncTime(time) => (Setting::SyncTime, Value::Time(time)),
+            Assignment::Consistency(level) => named(Setting::Consistency, &level),
+            Assignment::Durability(mode) => named(Setting::Durability, &mode),
+            Assignment::Mailbox(order) => named(Setting::Mailbox, &order),
+            Assignment::Transport(transport) => named(Setting::Transport, &transport),
+            Assignment::Tls(tls) => named(Setting::Tls, &tls),
+        }
+    }
+}
+
+impl Overrides {
+    /// Gives a setting one value of its kind, or a list to sweep.
+    #[doc(hidden)]
+    pub fn set(&mut self, setting: Setting, values: &[Value]) {
+        use Value::{Bytes, Count, Rate, Time, Word};
+        let conditions = &mut self.conditions;
+        match (setting, values) {
+            (Setting::Clients, &[Count(clients)]) => self.clients = Some(clients),
+            (Setting::Rate, &[Rate(rate)]) => self.rate = Some(rate),
+            (Setting::MessageBytes, &[Bytes(bytes)]) => self.message_bytes = Some(bytes),
+            (Setting::Rtt, &[Time(time)]) => conditions.rtt = Some(time),
+            (Setting::Jitter, &[Time(time)]) => conditions.jitter = Some(time),
+            (Setting::Bandwidth, &[Bytes(rate)]) => {
+                conditions.bandwidth = NonZeroU64::new(rate as u64)
+            }
+            (Setting::SyncTime, &[Time(time)]) => conditions.sync_time = Some(time),
+            (Setting::ClientRtt, &[Time(time)]) => conditions.client_rtt = Some(time),
+            (Setting::Consistency, [Word(word)]) => self.consistency = word.parse().ok(),
+            (Setting::Targets, [Word(word)]) => self.targets = word.parse().ok(),
+            (Setting::Durability, [Word(word)]) => self.durability = word.parse().ok(),
+            (Setting::Mailbox, [Word(word)]) => self.mailbox = word.parse().ok(),
+            (Setting::Transport, [Word(word)]) => self.transport = word.parse().ok(),
+            _ => self.sweep.extend(setting, values),
+        }
+    }
+
+    /// Returns the value in the field of a setting.
+    pub(super) fn field(&self, setting: Setting) -> Option<Value> {
+        let conditions = &self.conditions;
+        let bytes = |rate: NonZeroU64| usize::try_from(rate.get()).unwrap_or(usize::MAX);
+        match setting {
+            Setting::Clients => self.clients.map(Value::Count),
+            Setting::Rate => self.rate.map(Value::Rate),
+            Setting::MessageBytes => self.message_bytes.map(Value::Bytes),
+            Setting::Rtt => conditions.rtt.map(Value::Time),
+            Setting::Jitter => conditions.jitter.map(Value::Time),
+            Setting::Bandwidth => conditions.bandwidth.map(bytes).map(Value::Bytes),
+            Setting::SyncTime => conditions.sync_time.map(Value::Time),
+            Setting::ClientRtt => conditions.client_rtt.map(Value::Time),
+            Setting::Consistency => self.consistency.map(|it| word(setting, it)),
+            Setting::Targets => self.targets.map(|it| word(setting, it)),
+            Setting::Durability => self.durability.map(|it| word(setting, it)),
+            Setting::Mailbox => self.mailbox.map(|it| word(setting, it)),
+            Setting::Transport => self.transport.map(|it| word(setting, it)),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,324 @@
+//! Reads the hosts of `--hosts`: a list of names, or a file. `docs/hosts.md` describes both.
+
+use std::path::Path;
+
+use super::SuiteError;
+use super::document::{Invalid, Item, Table};
+use super::source::Source;
+use crate::systems::template::placeholders;
+
+const KEYS: [&str; 4] = ["data_dir", "base_port", "launcher", "host"];
+const HOST_KEYS: [&str; 3] = ["name", "address", "generator"];
+const LAUNCHER: &str = r#"["kubectl", "exec", "-i", "{host}", "--"]"#;
+/// It asks no question, takes no byte for an escape, and ends when its host is gone. It runs no command from the user's
+/// configuration. It may use the user's shared connection, but never becomes its master, because it is killed in the end.
+const SSH: &str = "ssh -T -e none -o BatchMode=yes -o ConnectTimeout=15 -o ServerAliveInterval=5 \
+                   -o RemoteCommand=none -o ControlMaster=no -- {host}";
+const DATA_DIR: &str = "/var/tmp";
+/// The most hosts: one for each replica of the largest cluster, and a generator.
+const MAX_HOSTS: usize = 100;
+/// The most words of a launcher.
+const MAX_WORDS: usize = 100;
+/// The longest name, in bytes.
+const MAX_NAME_BYTES: usize = 300;
+
+/// The machines that a job runs on, and how they are reached. ⚠ Only the command line makes one, so no suite and no result
+/// directory can start a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HostList {
+    /// The options with which the user can name these hosts again.
+    pub options: String,
+    /// Whether the user accepts runs without TLS.
+    pub insecure: bool,
+    /// The hosts, in the order of the list.
+    pub hosts: Vec<Host>,
+    /// The command that runs a program on `{host}`.
+    pub launcher: Vec<String>,
+    /// The directory on each host that gets the program and the data.
+    pub data_dir: String,
+    /// The first port on each host, if the user chooses it.
+    pub base_port: Option<u16>,
+}
+
+/// One machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Host {
+    /// What the launcher calls it.
+    pub name: String,
+    /// Its name or address on the experiment's network.
+    pub address: Option<String>,
+    /// Whether it runs the load, and no replica.
+    pub is_generator: bool,
+}
+
+impl Host {
+    fn named(name: &str) -> Host {
+        Host {
+            name: name.to_owned(),
+            address: None,
+            is_generator: false,
+        }
+    }
+}
+
+impl HostList {
+    /// Reads `h1,h2,h3`, or the file of this name.
+    ///
+    /// # Errors
+    /// The error, with its file and line.
+    pub fn load(given: &str, insecure: bool) -> Result<HostList, SuiteError> {
+        let word = shlex::try_quote(given).map_or_else(|_| given.into(), String::from);
+        let mut list = HostList {
+            options: format!(
+                "--hosts {word}{}",
+                if insecure { " --insecure" } else { "" }
+            ),
+            insecure,
+            hosts: Vec::new(),
+            launcher: SSH.split(' ').map(String::from).collect(),
+            data_dir: DATA_DIR.to_owned(),
+            base_port: None,
+        };
+        let path = Path::new(given);
+        if given.contains('/') || given.to_ascii_lowercase().ends_with(".toml") || path.is_file() {
+            let source = Source::read(path)?;
+            if source.text.lines().any(is_toml) {
+                source.located(list.read(&Table::root(&source.parse()?)))?;
+            } else {
+                list.read_names(&source)?;
+            }
+            return Ok(list);
+        }
+        for name in given.split(',').map(str::trim) {
+            list.add(Host::named(name))
+                .map_err(|why| SuiteError::Override(format!("--hosts: {why}")))?;
+        }
+        Ok(list)
+    }
+
+    /// Reads a file with one name on each line.
+    fn read_names(&mut self, source: &Source) -> Result<(), SuiteError> {
+        let mut offset = 0;
+        for line in source.text.split_inclusive('\n') {
+            let name = without_comment(line);
+            if !name.is_empty() {
+                let added = self.add(Host::named(name));
+                added.map_err(|why| source.error_at(offset, why))?;
+            }
+            offset += line.len();
+        }
+        if self.hosts.is_empty() {
+            let why = "--hosts has found a file of this name, and it names no host";
+            return Err(source.error_at(0, why.to_owned()));
+        }
+        Ok(())
+    }
+
+    fn read(&mut self, table: &Table<'_>) -> Result<(), Invalid> {
+        table.only(&KEYS)?;
+        if let Some(item) = table.get("data_dir") {
+            let directory = item.text("a path in quotes")?;
+            if !directory.starts_with('/') || directory.contains(char::is_control) {
+                return Err(item.invalid("data_dir must be an absolute path, as \"/var/tmp\""));
+            }
+            directory.clone_into(&mut self.data_dir);
+        }
+        self.base_port = table.read("base_port", |item| item.count(1024..=64000, ""))?;
+        if let Some(item) = table.get("launcher") {
+            self.launcher = launcher(&item)?;
+        }
+        let example = "[[host]] with name = \"h1\" below it";
+        for item in table.required("host", example)?.list(MAX_HOSTS, example)? {
+            let table = item.table(example)?;
+            if let Some((key, item)) = table.items().find(|(key, _)| KEYS.contains(key)) {
+                return Err(item.invalid(format!("move `{key}` above the first [[host]]")));
+            }
+            table.only(&HOST_KEYS)?;
+            let host = Host {
+                name: table
+                    .required("name", "name = \"h1\"")?
+                    .text("text in quotes")?
+                    .to_owned(),
+                address: table.read("address", |item| {
+                    Ok(item.text("text in quotes")?.to_owned())
+                })?,
+                is_generator: table.read("generator", Item::flag)?.unwrap_or(false),
+            };
+            self.add(host).map_err(|why| item.invalid(why))?;
+        }
+        if self.hosts.iter().all(|host| host.is_generator) {
+            return Err(
+                table.invalid("the only host is the generator: the replicas need another one")
+            );
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, host: Host) -> Result<(), String> {
+        let name = &host.name;
+        // ⚠ A launcher must not take the name for an option, and ssh passes it to a shell in ProxyCommand.
+        let is_plain = |part: &str| {
+            part.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
+                && part
+                    .chars()
+                    .all(|c| c.is_ascii_alphanumeric() || "._-:/".contains(c))
+        };
+        if name.len() > MAX_NAME_BYTES || !name.split('@').all(is_plain) {
+            return Err(format!(
+                "{name:?} is no name of a host. Write it as h1 or me@h1.example.org: it begins with a letter or a digit, and \
+                 has no other characters than these and . _ - : / @"
+            ));
+        }
+        if self.hosts.iter().any(|other| other.name == *name) {
+            return Err(format!(
+                "{name} is named twice. One entry is enough: replicas share a host if there are too few"
+            ));
+        }
+        if host.is_generator && self.hosts.iter().any(|other| other.is_generator) {
+            return Err(format!(
+                "{name} is a second generator. For several, use `telegraft load --shard`"
+            ));
+        }
+        if self.hosts.len() == MAX_HOSTS {
+            return Err(format!("at most {MAX_HOSTS} hosts are possible"));
+        }
+        self.hosts.push(host);
+        Ok(())
+    }
+}
+
+fn without_comment(line: &str) -> &str {
+    line.split('#').next().unwrap_or_default().trim()
+}
+
+/// Whether a line begins a table or sets a key. `h1 slots=4` and `h[1-3]` do not: they are mistakes in a list of names.
+fn is_toml(line: &str) -> bool {
+    let line = without_comment(line);
+    let key = line.split_once('=').map(|(key, _)| key.trim_end());
+    line.starts_with('[') || key.is_some_and(|key| !key.contains(char::is_whitespace))
+}
+
+fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
+    let words = item.list(MAX_WORDS, LAUNCHER)?;
+    let words: Vec<&str> = words
+        .iter()
+        .map(|word| word.text("text in quotes"))
+        .collect::<Result<_, _>>()?;
+    if !words[1..]
+        .iter()
+        .any(|word| placeholders(word).any(|name| name == "host"))
+    {
+        return Err(item.invalid(format!(
+            "no argument of the launcher has {{host}}. Each is a text of its own, as in {LAUNCHER}"
+        )));
+    }
+    Ok(words.into_iter().map(String::from).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of_file(text: &str) -> Result<HostList, String> {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("hosts.toml");
+        std::fs::write(&path, text).unwrap();
+        let prefix = format!("{}:", path.display());
+        HostList::load(path.to_str().unwrap(), false)
+            .map_err(|error| error.to_string().replace(&prefix, ""))
+    }
+
+    #[test]
+    fn a_name_is_never_an_option_or_a_command() {
+        for name in [
+            "-oProxyCommand=x",
+            "me@-oX",
+            "h1;id",
+            "$(id)",
+            "`id`",
+            "a b",
+            "h1,,h2",
+            "",
+            "=1+1",
+            "h\n1",
+        ] {
+            let error = HostList::load(name, false).unwrap_err().to_string();
+            assert!(error.contains("is no name of a host"), "{name}: {error}");
+        }
+        let list = HostList::load("me@h1.example.org, fd00::7", true).unwrap();
+        let names: Vec<&str> = list.hosts.iter().map(|host| host.name.as_str()).collect();
+        assert_eq!(names, ["me@h1.example.org", "fd00::7"]);
+        assert_eq!(
+            list.options,
+            "--hosts 'me@h1.example.org, fd00::7' --insecure"
+        );
+    }
+
+    #[test]
+    fn the_users_configuration_gives_ssh_no_command_and_no_master() {
+        let config = tempfile::NamedTempFile::new().unwrap();
+        let text = "RemoteCommand tmux\nControlMaster auto\nControlPath /shared\n";
+        std::fs::write(&config, text).unwrap();
+        let launcher = HostList::load("h1", false).unwrap().launcher;
+        // With -G, ssh prints its settings and does not connect.
+        let mut ssh = std::process::Command::new(&launcher[0]);
+        ssh.args(["-G", "-F"]).arg(config.path());
+        let words = launcher[1..]
+            .iter()
+            .map(|word| word.replace("{host}", "h1"));
+        let Ok(output) = ssh.args(words).arg("sh").output() else {
+            return telegraft_cluster::say!("SKIPPED: there is no ssh");
+        };
+        assert!(output.status.success(), "{output:?}");
+        let settings = String::from_utf8(output.stdout).unwrap();
+        for setting in ["controlmaster false", "controlpath /shared"] {
+            assert!(settings.lines().any(|line| line == setting), "{settings}");
+        }
+    }
+
+    #[test]
+    fn a_comment_does_not_make_a_list_toml() {
+        let list = of_file("# [rack 1]\nh1 # cores=8\nh2#a=b\n").unwrap();
+        assert_eq!(list.hosts, [Host::named("h1"), Host::named("h2")]);
+        let toml = of_file("# Two\nhost=[{name = 'h1'}, {name = 'h2'}] # of three").unwrap();
+        assert_eq!(toml.hosts, list.hosts);
+    }
+
+    #[test]
+    fn mistakes_in_a_file_are_named_with_their_line() {
+        let (one, generator) = (
+            "[[host]]\nname = 'a'\n",
+            "[[host]]\nname = 'g'\ngenerator = true\n",
+        );
+        for (text, error) in [
+            (String::new(), "1: --hosts has found a file of this name"),
+            ("a\nb slots=4".to_owned(), "2: \"b slots=4\" is no name"),
+            ("h[1-3]".to_owned(), "1: \"h[1-3]\" is no name"),
+            (format!("{one}adress = 'x'"), "3: unknown key \"adress\""),
+            (
+                format!("{one}data_dir = '/x'"),
+                "3: move `data_dir` above the first [[host]]",
+            ),
+            (format!("{one}{one}"), "3: a is named twice"),
+            (generator.to_owned(), "1: the only host is the generator"),
+            (
+                format!("{generator}{one}generator = true"),
+                "4: a is a second generator",
+            ),
+            (
+                format!("data_dir = '~/x'\n{one}"),
+                "1: data_dir must be an absolute path",
+            ),
+            (
+                format!("launcher = ['srun -w {{host}}']\n{one}"),
+                "1: no argument of the launcher has {host}",
+            ),
+        ] {
+            let found = of_file(&text).unwrap_err();
+            assert!(found.starts_with(error), "{text}: {found}");
+        }
+        assert!(of_file(&format!("{one}{generator}")).unwrap().hosts[1].is_generator);
+    }
+}

@@ -1,0 +1,308 @@
+//! Checks of the overrides, and their application to suites and workloads.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::{self, Path};
+use std::time::Duration;
+
+use telegraft_cluster::http::Consistency;
+
+use super::read::{MAX_ERRORS, RECORDED_BYTES};
+use super::{Overrides, Suite, SuiteError};
+use crate::settings::{self, Setting, Value};
+use crate::workload::bounds::{
+    BUSIEST, MAX_DURATION, MAX_SEED, MIN_DURATION, REPLICAS, SPEED, TRIALS,
+};
+use crate::workload::names::check_plain;
+use crate::workload::trace::{Columns, Selection};
+use crate::workload::units::duration_text;
+use crate::workload::{
+    AS_NEEDED, Arrival, Operations, Sizes, Spacing, Stage, Targets, Transport, Workload, names,
+};
+
+/// Checks the values, and that they do not contradict each other.
+pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
+    if overrides.trace.is_some() && overrides.workloads.is_some() {
+        let message = "--replay replaces the workloads: it cannot be used with --workload";
+        return Err(SuiteError::Override(message.to_owned()));
+    }
+    if overrides.trace.is_some() && (overrides.rate.is_some() || overrides.sweep.has(Setting::Rate))
+    {
+        return Err(SuiteError::Override(TRACE_HAS_NO_RATE.to_owned()));
+    }
+    for (setting, list) in overrides.sweep.lists() {
+        distinct(&format!("values of --{}", setting.name()), Some(list))?;
+    }
+    let singles = Setting::further().filter_map(|it| Some((it, overrides.field(it)?)));
+    let lists = overrides.sweep.lists();
+    let swept = lists.flat_map(|(it, list)| list.iter().map(move |value| (it, *value)));
+    for (setting, value) in singles.chain(swept) {
+        let checked = setting.definition().kind.check(value);
+        checked.map_err(|why| SuiteError::Override(format!("--{}: {why}", setting.name())))?;
+    }
+    let systems = overrides.systems.as_ref();
+    let names: Option<Vec<&str>> = systems.map(|all| all.iter().map(|it| it.name()).collect());
+    distinct("systems", names.as_deref())?;
+    distinct("replicas", overrides.replicas.as_deref())?;
+    distinct("workloads", overrides.workloads.as_deref())?;
+    for replicas in overrides.replicas.iter().flatten() {
+        within("replicas", Some(*replicas), REPLICAS, usize::to_string)?;
+    }
+    let text = |duration: &Duration| duration_text(*duration);
+    let durations = MIN_DURATION..=MAX_DURATION;
+    within("the duration", overrides.duration, durations, text)?;
+    let warmups = Duration::ZERO..=MAX_DURATION;
+    within("the warm-up", overrides.warmup, warmups, text)?;
+    within(
+        "the speed of a trace",
+        overrides.speed,
+        SPEED,
+        f64::to_string,
+    )?;
+    within("the busiest stretch", overrides.busiest, BUSIEST, text)?;
+    within("trials", overrides.trials, TRIALS, u32::to_string)?;
+    within("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)
+}
+
+const TRACE_HAS_NO_RATE: &str =
+    "a trace has its own times: its speed (--speed) makes it faster or slower, not a rate";
+
+/// Checks that a list has at least one value and no duplicates.
+fn distinct<T: PartialEq>(what: &str, values: Option<&[T]>) -> Result<(), SuiteError> {
+    match values {
+        Some([]) => {
+            let message = format!("name at least one of the {what}");
+            Err(SuiteError::Override(message))
+        }
+        Some(values) if has_duplicates(values) => Err(SuiteError::Override(format!(
+            "one of the {what} is named twice: results could not tell the runs apart"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Checks a value, if there is one, against its bounds. NaN is within no bounds.
+fn within<T: PartialOrd>(
+    what: &str,
+    value: Option<T>,
+    bounds: RangeInclusive<T>,
+    text: impl Fn(&T) -> String,
+) -> Result<(), SuiteError> {
+    let checked = value.map_or(Ok(()), |value| settings::within(value, &bounds, text));
+    checked.map_err(|why| SuiteError::Override(format!("{what}: {why}")))
+}
+
+fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
+    let mut rest = values;
+    while let Some((first, others)) = rest.split_first() {
+        if others.contains(first) {
+            return true;
+        }
+        rest = others;
+    }
+    false
+}
+
+/// Applies the overrides to a suite. [`check`] must have accepted them.
+pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), SuiteError> {
+    set(&mut suite.systems, &overrides.systems);
+    set(&mut suite.replicas, &overrides.replicas);
+    set(&mut suite.duration, &overrides.duration);
+    set(&mut suite.warmup, &overrides.warmup);
+    set(&mut suite.trials, &overrides.trials);
+    set(&mut suite.seed, &overrides.seed);
+    set(&mut suite.durability, &overrides.durability);
+    set(&mut suite.mailbox, &overrides.mailbox);
+    suite.conditions = overrides.conditions.applied_to(suite.conditions);
+    suite.sweep.apply(overrides);
+    suite.sweep.keep_clients(overrides.clients);
+    // Lengths from the user are those of all runs.
+    if overrides.duration.is_some() || overrides.warmup.is_some() {
+        suite.short = None;
+    }
+    if let Some(short) = &mut suite.short {
+        set(&mut short.trials, &overrides.trials);
+    }
+    if let Some(file) = &overrides.trace {
+        suite.workloads = vec![trace(file)?];
+    }
+    let everywhere = suite.also.iter().flat_map(|part| &part.workloads);
+    check_replay_options(suite.workloads.iter().chain(everywhere), overrides)?;
+    change(&mut suite.workloads, overrides)?;
+    for part in &mut suite.also {
+        change(&mut part.workloads, overrides)?;
+        set(&mut part.trials, &overrides.trials);
+        set(&mut part.durability, &overrides.durability);
+        set(&mut part.mailbox, &overrides.mailbox);
+        part.conditions = overrides.conditions.applied_to(part.conditions);
+        part.sweep.apply(overrides);
+        // The part's workloads have these overrides now. Its own settings must not replace them again.
+        clear_if(&mut part.consistency, overrides.consistency.is_some());
+        clear_if(&mut part.targets, overrides.targets.is_some());
+        clear_if(&mut part.rate, overrides.rate.is_some());
+        if overrides.clients.is_some() {
+            // A rate would drop the number from a closed workload.
+            let has_rate = part.rate.is_some() || part.sweep.has(Setting::Rate);
+            part.clients = overrides.clients.filter(|_| has_rate);
+        }
+    }
+    Ok(())
+}
+
+fn clear_if<T>(value: &mut Option<T>, overridden: bool) {
+    if overridden {
+        *value = None;
+    }
+}
+
+/// Replaces a value if there is an override for it.
+fn set<T: Clone>(value: &mut T, replacement: &Option<T>) {
+    if let Some(replacement) = replacement {
+        value.clone_from(replacement);
+    }
+}
+
+/// Applies the overrides that concern workloads, except `trace`.
+pub(super) fn apply_to_workloads(
+    workloads: &mut [Workload],
+    overrides: &Overrides,
+) -> Result<(), SuiteError> {
+    check_replay_options(workloads.iter(), overrides)?;
+    change(workloads, overrides)
+}
+
+/// Checks that there is a recording, if the overrides have an option for recordings.
+fn check_replay_options<'a>(
+    mut workloads: impl Iterator<Item = &'a Workload>,
+    overrides: &Overrides,
+) -> Result<(), SuiteError> {
+    let is_trace = |workload: &Workload| matches!(workload.arrival, Arrival::Trace { .. });
+    let options = [
+        ("--speed", overrides.speed.is_some()),
+        (
+            "--date-order",
+            overrides
+                .columns
+                .as_ref()
+                .is_some_and(Columns::is_only_date_order),
+        ),
+        ("--columns", overrides.columns.is_some()),
+        ("--busiest", overrides.busiest.is_some()),
+    ];
+    match options.into_iter().find(|(_, is_given)| *is_given) {
+        Some((option, _)) if !workloads.any(is_trace) => Err(SuiteError::Override(format!(
+            "{option} is for a recording, and no workload is one: say --replay FILE"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), SuiteError> {
+    for workload in workloads {
+        set(&mut workload.consistency, &overrides.consistency);
+        set(&mut workload.targets, &overrides.targets);
+        set(&mut workload.transport, &overrides.transport);
+        if let Some(rate) = overrides.rate {
+            open_loop(workload, rate)?;
+        }
+        if let Some(bytes) = overrides.message_bytes {
+            if matches!(workload.arrival, Arrival::Trace { .. }) {
+                return Err(SuiteError::Override(format!(
+                    "workload {}: a recording has its own sizes of messages",
+                    workload.name
+                )));
+            }
+            workload.message_bytes = Sizes::Fixed(bytes);
+        }
+        match &mut workload.arrival {
+            Arrival::Closed { clients, .. } => set(clients, &overrides.clients),
+            Arrival::Open { connections, .. } => set(connections, &overrides.clients),
+            Arrival::Trace {
+                connections, speed, ..
+            } => {
+                set(connections, &overrides.clients);
+                set(speed, &overrides.speed);
+                let selection = &mut workload.selection;
+                if let Some(columns) = &overrides.columns {
+                    selection.columns.replace_by(columns);
+                }
+                selection.busiest = overrides.busiest.or(selection.busiest);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Makes the workload an open loop with a constant rate.
+fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
+    let name = &workload.name;
+    let (connections, spacing) = match workload.arrival {
+        // The usual number of clients is nobody's choice of a pool.
+        Arrival::Closed { clients, .. }
+            if Setting::Clients.definition().usual == Some(Value::Count(clients)) =>
+        {
+            (AS_NEEDED, Spacing::default())
+        }
+        Arrival::Closed { clients, .. } => (clients, Spacing::default()),
+        Arrival::Open {
+            connections,
+            spacing,
+            ..
+        } => (connections, spacing),
+        Arrival::Trace { .. } => {
+            return Err(SuiteError::Override(format!(
+                "workload {name}: {TRACE_HAS_NO_RATE}"
+            )));
+        }
+    };
+    if workload.operations == Operations::default() {
+        return Err(SuiteError::Override(format!(
+            "workload {name} does nothing but poll, so a rate has nothing to do more often"
+        )));
+    }
+    workload.arrival = Arrival::Open {
+        connections,
+        spacing,
+        stages: vec![Stage {
+            rate,
+            to: None,
+            length: None,
+        }],
+    };
+    Ok(())
+}
+
+/// Returns a workload that replays a recording. It has the file's name.
+pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
+    let refused = |why: String| SuiteError::Override(format!("--replay {}: {why}", file.display()));
+    let name = names::of_file(&file.file_stem().unwrap_or_default().to_string_lossy());
+    check_plain("workload", &name).map_err(|error| refused(error.to_string()))?;
+    let path = path::absolute(file).map_err(|error| refused(error.to_string()))?;
+    if path.to_str().is_none() {
+        return Err(refused(
+            "the path is not UTF-8, so that no file could name it".to_owned(),
+        ));
+    }
+    Ok(Workload {
+        name,
+        description: format!("What {} recorded", file.display()),
+        consistency: Consistency::default(),
+        targets: Targets::default(),
+        transport: Transport::default(),
+        message_bytes: Sizes::Fixed(RECORDED_BYTES),
+        max_errors: Some(MAX_ERRORS),
+        overload: false,
+        population: super::read::population::PLACEHOLDER,
+        arrival: Arrival::Trace {
+            file: path,
+            speed: 1.0,
+            connections: AS_NEEDED,
+        },
+        selection: Selection::default(),
+        operations: Operations::default(),
+        polling: None,
+        listening: None,
+        slo: BTreeMap::new(),
+        faults: Vec::new(),
+    })
+}

@@ -1,0 +1,165 @@
+//! The parts of a suite: `[[also]]`.
+
+use std::collections::BTreeSet;
+
+use super::design::Part;
+use super::document::{Invalid, Item, Table};
+use super::listed::{listed, replicas, systems, trials};
+use super::source::Source;
+use super::{Suite, SuiteError, Sweep, conditions, places, sweep};
+use crate::settings::Setting;
+use crate::workload::Workload;
+use crate::workload::bounds::MAX_LISTED;
+use crate::workload::names::check_plain;
+
+/// The key of the parts in a suite's file.
+pub(super) const KEY: &str = "also";
+
+/// The keys of a part that are not in the table of settings.
+const KEYS: [&str; 6] = [
+    "name",
+    "systems",
+    "replicas",
+    "workloads",
+    "trials",
+    "network",
+];
+
+/// The settings whose single values are fields of a [`Part`].
+const OWN: [Setting; 8] = [
+    Setting::Durability,
+    Setting::Mailbox,
+    Setting::SyncTime,
+    Setting::ClientRtt,
+    Setting::Consistency,
+    Setting::Targets,
+    Setting::Clients,
+    Setting::Rate,
+];
+
+const EXAMPLE: &str = "[[also]] with name = \"fifo\" and mailbox = \"fifo\"";
+
+/// Returns the number of parts in a suite's file.
+pub(super) fn count(table: &Table<'_>) -> usize {
+    let listed = table
+        .get(KEY)
+        .and_then(|item| item.list(MAX_LISTED, EXAMPLE).ok());
+    listed.map_or(0, |parts| parts.len())
+}
+
+/// Reads the parts of `suite`, whose other settings have been read already.
+///
+/// With each part it returns a byte offset for each of its workloads: that of the workload's name in
+/// the part, or that of the part if it takes the suite's workloads.
+pub(super) fn parts(
+    source: &Source,
+    table: &Table<'_>,
+    suite: &Suite,
+    inline: &[Workload],
+) -> Result<Vec<(Part, Vec<usize>)>, SuiteError> {
+    let Some(item) = table.get(KEY) else {
+        return Ok(Vec::new());
+    };
+    let configurations = suite.configurations()?.into_iter();
+    let mut reader = PartReader {
+        source,
+        suite,
+        inline,
+        workloads: suite.workloads.clone(),
+        configurations: configurations.map(|each| each.name).collect(),
+        parts: Vec::new(),
+    };
+    for item in source.located(item.list(MAX_LISTED, EXAMPLE))? {
+        reader.part(&item)?;
+    }
+    Ok(reader.parts)
+}
+
+struct PartReader<'a> {
+    source: &'a Source,
+    suite: &'a Suite,
+    inline: &'a [Workload],
+    /// The workloads of the suite and of the parts so far. Different ones have different names.
+    workloads: Vec<Workload>,
+    /// The names of all configurations so far.
+    configurations: BTreeSet<String>,
+    parts: Vec<(Part, Vec<usize>)>,
+}
+
+impl PartReader<'_> {
+    fn part(&mut self, item: &Item<'_>) -> Result<(), SuiteError> {
+        let source = self.source;
+        let table = source.located(item.table(&format!("tables, as {EXAMPLE}")))?;
+        let mut part = source.located(self.settings(&table))?;
+        source.located(places::check(&table, &part.sweep, &part.replicas))?;
+        let offsets = match table.get("workloads") {
+            Some(item) => {
+                let (workloads, offsets) = listed(source, &item, self.inline)?;
+                part.workloads = workloads;
+                offsets
+            }
+            None => vec![table.offset; part.workloads.len()],
+        };
+        for (workload, offset) in part.workloads.iter().zip(&offsets) {
+            let same_name = |known: &&Workload| known.name == workload.name;
+            let other = self.workloads.iter().find(same_name);
+            if other.is_some_and(|other| other != workload) {
+                let message = format!(
+                    "another workload has the name {} and is not the same: results could not tell \
+                     them apart",
+                    workload.name
+                );
+                return Err(source.error_at(*offset, message));
+            }
+        }
+        let offset_of = |key| table.get(key).map_or(table.offset, |item| item.offset);
+        let configurations = part
+            .configurations(self.suite)
+            .map_err(|error| source.error_at(offset_of("rate"), error.to_string()))?;
+        for (configuration, _) in configurations {
+            if self.configurations.contains(&configuration.name) {
+                let message = format!(
+                    "with the name {:?}, two runs would be called {}: choose another one",
+                    part.name,
+                    configuration.run_id(1)
+                );
+                return Err(source.error_at(offset_of("name"), message));
+            }
+            self.configurations.insert(configuration.name);
+        }
+        self.workloads.extend(part.workloads.iter().cloned());
+        self.parts.push((part, offsets));
+        Ok(())
+    }
+
+    /// Reads all of a part except its `workloads`, which are the suite's at first.
+    fn settings(&self, table: &Table<'_>) -> Result<Part, Invalid> {
+        let of_settings = sweep::with_keys(&OWN).map(Setting::key);
+        table.only(&KEYS.into_iter().chain(of_settings).collect::<Vec<_>>())?;
+        let item = table.required("name", "name = \"fifo\"")?;
+        let name = item.text("text, as \"fifo\"")?;
+        check_plain("part", name).map_err(|error| item.invalid(error.to_string()))?;
+        if self.parts.iter().any(|(other, _)| other.name == name) {
+            return Err(item.invalid(format!("two parts have the name {name}")));
+        }
+        let suite = self.suite;
+        let systems = table.read("systems", systems)?;
+        let replicas = table.read("replicas", replicas)?;
+        let (sweep, singles) = Sweep::read(table, &suite.sweep, &OWN)?;
+        Ok(Part {
+            name: name.to_owned(),
+            systems: systems.unwrap_or_else(|| suite.systems.clone()),
+            replicas: replicas.unwrap_or_else(|| suite.replicas.clone()),
+            workloads: suite.workloads.clone(),
+            trials: table.read("trials", trials)?.unwrap_or(suite.trials),
+            durability: singles.durability.unwrap_or(suite.durability),
+            mailbox: singles.mailbox.unwrap_or(suite.mailbox),
+            conditions: conditions::read(table, &singles, suite.conditions)?,
+            sweep,
+            consistency: singles.consistency,
+            targets: singles.targets,
+            clients: singles.clients,
+            rate: singles.rate,
+        })
+    }
+}

@@ -1,0 +1,92 @@
+//! Reads the places of a suite, and checks that they fit together.
+
+use telegraft_cluster::log::Durability;
+
+use super::document::{Invalid, Item, Table};
+use super::{Configuration, SuiteError, Sweep, round_trips};
+use crate::places::Places;
+use crate::settings::sites::Form;
+use crate::settings::{Added, Setting, Topic, Value};
+use crate::systems::{Promise, System};
+use crate::workload::bounds::MAX_RUNS;
+
+/// Reads a site, a placement or round trips.
+pub(super) fn read(form: Form, item: &Item<'_>) -> Result<&'static str, Invalid> {
+    let text = match form {
+        Form::RoundTrips => round_trips::read(item)?,
+        _ => item.text("names of sites, as text")?.to_owned(),
+    };
+    let parsed = form.parse(&text);
+    parsed.map_err(|why| item.invalid(why.to_string()))
+}
+
+/// Checks that the places of a suite or a part fit together. An error points at the setting, if the table has it.
+pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Result<(), Invalid> {
+    let sweep = sweep.about(Topic::Places);
+    if sweep.size() > MAX_RUNS {
+        // The suite is refused when its runs are counted.
+        return Ok(());
+    }
+    for combination in sweep.combinations(System::Telegraft) {
+        let added = combination.changes.sweep.added();
+        if let Some(error) = replicas.iter().find_map(|it| Places::of(&added, *it).err()) {
+            let item = table.get(error.setting().key());
+            return Err(Invalid {
+                offset: item.map_or(table.offset, |item| item.offset),
+                message: error.to_string(),
+            });
+        }
+    }
+    Ok(())
+}
+
+/// Says why the slow replica would be no slower than the others. A report would then say that it costs nothing.
+fn not_slower(one: &Configuration, added: &Added) -> Option<&'static str> {
+    match added.value(Setting::SlowSyncTime) {
+        Some(Value::Time(slow)) if !slow.is_zero() => {
+            if one.durability == Durability::None {
+                return Some(
+                    "slow_sync_time has no effect with durability none: leave one of them out",
+                );
+            }
+            (slow < one.conditions.cluster.sync_time)
+                .then_some("slow_sync_time must not be below sync_time")
+        }
+        _ => {
+            let is_named = |setting| added.text(setting).is_some();
+            let is_chosen =
+                added.value(Setting::SlowReplica) != Setting::SlowReplica.definition().usual;
+            (is_chosen && !is_named(Setting::SlowSyncTime)).then_some(
+                "slow_replica only chooses the replica: say how slow it is with slow_sync_time",
+            )
+        }
+    }
+}
+
+/// Checks that a configuration can have its places.
+pub(super) fn check_configuration(one: &Configuration, added: &Added) -> Result<(), SuiteError> {
+    let Some(key) = Places::first_setting(added).map(|setting| setting.key()) else {
+        return Ok(());
+    };
+    let (system, workload) = (one.system, &one.workload.name);
+    let why = if !system.promises().has(Promise::Conditions) {
+        format!(
+            "{system} cannot have {key}, because only Telegraft's replicas delay single links and disks: leave {system} out"
+        )
+    } else if !one.workload.faults.is_empty() {
+        format!(
+            "workload {workload} has faults, and with {key} the leader must stay in its place: leave one of them out"
+        )
+    } else if let Some(why) = not_slower(one, added) {
+        why.to_owned()
+    } else {
+        let rtt = one.conditions.cluster.network.round_trip;
+        let timeout = added.election_timeout().unwrap_or_default();
+        let places = Places::of(added, one.replicas);
+        match places.and_then(|it| it.map_or(Ok(()), |it| it.check_with(rtt, timeout))) {
+            Ok(()) => return Ok(()),
+            Err(error) => error.to_string(),
+        }
+    };
+    Err(SuiteError::Override(why))
+}

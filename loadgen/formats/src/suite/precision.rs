@@ -1,0 +1,10 @@
+//! The key `precision` of a suite.
+
+/// The most rounds, unless the suite plans more. A very busy machine needed 170 for ±5 %.
+pub const MOST_ROUNDS: u32 = 200;
+
+/// Returns the precision that the `suite.toml` of a result directory asks for.
+pub fn precision_of(suite: &str) -> Option<f64> {
+    let table: toml::Table = toml::from_str(suite).ok()?;
+    table.get("precision")?.as_float()
+}

@@ -1,0 +1,167 @@
+//! `[operations]`, `[polling]` and `[listening]`: what clients do.
+
+use telegraft_cluster::http::MAX_LIMIT;
+
+use crate::suite::document::{Invalid, Item, Table};
+use crate::workload::bounds::{
+    CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEQUENCE, MAX_WEIGHT, MIN_DURATION,
+};
+use crate::workload::{
+    Arrival, Inbox, Kind, Listening, Operations, Polling, Population, Read, ReadPage, Weight,
+};
+
+/// The default number of messages in an answer.
+const DEFAULT_LIMIT: usize = 50;
+
+pub(super) fn operations(item: &Item<'_>) -> Result<Operations, Invalid> {
+    let table = item.table("tables of operations, as [operations.send]")?;
+    let mut known = vec!["sequence"];
+    known.extend(Kind::ALL.map(Kind::name));
+    table.only(&known)?;
+    let mut operations = Operations {
+        sequence: table
+            .read("sequence", |item| sequence(item, &table))?
+            .unwrap_or_default(),
+        ..Operations::default()
+    };
+    for kind in Kind::ALL {
+        let item = table.get(kind.name());
+        let settings = item
+            .map(|item| item.table("a table, as [operations.send]"))
+            .transpose()?;
+        if settings.is_some() || operations.sequence.contains(&kind) {
+            add(&mut operations, kind, settings.as_ref())?;
+        }
+    }
+    Ok(operations)
+}
+
+/// Reads the operations that are done one after the other, and checks that every operation with a
+/// table is one of them.
+fn sequence(item: &Item<'_>, table: &Table<'_>) -> Result<Vec<Kind>, Invalid> {
+    let items = item.list(MAX_SEQUENCE, "[\"read\", \"send\"]")?;
+    let sequence: Result<Vec<Kind>, Invalid> =
+        items.iter().map(|item| item.name("operation")).collect();
+    let sequence = sequence?;
+    for kind in Kind::ALL {
+        let Some(item) = table.get(kind.name()) else {
+            continue;
+        };
+        if !sequence.contains(&kind) {
+            return Err(item.invalid(format!(
+                "[operations.{kind}] is not in the sequence, so it would never be done"
+            )));
+        }
+    }
+    Ok(sequence)
+}
+
+/// Adds an operation with the settings of its table. Without a table it gets the defaults.
+fn add(operations: &mut Operations, kind: Kind, table: Option<&Table<'_>>) -> Result<(), Invalid> {
+    let keys: &[&str] = match kind {
+        Kind::Send | Kind::Join | Kind::CreateRoom => &["weight"],
+        Kind::Read => &["weight", "page", "limit"],
+        Kind::Inbox => &["weight", "limit"],
+    };
+    if let Some(table) = table {
+        table.only(keys)?;
+    }
+    let get = |key| table.and_then(|table| table.get(key));
+    let weight = match get("weight") {
+        Some(item) if !operations.sequence.is_empty() => {
+            return Err(item.invalid(
+                "operations have weights or a sequence, not both: name one twice in the \
+                 sequence to have it done twice as often",
+            ));
+        }
+        Some(item) => item.count(
+            1..=MAX_WEIGHT,
+            ": an operation that is not done is left out",
+        )?,
+        None => 1,
+    };
+    let limit = match get("limit") {
+        Some(item) => limit(&item)?,
+        None => DEFAULT_LIMIT,
+    };
+    match kind {
+        Kind::Send => operations.send = Some(Weight { weight }),
+        Kind::Join => operations.join = Some(Weight { weight }),
+        Kind::CreateRoom => operations.create_room = Some(Weight { weight }),
+        Kind::Inbox => operations.inbox = Some(Inbox { weight, limit }),
+        Kind::Read => {
+            let page = match get("page") {
+                Some(item) => item.name("page")?,
+                None => ReadPage::SinceLastSeen,
+            };
+            operations.read = Some(Read {
+                weight,
+                page,
+                limit,
+            });
+        }
+    }
+    Ok(())
+}
+
+fn limit(item: &Item<'_>) -> Result<usize, Invalid> {
+    item.count(1..=MAX_LIMIT, " messages of a page")
+}
+
+pub(super) fn polling(
+    item: &Item<'_>,
+    arrival: &Arrival,
+    population: &Population,
+) -> Result<Polling, Invalid> {
+    let table = item.table("a table, as [polling] with every = \"5s\"")?;
+    table.only(&["every", "users", "limit", "catch_up", "seen"])?;
+    if !matches!(arrival, Arrival::Open { .. }) {
+        return Err(table.invalid(
+            "polling needs model = \"open\" in [arrival]: a closed loop has no set times (for \
+             polls alone, rate = 0)",
+        ));
+    }
+    let every = table.required("every", "every = \"5s\"")?;
+    let polling = Polling {
+        every: every.duration(MIN_DURATION..=MAX_DURATION)?,
+        users: table.read("users", |item| {
+            item.count(1..=population.users, ": there are no more users")
+        })?,
+        limit: table.read("limit", limit)?.unwrap_or(DEFAULT_LIMIT),
+        catch_up: table.read("catch_up", Item::flag)?.unwrap_or(false),
+        seen: table.read("seen", Item::flag)?.unwrap_or(false),
+    };
+    let rate = polling.rate(population);
+    if rate > MAX_RATE {
+        return Err(every.invalid(format!(
+            "that would be {rate:.0} polls a second: {MAX_RATE} at most"
+        )));
+    }
+    Ok(polling)
+}
+
+pub(super) fn listening(item: &Item<'_>, population: &Population) -> Result<Listening, Invalid> {
+    let table = item.table("a table, as [listening] with on = \"followers\"")?;
+    table.only(&["users", "on", "slow"])?;
+    let users = table.read("users", |item| {
+        item.count(1..=population.users, ": there are no more users")
+    })?;
+    let listening = Listening::new(
+        users.unwrap_or(population.users),
+        table
+            .read("on", |item| item.name("on"))?
+            .unwrap_or_default(),
+        table.read("slow", Item::share)?.unwrap_or(0.0),
+    );
+    if listening.users > *CONNECTIONS.end() {
+        return Err(table.invalid(format!(
+            "{} users would listen, each on a socket of its own: set `users` to {} at most",
+            listening.users,
+            CONNECTIONS.end()
+        )));
+    }
+    if listening.readers() == 0 {
+        return Err(table.invalid("no listener would read: take a lower share for `slow`"));
+    }
+    Ok(listening)
+}

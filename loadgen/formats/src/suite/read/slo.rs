@@ -1,0 +1,89 @@
+//! `[slo.…]`: the goals of a run.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::suite::document::{Invalid, Item};
+use crate::workload::bounds::{MAX_DURATION, MAX_RATE, MIN_RATE};
+use crate::workload::{Arrival, Kind, SEEN, Slo, Workload};
+
+/// The name of all operations together.
+const ALL: &str = "all";
+
+/// The shortest response time that results record.
+const MIN_RESPONSE: Duration = Duration::from_micros(1);
+
+pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<String, Slo>, Invalid> {
+    const FORM: &str = "tables by operation, as [slo.send] with response_p99 = \"20ms\"";
+    let table = item.table(FORM)?;
+    let mut known = vec![ALL];
+    known.extend(Kind::ALL.map(Kind::name));
+    table.only(&[known.as_slice(), &[SEEN]].concat())?;
+    let mut done: Vec<&str> = match workload.arrival {
+        // The recording is read later, so any operation may be in it.
+        Arrival::Trace { .. } => known,
+        _ => workload.kinds().into_iter().map(Kind::name).collect(),
+    };
+    done.extend(workload.measures_seen().then_some(SEEN));
+    let mut slos = BTreeMap::new();
+    for (name, item) in table.items() {
+        if name == SEEN && !workload.measures_seen() {
+            return Err(item.invalid("[slo.seen] needs [listening], or seen = true in [polling]"));
+        }
+        if name != ALL && !done.contains(&name) {
+            return Err(item.invalid(format!(
+                "[slo.{name}] asks for what this workload does not do: it does {}",
+                done.join(", ")
+            )));
+        }
+        let goals = goals(&item)?;
+        if name == SEEN && goals.ok_per_s.is_some() {
+            let why =
+                "[slo.seen] has no ok_per_s, because deliveries follow the sends: use `failed`";
+            return Err(item.invalid(why));
+        }
+        slos.insert(name.to_owned(), goals);
+    }
+    if slos.is_empty() {
+        return Err(item.invalid(format!("[slo] is empty: it takes {FORM}")));
+    }
+    Ok(slos)
+}
+
+/// Reads the goals of one operation.
+fn goals(item: &Item<'_>) -> Result<Slo, Invalid> {
+    let table = item.table("a table, as [slo.send] with response_p99 = \"20ms\"")?;
+    let mut known: Vec<&str> = Slo::default().responses().map(|(name, _)| name).into();
+    known.extend(["failed", "ok_per_s"]);
+    table.only(&known)?;
+    let response = |key| table.read(key, |item| item.duration(MIN_RESPONSE..=MAX_DURATION));
+    let slo = Slo {
+        response_p50: response("response_p50")?,
+        response_p90: response("response_p90")?,
+        response_p95: response("response_p95")?,
+        response_p99: response("response_p99")?,
+        response_p999: response("response_p999")?,
+        response_max: response("response_max")?,
+        failed: table.read("failed", Item::share)?,
+        ok_per_s: table.read("ok_per_s", |item| {
+            item.number(MIN_RATE..=MAX_RATE, " a second")
+        })?,
+    };
+    if slo == Slo::default() {
+        let known = known.join(", ");
+        return Err(table.invalid(format!("an SLO names at least one of {known}")));
+    }
+    let responses = slo.responses();
+    let given = responses
+        .iter()
+        .filter_map(|(name, time)| Some((*name, (*time)?)));
+    for ((lower, shorter), (higher, longer)) in given.clone().zip(given.skip(1)) {
+        if shorter > longer {
+            let item = table.get(lower).expect("its value was read");
+            return Err(item.invalid(format!(
+                "{lower} may not be above {higher}: no run meets the second without the first"
+            )));
+        }
+    }
+    Ok(slo)
+}

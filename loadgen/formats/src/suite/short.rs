@@ -1,0 +1,102 @@
+//! Short trials: `[short]`.
+//!
+//! The speed of a shared machine changes within seconds. Many short trials side by side therefore give a surer ratio
+//! than a few long ones in the same time. But only some workloads are in their steady state that soon.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Configuration;
+use super::document::{Invalid, Item};
+use super::listed::trials;
+use crate::places::Places;
+use crate::settings::Added;
+use crate::workload::bounds::{MAX_DURATION, MIN_DURATION};
+use crate::workload::{Arrival, Think};
+
+/// The key of the table in a suite's file.
+pub(super) const KEY: &str = "short";
+
+/// A short trial lasts at least this many times the added delays. Clients that wait for a delay finish their operations
+/// in waves, and one wave more or less must not matter.
+const MIN_WAVES: u32 = 40;
+/// With more clients, a short warm-up ends before all have connected.
+const MAX_CLIENTS: usize = 256;
+/// The same, for trials of a second or longer.
+const MAX_CLIENTS_IN_A_SECOND: usize = 1024;
+/// The most writes before the load. With more, a trial would be mostly set-up.
+const MAX_SET_UP_WRITES: usize = 10_000;
+
+/// The trials of the workloads that suit short runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Short {
+    /// The number of trials.
+    pub trials: u32,
+    /// The time before measuring begins.
+    pub warmup: Duration,
+    /// The measured time of each run.
+    pub duration: Duration,
+}
+
+impl Short {
+    pub(super) fn read(item: &Item<'_>) -> Result<Short, Invalid> {
+        let table = item.table("a table with trials, warmup and duration")?;
+        table.only(&["trials", "warmup", "duration"])?;
+        let warmup = table.required("warmup", "warmup = \"200ms\"")?;
+        let duration = table.required("duration", "duration = \"400ms\"")?;
+        Ok(Short {
+            trials: trials(&table.required("trials", "trials = 20")?)?,
+            warmup: warmup.duration(Duration::ZERO..=MAX_DURATION)?,
+            duration: duration.duration(MIN_DURATION..=MAX_DURATION)?,
+        })
+    }
+
+    /// Gives short trials to each workload whose configurations all suit them. Those of one workload are compared, so they
+    /// must not differ in their lengths.
+    pub(super) fn apply(
+        self,
+        configurations: &mut [Configuration],
+        added: &BTreeMap<String, Added>,
+    ) {
+        let has_places = |each: &Configuration| Places::first_setting(&added[&each.name]).is_some();
+        let unsuited = configurations
+            .iter()
+            .filter(|each| has_places(each) || !self.suits(each));
+        let mut long: Vec<String> = unsuited.map(|each| each.workload.name.clone()).collect();
+        long.dedup();
+        for each in configurations {
+            if !long.contains(&each.workload.name) {
+                (each.trials, each.warmup) = (self.trials, self.warmup);
+                each.duration = self.duration;
+            }
+        }
+    }
+
+    fn suits(self, configuration: &Configuration) -> bool {
+        let Configuration {
+            workload,
+            conditions,
+            ..
+        } = configuration;
+        let most = match self.duration.as_secs() {
+            0 => MAX_CLIENTS,
+            _ => MAX_CLIENTS_IN_A_SECOND,
+        };
+        let never_pauses = matches!(
+            workload.arrival,
+            Arrival::Closed { clients, think: Think::None } if clients <= most
+        );
+        let network = conditions.cluster.network;
+        let delays = network.round_trip
+            + network.jitter
+            + conditions.cluster.sync_time
+            + conditions.client_rtt;
+        let people = &workload.population;
+        let set_up = people.users * people.rooms_per_user + people.rooms * people.prefill;
+        never_pauses
+            && workload.faults.is_empty()
+            && delays * MIN_WAVES <= self.duration
+            && set_up <= MAX_SET_UP_WRITES
+    }
+}

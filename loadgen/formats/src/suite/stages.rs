@@ -1,0 +1,44 @@
+//! How long a run must be to have all stages of its workload.
+
+use std::time::Duration;
+
+use super::{Suite, SuiteError};
+use crate::workload::bounds::MAX_DURATION;
+use crate::workload::units::duration_text;
+use crate::workload::{Arrival, Workload};
+
+/// Returns the measured time that has all stages, if `duration` cuts them off. A last stage without a length gets
+/// that of the stage before it.
+pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Duration> {
+    let Arrival::Open { stages, .. } = &workload.arrival else {
+        return None;
+    };
+    let timed: Duration = stages.iter().filter_map(|stage| stage.length).sum();
+    match stages.as_slice() {
+        [.., before, last] if last.length.is_none() => {
+            (duration <= timed).then(|| timed + before.length.unwrap_or_default())
+        }
+        _ => (duration < timed).then_some(timed),
+    }
+}
+
+/// Lengthens the runs of a suite until they have all stages of every workload.
+pub(super) fn lengthen(suite: &mut Suite) -> Result<(), SuiteError> {
+    // The caller meets an error of the configurations when it asks for them.
+    for each in suite.configurations().unwrap_or_default() {
+        let Some(needed) = needed_for_stages(&each.workload, suite.duration) else {
+            continue;
+        };
+        if needed > MAX_DURATION {
+            return Err(SuiteError::Override(format!(
+                "the stages of workload {} take {}, and a run may last {} at most: shorten them, or \
+                 run their start with --duration",
+                each.workload.name,
+                duration_text(needed),
+                duration_text(MAX_DURATION)
+            )));
+        }
+        suite.duration = needed;
+    }
+    Ok(())
+}

@@ -1,0 +1,213 @@
+//! Sweeps: lists of values for a setting. A suite runs every combination of them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::document::{Invalid, Item, Table};
+use super::fields::Assignment;
+use super::listed::distinct;
+use super::{Overrides, places};
+use crate::settings::sites::WORLD;
+use crate::settings::{Added, Kind, Setting, Topic, Value};
+use crate::systems::System;
+use crate::workload::Tls;
+use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
+
+/// The values of the swept settings. Those of one setting are a list, and several lists multiply. A value replaces what
+/// the suite or its workloads say otherwise.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Sweep(BTreeMap<Setting, Vec<Value>>);
+
+/// One value of each list.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Combination {
+    pub(super) changes: Overrides,
+    /// The end of the configuration's name, as `-clients-8-rtt-1ms`. Lists of one value add nothing to it.
+    pub(super) suffix: String,
+}
+
+impl Sweep {
+    /// Adds values to their lists.
+    pub fn add(&mut self, values: impl IntoIterator<Item = Assignment>) {
+        for (setting, value) in values.into_iter().map(Assignment::split) {
+            self.extend(setting, &[value]);
+        }
+    }
+
+    pub(super) fn extend(&mut self, setting: Setting, values: &[Value]) {
+        assert!(!values.is_empty(), "a list has at least one value");
+        self.0.entry(setting).or_default().extend(values);
+    }
+
+    /// Returns each setting that has a list, with the list.
+    pub(super) fn lists(&self) -> impl Iterator<Item = (Setting, &[Value])> {
+        self.0.iter().map(|(setting, list)| (*setting, &list[..]))
+    }
+
+    /// Returns the lists of one topic.
+    pub(super) fn about(&self, topic: Topic) -> Sweep {
+        let mut lists = self.0.clone();
+        lists.retain(|setting, _| setting.definition().topic == topic);
+        Sweep(lists)
+    }
+
+    /// Returns the number of combinations; it saturates.
+    pub(super) fn size(&self) -> u64 {
+        let lengths = self.lists().map(|(_, list)| list.len() as u64);
+        lengths.fold(1, u64::saturating_mul)
+    }
+
+    /// Returns the combinations for a system, without the lists that change nothing for it.
+    pub(super) fn combinations(&self, system: System) -> Vec<Combination> {
+        let mut combinations = vec![Combination::default()];
+        for (setting, list) in self.lists() {
+            if !(setting.definition().reaches)(system) {
+                continue;
+            }
+            let with = |mut combination: Combination, value: &Value| {
+                combination.changes.set(setting, &[*value]);
+                if list.len() > 1 {
+                    let value = setting.definition().kind.short(*value);
+                    combination.suffix += &format!("-{}-{value}", setting.name());
+                }
+                combination
+            };
+            let longer = combinations
+                .iter()
+                .flat_map(|so_far| list.iter().map(|value| with(so_far.clone(), value)));
+            combinations = longer.collect();
+        }
+        combinations
+    }
+
+    /// Describes the lists of several values: `clients over 1, 8, 64`.
+    pub(super) fn descriptions(&self) -> impl Iterator<Item = String> {
+        let several = self.lists().filter(|(_, list)| list.len() > 1);
+        several.map(|(setting, list)| {
+            let kind = setting.definition().kind;
+            let values: Vec<String> = list.iter().map(|value| kind.short(*value)).collect();
+            let name = setting.key().replace('_', " ");
+            format!("{name} over {}", values.join(", "))
+        })
+    }
+
+    /// Makes a given number of clients the connections at each swept rate.
+    pub(super) fn keep_clients(&mut self, clients: Option<usize>) {
+        if self.has(Setting::Rate) && !self.has(Setting::Clients) {
+            self.add(clients.map(Assignment::Clients));
+        }
+    }
+
+    /// Replaces the lists of the settings that the overrides name.
+    pub(super) fn apply(&mut self, overrides: &Overrides) {
+        let has_network = overrides.conditions.network.is_some();
+        let is_named = |it| overrides.field(it).is_some() || it == Setting::Rtt && has_network;
+        self.0.retain(|setting, _| !is_named(*setting));
+        self.0.extend(overrides.sweep.0.clone());
+    }
+
+    /// Reads the settings of a suite or a part. It keeps the lists of `inherited` whose settings the table does not
+    /// mention.
+    ///
+    /// The caller has fields for the settings in `own`, and gets their single values in the overrides. Any other single
+    /// value is a list of one.
+    pub(super) fn read(
+        table: &Table<'_>,
+        inherited: &Sweep,
+        own: &[Setting],
+    ) -> Result<(Sweep, Overrides), Invalid> {
+        let (mut sweep, mut singles) = (inherited.clone(), Overrides::default());
+        if let Some(network) = table.get("network") {
+            sweep.0.remove(&Setting::Rtt);
+            if network.as_text() == Some(WORLD) {
+                if let Some(own) = table.get(Setting::RoundTrips.key()) {
+                    return Err(own.invalid(
+                        "network names the built-in sites: leave it out, or round_trips",
+                    ));
+                }
+                sweep
+                    .0
+                    .insert(Setting::RoundTrips, vec![Value::Word(WORLD)]);
+            }
+        }
+        for setting in with_keys(own) {
+            let Some(item) = table.get(setting.key()) else {
+                continue;
+            };
+            let read = |item: &Item<'_>| value(setting, item);
+            sweep.0.remove(&setting);
+            if setting.definition().sweeps && item.list(usize::MAX, "").is_ok() {
+                sweep.extend(setting, &distinct(&item, "", read)?);
+            } else if own.contains(&setting) {
+                singles.set(setting, &[read(&item)?]);
+            } else {
+                sweep.extend(setting, &[read(&item)?]);
+            }
+        }
+        Ok((sweep, singles))
+    }
+}
+
+#[doc(hidden)]
+impl Sweep {
+    /// Whether the setting has a list.
+    pub fn has(&self, setting: Setting) -> bool {
+        self.0.contains_key(&setting)
+    }
+
+    /// Returns the first value for TLS.
+    pub fn tls(&self) -> Option<Tls> {
+        self.0.get(&Setting::Tls)?[0].to_string().parse().ok()
+    }
+
+    /// Returns the first value of each added setting.
+    pub fn added(&self) -> Added {
+        let mut added = Added::default();
+        for (setting, list) in self.lists().filter(|(setting, _)| setting.is_added()) {
+            added.set(setting, list[0].to_string());
+        }
+        added
+    }
+
+    /// Returns the options of the replicas in the suite's stress run: those that have one value.
+    pub fn for_stress(&self) -> Added {
+        let mut single = self.clone();
+        single
+            .0
+            .retain(|setting, list| setting.definition().topic == Topic::Tuning && list.len() == 1);
+        single.added()
+    }
+
+    /// Says why the system's replicas cannot have one of the values, if they cannot.
+    pub fn refusal(&self, system: System) -> Option<String> {
+        self.lists().find_map(|(setting, list)| {
+            list.iter()
+                .find_map(|value| setting.refusal(*value, system))
+        })
+    }
+}
+
+/// Returns the settings that a suite or a part has keys for, if it has fields for those in `own`.
+pub(super) fn with_keys(own: &[Setting]) -> impl Iterator<Item = Setting> {
+    Setting::further().filter(|setting| setting.definition().sweeps || own.contains(setting))
+}
+
+/// Reads one value of a setting.
+pub(super) fn value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid> {
+    Ok(match setting.definition().kind {
+        Kind::Count(bounds, note) => Value::Count(item.count(bounds, note)?),
+        Kind::Size(bounds) => Value::Bytes(item.bytes(bounds, " bytes")?),
+        Kind::Rate => Value::Rate(item.number(MIN_RATE..=MAX_RATE, " a second")?),
+        Kind::Bandwidth => Value::Bytes(item.bytes(BANDWIDTH, " bytes a second")?),
+        Kind::Delay(longest) => Value::Time(item.duration(Duration::ZERO..=longest)?),
+        kind @ (Kind::Timeout | Kind::Interval) => {
+            let parsed = kind.parse(item.text("a time as text, as \"150ms\"")?);
+            parsed.map_err(|why| item.invalid_value(why))?
+        }
+        Kind::Sites(form) => Value::Word(places::read(form, item)?),
+        kind @ Kind::Words(_) => {
+            let words: Vec<&str> = kind.words().collect();
+            Value::Word(item.name_among(setting.key(), &words)?)
+        }
+    })
+}

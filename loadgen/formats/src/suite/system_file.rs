@@ -1,0 +1,126 @@
+//! Reads a system file, which says how to start a user's own program. `docs/your-system.md` describes it.
+
+use std::path::{self, Path};
+
+use super::SuiteError;
+use super::document::{Invalid, Item, Table};
+use super::source::Source;
+use crate::systems::template::placeholders;
+use crate::systems::{OPTIONAL_PARTS, Promise, System, SystemFile, in_path};
+use crate::workload::names::{check_plain, did_you_mean};
+
+const KEYS: [&str; 4] = ["name", "command", "peer", "has"];
+const COMMAND: &str = r#"["python3", "node.py", "{listen}", "{data_dir}"]"#;
+const PEER: &str = "{id}={address}";
+/// The most words of a command.
+const MAX_WORDS: usize = 1000;
+
+/// Reads the file at `path`. Its content stays in memory until the process ends.
+///
+/// # Errors
+/// The error with its file and line.
+pub fn load_system(path: &Path) -> Result<System, SuiteError> {
+    let source = Source::read(path)?;
+    let absolute = path::absolute(path).map_err(|error| SuiteError::Unreadable {
+        path: path.to_owned(),
+        reason: error.to_string(),
+    })?;
+    let directory = absolute.parent().expect("a file is in a directory");
+    let document = source.parse()?;
+    let table = Table::root(&document);
+    let read = || {
+        table.only(&KEYS)?;
+        Ok(SystemFile {
+            name: name(&table.required("name", "name = \"my-raft\"")?)?,
+            command: command(
+                &table.required("command", &format!("command = {COMMAND}"))?,
+                directory,
+            )?,
+            peer: table.read("peer", peer)?.unwrap_or_else(|| PEER.to_owned()),
+            has: table.read("has", has)?.unwrap_or_default(),
+            path: path.to_owned(),
+            directory: directory.to_owned(),
+            text: source.text.clone(),
+        })
+    };
+    let file = source.located(read())?;
+    Ok(System::File(Box::leak(Box::new(file))))
+}
+
+fn name(item: &Item<'_>) -> Result<String, Invalid> {
+    let name = item.text("text, as \"my-raft\"")?;
+    check_plain("system", name).map_err(|error| item.invalid(error.to_string()))?;
+    if name.starts_with('-') {
+        let why = "a name cannot begin with '-': shells take it for an option, and spreadsheets for a formula";
+        return Err(item.invalid(why));
+    }
+    if name.to_ascii_lowercase().parse::<System>().is_ok() {
+        return Err(item.invalid(format!(
+            "{name:?} is the name of a built-in system: choose another, such as \"my-{name}\""
+        )));
+    }
+    Ok(name.to_owned())
+}
+
+fn command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
+    let words = item.list(MAX_WORDS, COMMAND)?;
+    let word = |word: &Item<'_>| template(word, &SystemFile::IN_COMMAND);
+    let words: Vec<String> = words.iter().map(word).collect::<Result<_, _>>()?;
+    let program = &words[0];
+    let is_found = program.contains('/') || in_path(program).is_some();
+    if !is_found && directory.join(program).is_file() {
+        return Err(item.invalid(format!(
+            "{program:?} is not in PATH: write \"./{program}\", or put its interpreter before it"
+        )));
+    }
+    if program.contains(' ') && !directory.join(program).is_file() {
+        return Err(item.invalid(format!(
+            "there is no program {program:?}. No shell splits the command, so each argument is a text of its own, as in {COMMAND}"
+        )));
+    }
+    let listens = |word: &String| placeholders(word).any(|name| name == "listen");
+    if !words.iter().any(listens) {
+        let why = "the command has no {listen}, so the program cannot know the HOST:PORT to serve HTTP on";
+        return Err(item.invalid(why));
+    }
+    Ok(words)
+}
+
+fn peer(item: &Item<'_>) -> Result<String, Invalid> {
+    template(item, &SystemFile::IN_PEER)
+}
+
+/// Reads a text whose placeholders are all `known`.
+fn template(item: &Item<'_>, known: &[&str]) -> Result<String, Invalid> {
+    let text = item.text("text in quotes")?;
+    if text.contains('\0') {
+        return Err(item.invalid("a program cannot get an argument with U+0000"));
+    }
+    let Some(name) = placeholders(text).find(|name| !known.contains(name)) else {
+        return Ok(text.to_owned());
+    };
+    let near = did_you_mean(name, known.iter().copied());
+    let stop = if near.is_empty() { "." } else { "" };
+    Err(item.invalid(format!(
+        "unknown placeholder {{{name}}}{near}{stop} Known here: {{{}}}",
+        known.join("}, {")
+    )))
+}
+
+fn has(item: &Item<'_>) -> Result<Vec<Promise>, Invalid> {
+    if item.is_empty_list() {
+        return Ok(Vec::new());
+    }
+    let names = OPTIONAL_PARTS.map(|(name, _)| name);
+    let mut listed = Vec::new();
+    for part in item.list(MAX_WORDS, "[\"sessions\"]")? {
+        listed.push(part.name_among("part", &names)?);
+    }
+    if listed.contains(&"inbox") && !listed.contains(&"accounts") {
+        let why = "\"inbox\" needs \"accounts\": an inbox has the messages of the rooms that its user has joined";
+        return Err(item.invalid(why));
+    }
+    let parts = OPTIONAL_PARTS.into_iter();
+    let parts = parts.filter(|(name, _)| listed.contains(name));
+    Ok(parts.map(|(_, promise)| promise).collect())
+}

@@ -1,0 +1,423 @@
+//! Writing of a suite as a single file, which [`load`](super::load()) reads as the same suite.
+
+use std::fmt::{Display, Write as _};
+use std::time::Duration;
+
+use super::fields::Assignment;
+use super::{Conditions, Part, Suite, Sweep};
+use crate::settings::{Setting, Value};
+use crate::systems::System;
+use crate::workload::trace::Selection;
+use crate::workload::units::{duration_text, size_text};
+use crate::workload::{
+    AS_NEEDED, Arrival, ArrivalModel, Fault, FaultAction, Kind, Operations, Polling, Popularity,
+    Population, Sizes, Slo, Stage, Think, Transport, Workload,
+};
+
+/// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
+/// the record.
+pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
+    let mut out = TomlText(String::new());
+    out.key("name", quoted(&suite.name));
+    if !suite.description.is_empty() {
+        out.key("description", quoted(&suite.description));
+    }
+    out.key("nonce", quoted(nonce));
+    out.product(&suite.systems, &suite.replicas, &suite.workloads);
+    out.key("warmup", time(suite.warmup));
+    out.key("duration", time(suite.duration));
+    out.key("trials", suite.trials);
+    // A TOML integer has 63 bits. Larger seeds are written as text.
+    match i64::try_from(suite.seed) {
+        Ok(seed) => out.key("seed", seed),
+        Err(_) => out.key("seed", quoted(suite.seed)),
+    }
+    let usual = [
+        Assignment::Durability(suite.durability),
+        Assignment::Mailbox(suite.mailbox),
+    ];
+    out.settings(&suite.sweep, usual);
+    out.conditions(
+        suite.conditions,
+        &suite.sweep,
+        Conditions::default(),
+        &Sweep::default(),
+    );
+    if let Some(short) = suite.short {
+        out.table("short");
+        out.key("trials", short.trials);
+        out.key("warmup", time(short.warmup));
+        out.key("duration", time(short.duration));
+    }
+    if let Some(stress) = &suite.stress {
+        out.table("stress");
+        out.key("replicas", stress.replicas);
+        out.key("duration", time(stress.duration));
+        if let Some(faults) = &stress.faults {
+            out.key("faults", list(faults.iter().map(quoted)));
+        }
+    }
+    for part in &suite.also {
+        out.part(part, suite);
+    }
+    let mut written: Vec<&Workload> = Vec::new();
+    let of_parts = suite.also.iter().flat_map(|part| &part.workloads);
+    for workload in suite.workloads.iter().chain(of_parts) {
+        // Workloads with the same name are equal.
+        if !written.iter().any(|other| other.name == workload.name) {
+            out.workload(workload);
+            written.push(workload);
+        }
+    }
+    out.0
+}
+
+/// Returns a text or a name as a TOML string.
+fn quoted(text: impl Display) -> String {
+    toml::Value::from(text.to_string()).to_string()
+}
+
+fn time(duration: Duration) -> String {
+    quoted(duration_text(duration))
+}
+
+/// Returns a size in bytes as a number, or as text with a unit if that is shorter.
+fn size(bytes: usize) -> String {
+    let text = size_text(bytes as u64);
+    if text.bytes().all(|byte| byte.is_ascii_digit()) {
+        text
+    } else {
+        quoted(text)
+    }
+}
+
+fn list(values: impl IntoIterator<Item = impl Display>) -> String {
+    let values: Vec<String> = values.into_iter().map(|value| value.to_string()).collect();
+    format!("[{}]", values.join(", "))
+}
+
+/// The text of the file so far.
+struct TomlText(String);
+
+impl TomlText {
+    fn line(&mut self, line: impl Display) {
+        writeln!(self.0, "{line}").expect("writing to a string cannot fail");
+    }
+
+    fn key(&mut self, key: &str, value: impl Display) {
+        self.line(format_args!("{key} = {value}"));
+    }
+
+    fn table(&mut self, path: impl Display) {
+        self.line(format_args!("\n[{path}]"));
+    }
+
+    fn product(&mut self, systems: &[System], replicas: &[usize], workloads: &[Workload]) {
+        let systems = systems.iter().map(quoted);
+        self.key("systems", list(systems));
+        self.key("replicas", list(replicas));
+        let workloads = workloads.iter().map(|workload| quoted(&workload.name));
+        self.key("workloads", list(workloads));
+    }
+
+    /// Writes the lists of a sweep, and the single values of the settings that have no list.
+    fn settings(&mut self, sweep: &Sweep, singles: impl IntoIterator<Item = Assignment>) {
+        let text = |value: &Value| match value {
+            Value::Count(_) | Value::Rate(_) => value.to_string(),
+            _ => quoted(value),
+        };
+        for (setting, value) in singles.into_iter().map(Assignment::split) {
+            if !sweep.has(setting) {
+                self.key(setting.key(), text(&value));
+            }
+        }
+        for (setting, values) in sweep.lists() {
+            self.key(setting.key(), list(values.iter().map(text)));
+        }
+    }
+
+    /// Writes the conditions that differ from the inherited ones, or that replace an inherited list.
+    fn conditions(
+        &mut self,
+        conditions: Conditions,
+        sweep: &Sweep,
+        inherited: Conditions,
+        inherited_sweep: &Sweep,
+    ) {
+        let replaces_list = |setting| inherited_sweep.has(setting) && !sweep.has(setting);
+        let network = conditions.cluster.network;
+        if network != inherited.cluster.network || replaces_list(Setting::Rtt) {
+            let mut parts = vec![
+                format!("rtt = {}", time(network.round_trip)),
+                format!("jitter = {}", time(network.jitter)),
+            ];
+            if let Some(rate) = network.bytes_per_s {
+                parts.push(format!("bandwidth = {}", quoted(size_text(rate.get()))));
+            }
+            self.key("network", format_args!("{{ {} }}", parts.join(", ")));
+        }
+        let differs = conditions.cluster.sync_time != inherited.cluster.sync_time;
+        if differs && !sweep.has(Setting::SyncTime) || replaces_list(Setting::SyncTime) {
+            self.key("sync_time", time(conditions.cluster.sync_time));
+        }
+        if conditions.client_rtt != inherited.client_rtt {
+            self.key("client_rtt", time(conditions.client_rtt));
+        }
+    }
+
+    fn part(&mut self, part: &Part, suite: &Suite) {
+        self.line("\n[[also]]");
+        self.key("name", quoted(&part.name));
+        self.product(&part.systems, &part.replicas, &part.workloads);
+        self.key("trials", part.trials);
+        let singles = [
+            Some(Assignment::Durability(part.durability)),
+            Some(Assignment::Mailbox(part.mailbox)),
+            part.consistency.map(Assignment::Consistency),
+            part.clients.map(Assignment::Clients),
+            part.rate.map(Assignment::Rate),
+        ];
+        self.settings(&part.sweep, singles.into_iter().flatten());
+        self.conditions(part.conditions, &part.sweep, suite.conditions, &suite.sweep);
+        if let Some(targets) = part.targets {
+            self.key("targets", quoted(targets));
+        }
+    }
+
+    fn workload(&mut self, workload: &Workload) {
+        let path = format!("workload.{}", workload.name);
+        self.table(&path);
+        if !workload.description.is_empty() {
+            self.key("description", quoted(&workload.description));
+        }
+        self.key("message_bytes", sizes(&workload.message_bytes));
+        self.key("consistency", quoted(workload.consistency));
+        self.key("targets", quoted(workload.targets));
+        if workload.transport != Transport::default() {
+            self.key("transport", quoted(workload.transport));
+        }
+        if let Some(share) = workload.max_errors {
+            self.key("max_errors", share);
+        }
+        if workload.overload {
+            self.key("overload", true);
+        }
+        self.arrival(&path, &workload.arrival);
+        self.selection(&workload.selection);
+        // Those of a trace are in its recording.
+        if !matches!(workload.arrival, Arrival::Trace { .. }) {
+            self.population(&path, &workload.population);
+            self.operations(&path, &workload.operations);
+        }
+        if let Some(polling) = &workload.polling {
+            self.polling(&path, polling);
+        }
+        if let Some(listening) = workload.listening {
+            self.table(format_args!("{path}.listening"));
+            self.key("users", listening.users);
+            self.key("on", quoted(listening.on));
+            self.key("slow", listening.slow);
+        }
+        for (operation, slo) in &workload.slo {
+            self.slo(&format!("{path}.slo.{operation}"), slo);
+        }
+        for fault in &workload.faults {
+            self.fault(&path, fault);
+        }
+    }
+
+    fn arrival(&mut self, path: &str, arrival: &Arrival) {
+        self.table(format_args!("{path}.arrival"));
+        self.key("model", quoted(ArrivalModel::from(arrival)));
+        match arrival {
+            Arrival::Closed { clients, think } => {
+                self.key("clients", clients);
+                match think {
+                    Think::None => {}
+                    Think::Fixed(length) => self.key("think", time(*length)),
+                    Think::Uniform(from, to) => {
+                        let range = list([time(*from), time(*to)]);
+                        self.key("think", format_args!("{{ uniform = {range} }}"));
+                    }
+                    Think::Exponential(mean) => {
+                        self.key("think", format_args!("{{ exponential = {} }}", time(*mean)));
+                    }
+                }
+            }
+            Arrival::Open {
+                connections,
+                spacing,
+                stages,
+            } => {
+                self.connections(*connections);
+                self.key("spacing", quoted(spacing));
+                if let [
+                    Stage {
+                        rate,
+                        to: None,
+                        length: None,
+                    },
+                ] = stages.as_slice()
+                {
+                    self.key("rate", rate);
+                    return;
+                }
+                for stage in stages {
+                    self.line(format_args!("\n[[{path}.arrival.stages]]"));
+                    self.key("rate", stage.rate);
+                    if let Some(to) = stage.to {
+                        self.key("to", to);
+                    }
+                    if let Some(length) = stage.length {
+                        self.key("for", time(length));
+                    }
+                }
+            }
+            Arrival::Trace {
+                file,
+                speed,
+                connections,
+            } => {
+                // The path is UTF-8: loading refuses others.
+                self.key("file", quoted(file.to_string_lossy()));
+                self.key("speed", speed);
+                self.connections(*connections);
+            }
+        }
+    }
+
+    fn connections(&mut self, connections: usize) {
+        if connections != AS_NEEDED {
+            self.key("connections", connections);
+        }
+    }
+
+    /// Writes further keys of a trace's `[arrival]`.
+    fn selection(&mut self, selection: &Selection) {
+        for (meaning, name) in &selection.columns.names {
+            self.key(&format!("columns.{meaning}"), quoted(name));
+        }
+        if let Some(order) = selection.columns.date_order {
+            self.key("date_order", quoted(order.to_string()));
+        }
+        if let Some(length) = selection.busiest {
+            self.key("busiest", time(length));
+        }
+    }
+
+    fn population(&mut self, path: &str, population: &Population) {
+        self.table(format_args!("{path}.population"));
+        self.key("users", population.users);
+        self.key("rooms", population.rooms);
+        self.key("rooms_per_user", population.rooms_per_user);
+        self.key("room_sizes", popularity(population.room_sizes));
+        self.key("popularity", popularity(population.popularity));
+        self.key("prefill", population.prefill);
+    }
+
+    fn operations(&mut self, path: &str, operations: &Operations) {
+        let weighted = operations.sequence.is_empty();
+        if !weighted {
+            self.table(format_args!("{path}.operations"));
+            let names = operations.sequence.iter().map(quoted);
+            self.key("sequence", list(names));
+        }
+        let simple = [
+            (Kind::Send, operations.send),
+            (Kind::Join, operations.join),
+            (Kind::CreateRoom, operations.create_room),
+        ];
+        for (kind, weight) in simple {
+            let Some(weight) = weight.filter(|_| weighted) else {
+                continue;
+            };
+            self.table(format_args!("{path}.operations.{kind}"));
+            self.key("weight", weight.weight);
+        }
+        if let Some(read) = operations.read {
+            self.table(format_args!("{path}.operations.read"));
+            if weighted {
+                self.key("weight", read.weight);
+            }
+            self.key("page", quoted(read.page));
+            self.key("limit", read.limit);
+        }
+        if let Some(inbox) = operations.inbox {
+            self.table(format_args!("{path}.operations.inbox"));
+            if weighted {
+                self.key("weight", inbox.weight);
+            }
+            self.key("limit", inbox.limit);
+        }
+    }
+
+    fn polling(&mut self, path: &str, polling: &Polling) {
+        self.table(format_args!("{path}.polling"));
+        self.key("every", time(polling.every));
+        if let Some(users) = polling.users {
+            self.key("users", users);
+        }
+        self.key("limit", polling.limit);
+        for (key, is_set) in [("catch_up", polling.catch_up), ("seen", polling.seen)] {
+            if is_set {
+                self.key(key, true);
+            }
+        }
+    }
+
+    fn slo(&mut self, path: &str, slo: &Slo) {
+        self.table(path);
+        for (key, limit) in slo.responses() {
+            if let Some(limit) = limit {
+                self.key(key, time(limit));
+            }
+        }
+        if let Some(failed) = slo.failed {
+            self.key("failed", failed);
+        }
+        if let Some(ok_per_s) = slo.ok_per_s {
+            self.key("ok_per_s", ok_per_s);
+        }
+    }
+
+    fn fault(&mut self, path: &str, fault: &Fault) {
+        self.line(format_args!("\n[[{path}.faults]]"));
+        self.key("at", time(fault.at));
+        self.key("action", quoted(fault.action));
+        if fault.action != FaultAction::Add {
+            self.key("to", quoted(fault.to));
+        }
+        if let Some(lasts) = fault.lasts {
+            self.key("for", time(lasts));
+        }
+    }
+}
+
+fn sizes(sizes: &Sizes) -> String {
+    match sizes {
+        Sizes::Fixed(bytes) => size(*bytes),
+        Sizes::Uniform(from, to) => format!("{{ uniform = {} }}", list([size(*from), size(*to)])),
+        Sizes::LogNormal { median, sigma, max } => format!(
+            "{{ log-normal = {{ median = {}, sigma = {sigma}, max = {} }} }}",
+            size(*median),
+            size(*max)
+        ),
+        Sizes::Table(rows) => {
+            let rows = rows
+                .iter()
+                .map(|(bytes, weight)| list([size(*bytes), weight.to_string()]));
+            format!("{{ table = {} }}", list(rows))
+        }
+    }
+}
+
+fn popularity(popularity: Popularity) -> String {
+    match popularity {
+        Popularity::Uniform => quoted("uniform"),
+        Popularity::Zipf(exponent) => format!("{{ zipf = {exponent} }}"),
+        Popularity::Hot { rooms, share } => {
+            format!("{{ hot = {{ rooms = {rooms}, share = {share} }} }}")
+        }
+        Popularity::Latest(exponent) => format!("{{ latest = {exponent} }}"),
+    }
+}

@@ -1,0 +1,134 @@
+//! A user's own program, as a system file describes it. `docs/your-system.md` has the contract.
+
+use std::env;
+use std::path::PathBuf;
+
+use telegraft_cluster::http::Consistency;
+use telegraft_cluster::log::Durability;
+use telegraft_cluster::node::Mailbox;
+
+use super::{Promise, Promises};
+use crate::workload::{Transport, Workload};
+
+/// The words of `has`, each with what it promises.
+pub const OPTIONAL_PARTS: [(&str, Promise); 6] = [
+    ("accounts", Promise::Accounts),
+    ("sessions", Promise::Once),
+    ("inbox", Promise::Inbox),
+    ("local-reads", Promise::LocalReads),
+    ("lease", Promise::Lease),
+    ("digest", Promise::Digest),
+];
+
+/// What the three routes promise.
+const REQUIRED: [Promise; 4] = [
+    Promise::Stores,
+    Promise::Order,
+    Promise::Numbers,
+    Promise::FreshReads,
+];
+
+/// A system file that has been checked.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SystemFile {
+    /// The name of the system in results.
+    pub name: String,
+    /// The path as the user gave it.
+    pub path: PathBuf,
+    /// The absolute path of its directory, in which the command runs.
+    pub directory: PathBuf,
+    /// Its text, with the line ends of Unix.
+    pub text: String,
+    /// The program and its arguments, with [`IN_COMMAND`](Self::IN_COMMAND).
+    pub command: Vec<String>,
+    /// One item of `{peers}`, with [`IN_PEER`](Self::IN_PEER).
+    pub peer: String,
+    /// The promises of its optional parts.
+    pub has: Vec<Promise>,
+}
+
+impl SystemFile {
+    /// The placeholders of `command`.
+    pub const IN_COMMAND: [&str; 6] = [
+        "id",
+        "listen",
+        "peer_listen",
+        "peers",
+        "other_peers",
+        "data_dir",
+    ];
+    /// The placeholders of `peer`.
+    pub const IN_PEER: [&str; 3] = ["id", "address", "url"];
+
+    /// Returns the name of its copy in a result directory.
+    pub fn copy_name(name: &str) -> String {
+        format!("system-{name}.toml")
+    }
+
+    /// Returns the option that names it, as a shell reads it.
+    pub fn option(&self) -> String {
+        let path = self.path.to_string_lossy();
+        let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
+        format!("--system-file {quoted}")
+    }
+
+    /// Returns what the program promises.
+    pub fn promises(&self) -> Promises {
+        REQUIRED.iter().chain(&self.has).copied().collect()
+    }
+
+    /// Says that the file does not list the part with this promise.
+    pub fn lacks(&self, promise: Promise) -> String {
+        let part = OPTIONAL_PARTS.iter().find(|(_, of)| *of == promise);
+        let Some((part, _)) = part else {
+            return "only Telegraft's own replicas can do that".to_owned();
+        };
+        format!("`has` in {} does not list \"{part}\"", self.path.display())
+    }
+
+    /// Says why one of these settings cannot reach the program.
+    pub fn refusal(
+        &self,
+        durability: Durability,
+        mailbox: Mailbox,
+        workload: &Workload,
+    ) -> Option<String> {
+        let (name, consistency) = (&self.name, workload.consistency);
+        if workload.transport != Transport::Http {
+            return Some(format!(
+                "--transport {} cannot reach {name}: a system file describes a program that serves HTTP",
+                workload.transport
+            ));
+        }
+        if durability != Durability::default() {
+            return Some(format!(
+                "--durability {durability} cannot reach {name}: give it an argument of its own, in a second system file"
+            ));
+        }
+        if mailbox != Mailbox::default() {
+            return Some(format!(
+                "--mailbox cannot reach {name}: only Telegraft's replicas have it"
+            ));
+        }
+        let needed = match consistency {
+            Consistency::Linearizable => return None,
+            Consistency::Lease => Promise::Lease,
+            Consistency::Local => Promise::LocalReads,
+        };
+        (!self.has.contains(&needed)).then(|| {
+            let why = self.lacks(needed);
+            format!("--consistency {consistency} cannot reach {name}: {why}")
+        })
+    }
+}
+
+/// Debian installs servers outside the `PATH` of users.
+const SERVERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
+
+/// Finds a program in the directories of `PATH`.
+pub fn in_path(program: &str) -> Option<PathBuf> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let directories = env::split_paths(&path).chain(SERVERS.map(PathBuf::from));
+    let mut files = directories.map(|directory| directory.join(program));
+    files.find(|file| file.is_file())
+}

@@ -1,0 +1,58 @@
+//! Texts with placeholders such as `{listen}`. Other braces stay as they are, so that JSON and `${HOME}` can be arguments.
+
+use std::ffi::{OsStr, OsString};
+
+/// Returns the names of the placeholders in `text`.
+pub fn placeholders(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let (_, name, rest) = split(text)?;
+        text = rest;
+        Some(name)
+    })
+}
+
+/// Replaces the placeholders in `text`. Braces in the values stay text.
+///
+/// # Panics
+/// If `values` lacks one.
+pub fn fill(mut text: &str, values: &[(&str, &OsStr)]) -> OsString {
+    let mut filled = OsString::new();
+    while let Some((before, name, rest)) = split(text) {
+        let value = values.iter().find(|(known, _)| *known == name);
+        filled.push(before);
+        filled.push(value.expect("the file has only known placeholders").1);
+        text = rest;
+    }
+    filled.push(text);
+    filled
+}
+
+/// Returns the text before the first placeholder, its name, and the text after it.
+fn split(text: &str) -> Option<(&str, &str, &str)> {
+    text.match_indices('{').find_map(|(open, _)| {
+        let (name, rest) = text[open + 1..].split_once('}')?;
+        let is_letter = |c: char| c.is_ascii_alphabetic() || matches!(c, '_' | '-');
+        let is_name = !name.is_empty() && name.chars().all(is_letter);
+        (is_name && !text[..open].ends_with('$')).then(|| (&text[..open], name, rest))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_names_in_braces_are_replaced() {
+        let values = [("id", OsStr::new("1")), ("dir", OsStr::new("/a {id}"))];
+        for (text, filled) in [
+            ("--id={id}", "--id=1"),
+            ("{dir}/{id}.db", "/a {id}/1.db"),
+            (r#"{"id":{id}}"#, r#"{"id":1}"#),
+            ("${id} {} {1} {id", "${id} {} {1} {id"),
+        ] {
+            assert_eq!(fill(text, &values), filled);
+        }
+        let names: Vec<&str> = placeholders("{a}${b}{c-d}").collect();
+        assert_eq!(names, ["a", "c-d"]);
+    }
+}

@@ -1,0 +1,708 @@
+//! The workload: what clients do and when, and what happens to the cluster meanwhile.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use strum::{Display, EnumString, IntoStaticStr, VariantArray, VariantNames};
+use telegraft_cluster::http::Consistency;
+
+use super::UnknownName;
+use crate::workload::Kind;
+use crate::workload::bounds::NEEDED_CONNECTIONS;
+use crate::workload::trace::Selection;
+
+/// The `connections` of an open loop or a trace that takes as many as it needs.
+pub const AS_NEEDED: usize = 0;
+
+/// A workload.
+///
+/// `config_hash` in `runs.csv` is a hash of the serialized form of this type and of those in it. A
+/// renamed field or variant would change it, and results of older versions would no longer match.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Workload {
+    /// The name of its file without the ending, or its key in a suite.
+    #[serde(skip)]
+    pub name: String,
+    /// A sentence for people.
+    pub description: String,
+    /// The consistency that reads ask for.
+    pub consistency: Consistency,
+    /// The replicas that clients send to.
+    pub targets: Targets,
+    /// How sends and reads reach the replicas. The default is not serialized, as for `selection`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub transport: Transport,
+    /// The size of a message's body, in bytes.
+    pub message_bytes: Sizes,
+    /// The largest share of due operations that may fail, stay unknown or stay unfinished. A run with
+    /// more is `invalid:errors`. `None` is no limit: the default with faults, which make operations
+    /// fail on purpose. The default without faults is 0.01.
+    pub max_errors: Option<f64>,
+    /// Whether it is meant to overload the replicas. Then a generator that is late does not void a run, and each replica
+    /// takes requests on other threads than that of its consensus actor.
+    #[serde(skip_serializing_if = "is_default")]
+    pub overload: bool,
+    /// The users and rooms that exist before the load begins.
+    pub population: Population,
+    /// When operations are due.
+    pub arrival: Arrival,
+    /// The columns and the stretch of the recording, if the arrival is one. The default is not serialized,
+    /// so that results of earlier versions keep their hash.
+    #[serde(skip_serializing_if = "Selection::is_default")]
+    pub selection: Selection,
+    /// Which operations clients do, and how often.
+    pub operations: Operations,
+    /// Periodic reads of inboxes, in addition to the arrivals.
+    pub polling: Option<Polling>,
+    /// Users who get new messages by a subscription.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub listening: Option<Listening>,
+    /// The goals of a run, by the name of an operation, or `all`.
+    pub slo: BTreeMap<String, Slo>,
+    /// The faults, in order of time.
+    pub faults: Vec<Fault>,
+}
+
+impl Workload {
+    /// Returns the number of connections that a run begins with. A closed loop has one for each client. An open loop without a
+    /// fixed number adds those that it needs.
+    pub fn connections(&self) -> usize {
+        self.fixed_connections()
+            .unwrap_or(*NEEDED_CONNECTIONS.start())
+    }
+
+    fn only_sends_and_reads(&self) -> bool {
+        let Operations { send, read, .. } = self.operations;
+        self.polling.is_none()
+            && (send.is_some() || read.is_some())
+            && self.operations
+                == Operations {
+                    send,
+                    read,
+                    ..Operations::default()
+                }
+    }
+
+    /// Returns a copy without the parts that do not change the load: the description, and the path of
+    /// the recording, which differs from machine to machine.
+    pub fn essence(&self) -> Workload {
+        let mut workload = self.clone();
+        workload.description.clear();
+        if let Arrival::Trace { file, .. } = &mut workload.arrival {
+            file.clear();
+        }
+        workload
+    }
+
+    /// Whether each client waits for an answer before it begins the next operation.
+    pub fn is_closed(&self) -> bool {
+        matches!(self.arrival, Arrival::Closed { .. })
+    }
+
+    /// Returns the kinds of operations in this workload, in the order of [`Kind::ALL`].
+    pub fn kinds(&self) -> Vec<Kind> {
+        let inboxes = self.operations.inbox.is_some() || self.polling.is_some();
+        let has = |kind: &Kind| match kind {
+            Kind::Send => self.operations.send.is_some(),
+            Kind::Read => self.operations.read.is_some(),
+            Kind::Inbox => inboxes,
+            Kind::Join => self.operations.join.is_some(),
+            Kind::CreateRoom => self.operations.create_room.is_some(),
+        };
+        Kind::ALL.into_iter().filter(has).collect()
+    }
+}
+
+#[doc(hidden)]
+impl Workload {
+    /// Returns the number of connections, unless the run takes as many as it needs.
+    pub fn fixed_connections(&self) -> Option<usize> {
+        match self.arrival {
+            Arrival::Closed { clients, .. } => Some(clients),
+            Arrival::Open { connections, .. } | Arrival::Trace { connections, .. } => {
+                (connections != AS_NEEDED).then_some(connections)
+            }
+        }
+    }
+
+    /// Returns the number of connections that a replica needs a file for. Clients share their sockets.
+    pub fn open_files(&self, has_socket: bool) -> usize {
+        let is_shared =
+            has_socket && self.only_sends_and_reads() && self.transport == Transport::WebSocket;
+        self.listeners() + if is_shared { 0 } else { self.connections() }
+    }
+
+    /// Returns the number of listeners. Each has a connection of its own.
+    pub fn listeners(&self) -> usize {
+        self.listening.map_or(0, |listening| listening.users)
+    }
+
+    /// Whether it measures the time until online users have a message.
+    pub fn measures_seen(&self) -> bool {
+        self.listening.is_some() || self.polling.is_some_and(|polling| polling.seen)
+    }
+
+    /// Returns the time at the end of a run whose messages do not count in `seen`, because no poll would ask for them.
+    pub fn unpolled(&self) -> Duration {
+        /// How long a message may take until a poll can find it.
+        const UNTIL_READABLE: Duration = Duration::from_millis(500);
+        let polling = self.polling.filter(|polling| polling.seen);
+        polling.map_or(Duration::ZERO, |polling| polling.every + UNTIL_READABLE)
+    }
+
+    /// Says why a run of this length would measure no `seen`, if that is so.
+    pub fn too_short_for_seen(&self, duration: Duration) -> Option<String> {
+        let unpolled = self.unpolled();
+        (!unpolled.is_zero() && duration <= unpolled).then(|| {
+            format!(
+                "workload {} needs a --duration of more than {}: the messages after the last polls cannot be seen",
+                self.name,
+                super::units::duration_text(unpolled)
+            )
+        })
+    }
+}
+
+/// The replicas that clients send to.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantNames,
+)]
+#[serde(rename_all = "kebab-case")]
+#[strum(
+    serialize_all = "kebab-case",
+    parse_err_ty = UnknownName,
+    parse_err_fn = UnknownName::among::<Targets>
+)]
+pub enum Targets {
+    /// The leader. The clients learn from the cluster which replica leads.
+    #[default]
+    Leader,
+    /// Each client sends to one replica. The clients are spread evenly.
+    Any,
+    /// Each client sends every operation to the next replica.
+    RoundRobin,
+}
+
+impl Targets {
+    /// Returns its name in files and on the command line.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+}
+
+/// The name of the operation from a send's due time until an online member of the room has the message.
+pub const SEEN: &str = "seen";
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// How sends and reads reach the replicas.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    Serialize,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantNames,
+)]
+#[serde(rename_all = "lowercase")]
+#[strum(
+    serialize_all = "lowercase",
+    parse_err_ty = UnknownName,
+    parse_err_fn = UnknownName::among::<Transport>
+)]
+#[non_exhaustive]
+pub enum Transport {
+    /// HTTP/1.1, with a connection for each client.
+    #[default]
+    Http,
+    /// Up to 1,024 clients of a thread share one WebSocket to each replica.
+    WebSocket,
+}
+
+/// Whether clients and replicas use TLS and tokens.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    Serialize,
+    serde::Deserialize,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantNames,
+)]
+#[serde(rename_all = "lowercase")]
+#[strum(
+    serialize_all = "lowercase",
+    parse_err_ty = UnknownName,
+    parse_err_fn = UnknownName::among::<Tls>
+)]
+#[non_exhaustive]
+pub enum Tls {
+    /// Nothing is encrypted.
+    #[default]
+    Off,
+    /// All connections are encrypted, and clients send a token.
+    On,
+}
+
+/// The distribution of message sizes, in bytes.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub enum Sizes {
+    /// One size for all messages.
+    Fixed(usize),
+    /// Every size from the first to the second is equally likely.
+    Uniform(usize, usize),
+    /// Log-normal, like the lengths of messages that people write. Sizes below
+    /// [`MIN_BODY_BYTES`](crate::workload::bounds::MIN_BODY_BYTES) are raised to it.
+    LogNormal {
+        /// The median.
+        median: usize,
+        /// The standard deviation of the size's logarithm.
+        sigma: f64,
+        /// The largest size. Larger ones are lowered to it.
+        max: usize,
+    },
+    /// Sizes with their weights.
+    Table(Vec<(usize, f64)>),
+}
+
+impl Sizes {
+    /// Returns one size to name the distribution by: its median, or the middle of a uniform one.
+    pub fn typical(&self) -> usize {
+        match self {
+            Sizes::Fixed(bytes) => *bytes,
+            Sizes::Uniform(min, max) => usize::midpoint(*min, *max),
+            Sizes::LogNormal { median, .. } => *median,
+            Sizes::Table(table) => {
+                let mut sorted = table.clone();
+                sorted.sort_unstable_by_key(|(bytes, _)| *bytes);
+                let half = sorted.iter().map(|(_, weight)| weight).sum::<f64>() / 2.0;
+                let mut sum = 0.0;
+                let reaches = |(_, weight): &&(usize, f64)| {
+                    sum += weight;
+                    sum >= half
+                };
+                sorted.iter().find(reaches).map_or(0, |(bytes, _)| *bytes)
+            }
+        }
+    }
+}
+
+/// How operations, or members, are distributed over the rooms.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+pub enum Popularity {
+    /// Evenly.
+    #[default]
+    Uniform,
+    /// Zipf's law: the k-th room has a weight of 1 / k^exponent.
+    Zipf(f64),
+    /// The first rooms get a fixed share.
+    Hot {
+        /// The number of these rooms.
+        rooms: usize,
+        /// Their share, from 0 to 1.
+        share: f64,
+    },
+    /// Rooms that were used recently are likely to be used again: of the rooms in the order of their
+    /// last use, the k-th has a weight of 1 / k^exponent.
+    Latest(f64),
+}
+
+/// The users and rooms that exist before the load begins.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub struct Population {
+    /// The number of users.
+    pub users: usize,
+    /// The number of rooms.
+    pub rooms: usize,
+    /// The number of rooms that each user is a member of.
+    pub rooms_per_user: usize,
+    /// How members are distributed over the rooms. `Latest` is not allowed here.
+    pub room_sizes: Popularity,
+    /// How operations are distributed over the rooms.
+    pub popularity: Popularity,
+    /// The number of messages in each room before the load begins.
+    pub prefill: usize,
+}
+
+/// When operations are due.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub enum Arrival {
+    /// A closed loop: each client begins its next operation after the answer to the previous one and
+    /// its think time.
+    Closed {
+        /// The number of clients. Each has one operation open at a time, on its own connection.
+        clients: usize,
+        /// The time between an answer and the next operation.
+        think: Think,
+    },
+    /// An open loop: operations are due at set times, however long the others take.
+    Open {
+        /// The largest number of open operations. More that are due wait for a connection. With 0, a run takes as many
+        /// as its rate and the response time need.
+        connections: usize,
+        /// The times between arrivals.
+        spacing: Spacing,
+        /// The rates, one stage after the other from the start of measuring. The warm-up has the first
+        /// stage's first rate. The last rate continues after the last stage.
+        stages: Vec<Stage>,
+    },
+    /// Operations are due at the times in a recording.
+    Trace {
+        /// The recording.
+        file: PathBuf,
+        /// The speed relative to the recording: 2 is twice as fast.
+        speed: f64,
+        /// As in `Open`.
+        connections: usize,
+    },
+}
+
+/// The kind of an [`Arrival`]: the key `model` in `[arrival]`, and the column `arrival` in `runs.csv`.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
+    VariantNames,
+)]
+#[strum(serialize_all = "lowercase")]
+pub enum ArrivalModel {
+    /// A closed loop: each client waits for an answer before it begins the next operation.
+    Closed,
+    /// An open loop: operations are due at set times.
+    Open,
+    /// Operations are due at the times in a recording.
+    Trace,
+}
+
+impl From<&Arrival> for ArrivalModel {
+    fn from(arrival: &Arrival) -> Self {
+        match arrival {
+            Arrival::Closed { .. } => ArrivalModel::Closed,
+            Arrival::Open { .. } => ArrivalModel::Open,
+            Arrival::Trace { .. } => ArrivalModel::Trace,
+        }
+    }
+}
+
+impl Arrival {
+    /// Returns the highest rate of an open loop, in arrivals per second.
+    pub fn peak(&self) -> Option<f64> {
+        let Arrival::Open { stages, .. } = self else {
+            return None;
+        };
+        let rates = stages.iter().flat_map(|stage| [Some(stage.rate), stage.to]);
+        Some(rates.flatten().fold(0.0, f64::max))
+    }
+}
+
+/// The time between an answer and the client's next operation.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub enum Think {
+    /// None.
+    #[default]
+    None,
+    /// Always the same.
+    Fixed(Duration),
+    /// Every time from the first to the second is equally likely.
+    Uniform(Duration, Duration),
+    /// Exponentially distributed with this mean.
+    Exponential(Duration),
+}
+
+/// The times between arrivals.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Display, EnumString, VariantNames,
+)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Spacing {
+    /// A Poisson process, like the arrivals of many independent users.
+    #[default]
+    Poisson,
+    /// Random times with bursts and pauses, like those of people who answer each other. The numbers of arrivals vary
+    /// the generator's `BURSTINESS` times as much as in a Poisson process.
+    Bursts,
+    /// Equal times.
+    Constant,
+}
+
+/// A part of an open loop with one rate, or with a rate that changes linearly.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub struct Stage {
+    /// The rate at its start, in arrivals per second.
+    pub rate: f64,
+    /// The rate at its end. `None` is the rate at its start.
+    pub to: Option<f64>,
+    /// Its length. Only the last stage may have none.
+    pub length: Option<Duration>,
+}
+
+/// The operations that clients do. Weights are relative to each other.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct Operations {
+    /// Operations to do one after the other, instead of by weight: each user does so in an open loop,
+    /// each client in a closed one.
+    pub sequence: Vec<Kind>,
+    /// Sends a message to a room that the user is a member of.
+    pub send: Option<Weight>,
+    /// Reads a room that the user is a member of.
+    pub read: Option<Read>,
+    /// Reads the new messages in all rooms of a user.
+    pub inbox: Option<Inbox>,
+    /// Joins a room.
+    pub join: Option<Weight>,
+    /// Creates a room.
+    pub create_room: Option<Weight>,
+}
+
+/// The weight of an operation that has no other settings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Weight {
+    /// The weight.
+    pub weight: u32,
+}
+
+/// Reads of a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Read {
+    /// The weight.
+    pub weight: u32,
+    /// The page to read.
+    pub page: ReadPage,
+    /// The largest number of messages in an answer.
+    pub limit: usize,
+}
+
+/// The page of a room that a read asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Display, EnumString, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+pub enum ReadPage {
+    /// The latest messages.
+    Latest,
+    /// The messages since this user's last read of the room.
+    SinceLastSeen,
+}
+
+/// Reads of an inbox.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Inbox {
+    /// The weight.
+    pub weight: u32,
+    /// The largest number of messages in an answer.
+    pub limit: usize,
+}
+
+/// Periodic reads: every online user reads its inbox at a fixed interval, as chat clients do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Polling {
+    /// The interval of each user. The time of a user's first read is drawn.
+    pub every: Duration,
+    /// The number of online users, the first ones of the population. `None`: all of them.
+    pub users: Option<usize>,
+    /// The largest number of messages in an answer.
+    pub limit: usize,
+    /// Whether each read of an inbox goes on until a page is short.
+    #[serde(skip_serializing_if = "is_default")]
+    pub catch_up: bool,
+    /// Whether to measure the time until the online users have each message.
+    #[serde(skip_serializing_if = "is_default")]
+    pub seen: bool,
+}
+
+/// Users who subscribe to their inboxes, each on a socket of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct Listening {
+    /// Their number. They are the first ones of the population.
+    pub users: usize,
+    /// The replicas that they connect to.
+    pub on: ListenOn,
+    /// The share of them that never read their socket. They are the last ones.
+    pub slow: f64,
+}
+
+impl Listening {
+    #[doc(hidden)]
+    pub fn new(users: usize, on: ListenOn, slow: f64) -> Self {
+        Listening { users, on, slow }
+    }
+
+    /// Returns the number of those who read.
+    pub fn readers(self) -> usize {
+        self.users - (self.users as f64 * self.slow).round() as usize
+    }
+}
+
+/// The replicas over which listeners are spread.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Display, EnumString, VariantNames,
+)]
+#[strum(serialize_all = "lowercase")]
+#[non_exhaustive]
+pub enum ListenOn {
+    /// All of them.
+    #[default]
+    Any,
+    /// The one that leads before the load.
+    Leader,
+    /// The others.
+    Followers,
+}
+
+impl Polling {
+    /// Returns the number of online users.
+    #[doc(hidden)]
+    pub fn online(&self, population: &Population) -> usize {
+        self.users.unwrap_or(population.users)
+    }
+
+    /// Returns the polls per second of all online users together.
+    pub fn rate(&self, population: &Population) -> f64 {
+        self.online(population) as f64 / self.every.as_secs_f64()
+    }
+}
+
+/// The goals for an operation. One that did not succeed counts as slower than all others.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+pub struct Slo {
+    /// The largest median response time.
+    pub response_p50: Option<Duration>,
+    /// The largest 90th percentile.
+    pub response_p90: Option<Duration>,
+    /// The largest 95th percentile.
+    pub response_p95: Option<Duration>,
+    /// The largest 99th percentile.
+    pub response_p99: Option<Duration>,
+    /// The largest 99.9th percentile.
+    pub response_p999: Option<Duration>,
+    /// The longest response time.
+    pub response_max: Option<Duration>,
+    /// The largest share of due operations that may fail, stay unknown or stay unfinished.
+    pub failed: Option<f64>,
+    /// The lowest number of successful operations per second.
+    pub ok_per_s: Option<f64>,
+}
+
+impl Slo {
+    /// Returns the response time goals with their names in files, in ascending order.
+    pub fn responses(&self) -> [(&'static str, Option<Duration>); 6] {
+        [
+            ("response_p50", self.response_p50),
+            ("response_p90", self.response_p90),
+            ("response_p95", self.response_p95),
+            ("response_p99", self.response_p99),
+            ("response_p999", self.response_p999),
+            ("response_max", self.response_max),
+        ]
+    }
+}
+
+/// A fault under load.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Fault {
+    /// Its time, from the start of measuring.
+    pub at: Duration,
+    /// The action.
+    pub action: FaultAction,
+    /// The replica that it hits.
+    pub to: FaultTarget,
+    /// The time until a paused replica continues, a killed one is started again, or a partition ends. `None`: until the
+    /// load is over.
+    pub lasts: Option<Duration>,
+}
+
+/// What happens to the replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Display, EnumString, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[non_exhaustive]
+pub enum FaultAction {
+    /// SIGKILL.
+    Kill,
+    /// SIGSTOP, and SIGCONT later.
+    Pause,
+    /// SIGTERM; once the replica has ended, it is started again at once.
+    Restart,
+    /// A new replica joins the cluster. No other one is hit.
+    Add,
+    /// SIGKILL; a new replica takes its place.
+    Replace,
+    /// Nothing passes between the replica and its peers. Clients still reach it.
+    Partition,
+}
+
+impl FaultAction {
+    /// Whether the cluster gets a new replica.
+    pub fn changes_members(self) -> bool {
+        matches!(self, FaultAction::Add | FaultAction::Replace)
+    }
+}
+
+#[doc(hidden)]
+impl FaultAction {
+    /// Returns the words before the replica's name in an event: `restart of`.
+    pub fn label(self) -> &'static str {
+        match self {
+            FaultAction::Kill => "kill -9 of",
+            FaultAction::Pause => "SIGSTOP of",
+            FaultAction::Restart => "restart of",
+            FaultAction::Partition => "partition of",
+            FaultAction::Add => "new",
+            FaultAction::Replace => "replacement of",
+        }
+    }
+
+    /// Says what happens to the replica, and how that ends. The second text is empty if the fault does not last.
+    pub fn explained(self) -> (&'static str, &'static str) {
+        match self {
+            FaultAction::Kill => ("is killed (SIGKILL)", "is started again"),
+            FaultAction::Pause => ("is stopped (SIGSTOP)", "goes on"),
+            FaultAction::Restart => ("is ended (SIGTERM) and started again at once", ""),
+            FaultAction::Partition => ("is cut off from its peers", "reaches them again"),
+            FaultAction::Add => ("joins the cluster", ""),
+            FaultAction::Replace => ("is killed (SIGKILL), and a new one takes its place", ""),
+        }
+    }
+}
+
+/// The replica that a fault hits, chosen when the fault happens.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Display, EnumString, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+pub enum FaultTarget {
+    /// The leader.
+    Leader,
+    /// The first replica that does not lead.
+    Follower,
+}

@@ -1,0 +1,72 @@
+//! The columns that Telegraft writes, and the text of their values.
+
+use std::fmt::Write as _;
+
+use crate::csv_reader::shown;
+use crate::workload::{Kind, Step, nearest};
+
+/// The columns in the order in which they are written.
+pub(super) const COLUMNS: [&str; 5] = ["offset", "user", "operation", "room", "size"];
+
+/// The names of operations. The boolean is [`Step::latest`].
+const OPERATIONS: [(&str, Kind, bool); 6] = [
+    ("send", Kind::Send, false),
+    ("read", Kind::Read, false),
+    ("read-latest", Kind::Read, true),
+    ("inbox", Kind::Inbox, false),
+    ("join", Kind::Join, false),
+    ("create-room", Kind::CreateRoom, false),
+];
+
+/// A text that names no operation.
+#[derive(Debug, PartialEq, thiserror::Error)]
+#[error("{text:?} is no operation{}: there are {}", suggestion(text), operation_names().join(", "))]
+pub(super) struct UnknownOperation {
+    text: String,
+}
+
+fn operation_names() -> [&'static str; 6] {
+    OPERATIONS.map(|(name, _, _)| name)
+}
+
+fn suggestion(text: &str) -> String {
+    nearest(text, operation_names())
+        .map_or_else(String::new, |name| format!(" (did you mean {name:?}?)"))
+}
+
+/// Reads the name of an operation, in any case. The boolean is [`Step::latest`].
+pub(super) fn operation(text: &str) -> Result<(Kind, bool), UnknownOperation> {
+    let text = text.trim();
+    let known = OPERATIONS
+        .iter()
+        .find(|(name, _, _)| name.eq_ignore_ascii_case(text));
+    let (_, kind, latest) = known.ok_or_else(|| UnknownOperation { text: shown(text) })?;
+    Ok((*kind, *latest))
+}
+
+/// Returns the name of a step's operation.
+pub(super) fn operation_name(step: &Step) -> &'static str {
+    let latest = step.kind == Kind::Read && step.latest;
+    let (name, _, _) = OPERATIONS
+        .iter()
+        .find(|(_, kind, of_latest)| *kind == step.kind && *of_latest == latest)
+        .expect("every kind has a name");
+    name
+}
+
+/// Writes a time as seconds with six decimals, rounded down.
+pub(super) fn write_offset(out: &mut String, due_ns: u64) {
+    let micros = due_ns / 1_000;
+    write!(out, "{}.{:06}", micros / 1_000_000, micros % 1_000_000)
+        .expect("writing to a string cannot fail");
+}
+
+/// Writes the size of an operation, if its kind has one.
+pub(super) fn write_size(out: &mut String, step: &Step) {
+    match step.kind {
+        Kind::Send | Kind::Read | Kind::Inbox => {
+            write!(out, "{}", step.size).expect("writing to a string cannot fail");
+        }
+        Kind::Join | Kind::CreateRoom => {}
+    }
+}

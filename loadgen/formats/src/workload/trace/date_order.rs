@@ -1,0 +1,226 @@
+//! Finds the order of day, month and year that fits all dates of a file.
+
+use jiff::civil::Date;
+use serde::Serialize;
+use strum::{Display, EnumString, VariantArray, VariantNames};
+
+use super::time::TimeError;
+use crate::csv_reader::shown;
+use crate::workload::Step;
+
+/// The order of day, month and year in the dates of an export.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Display, EnumString, VariantArray, VariantNames,
+)]
+#[strum(serialize_all = "lowercase", ascii_case_insensitive)]
+#[non_exhaustive]
+pub enum DateOrder {
+    /// Day, month, year, as in `31.12.25`.
+    Dmy,
+    /// Month, day, year, as in `12/31/25`.
+    Mdy,
+    /// Year, month, day, as in `25-12-31`.
+    Ymd,
+}
+
+impl DateOrder {
+    /// Returns the year, the month and the day from the three parts of a date.
+    pub(super) fn year_month_day<T>(self, [first, second, third]: [T; 3]) -> [T; 3] {
+        match self {
+            DateOrder::Dmy => [third, second, first],
+            DateOrder::Mdy => [third, first, second],
+            DateOrder::Ymd => [first, second, third],
+        }
+    }
+
+    pub(super) fn in_words(self) -> &'static str {
+        match self {
+            DateOrder::Dmy => "day, month, year",
+            DateOrder::Mdy => "month, day, year",
+            DateOrder::Ymd => "year, month, day",
+        }
+    }
+}
+
+/// A set of orders, with one bit for each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Orders(u8);
+
+impl Orders {
+    /// Returns the orders that pass a test.
+    pub(super) fn that(test: impl Fn(DateOrder) -> bool) -> Orders {
+        let all = <DateOrder as VariantArray>::VARIANTS.iter();
+        Orders(all.fold(0, |bits, it| bits | u8::from(test(*it)) << *it as u8))
+    }
+
+    pub(super) fn has(self, order: DateOrder) -> bool {
+        self.0 & 1 << order as u8 != 0
+    }
+
+    pub(super) fn iter(self) -> impl Iterator<Item = DateOrder> {
+        let all = <DateOrder as VariantArray>::VARIANTS.iter().copied();
+        all.filter(move |order| self.has(*order))
+    }
+
+    /// Returns the orders that both sets have; none if there is no such order.
+    fn shared(self, other: Orders) -> Option<Orders> {
+        Some(Orders(self.0 & other.0)).filter(|shared| shared.0 != 0)
+    }
+
+    /// Lists the options for these orders, for a message.
+    pub(super) fn options(self) -> String {
+        let option = |order: DateOrder| format!("--date-order {order} ({})", order.in_words());
+        self.iter().map(option).collect::<Vec<_>>().join(" or ")
+    }
+}
+
+/// A date as a file has it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct WrittenDate {
+    /// Its numbers from left to right. The name of a month counts as its number.
+    numbers: [i16; 3],
+    /// The orders in which the calendar has it. There is at least one.
+    orders: Orders,
+}
+
+impl WrittenDate {
+    /// Returns none if the calendar has the date in none of the `orders`.
+    pub(super) fn new(numbers: [i16; 3], orders: Orders) -> Option<WrittenDate> {
+        let exists = Orders::that(|order| date(numbers, order).is_some());
+        let orders = orders.shared(exists)?;
+        Some(WrittenDate { numbers, orders })
+    }
+
+    /// Returns the reading that a row has until the order of its file is known.
+    pub(super) fn provisional(self) -> Date {
+        self.read(self.orders.iter().next().expect("a date has an order"))
+    }
+
+    /// Whether it begins with a year of four digits. A spreadsheet writes this form into the rows that it could convert, so it
+    /// says nothing about the order in other rows.
+    fn begins_with_whole_year(self) -> bool {
+        self.numbers[0] >= 100
+    }
+
+    fn read(self, order: DateOrder) -> Date {
+        date(self.numbers, order).expect("the order fits the date")
+    }
+}
+
+fn date(numbers: [i16; 3], order: DateOrder) -> Option<Date> {
+    let [year, month, day] = order.year_month_day(numbers);
+    let year = match year {
+        0..80 => 2000 + year,
+        80..100 => 1900 + year,
+        _ => year,
+    };
+    Date::new(year, month.try_into().ok()?, day.try_into().ok()?).ok()
+}
+
+/// The order in which the dates of a file were read.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Settled {
+    pub(super) order: DateOrder,
+    /// Whether the calendar also has all dates with the year first, and the times would then be other ones.
+    pub(super) year_may_be_first: bool,
+}
+
+/// What the dates so far say about their order.
+pub(super) struct OrderSearch {
+    given: Option<DateOrder>,
+    /// The orders that fit all dates of operations.
+    fitting: Orders,
+    /// The last line that has ruled out an order.
+    deciding_line: u64,
+    /// The orders that fit all dates of skipped rows; none if these contradict each other.
+    hinted: Option<Orders>,
+    /// The line, the time and the date of the first row with a date.
+    first: Option<(u64, String, WrittenDate)>,
+    /// The steps whose dates had several readings, by their positions.
+    provisional: Vec<(u32, WrittenDate)>,
+    /// For each of a date's three numbers, one bit for each of its values below 128.
+    values: [u128; 3],
+}
+
+impl OrderSearch {
+    pub(super) fn new(given: Option<DateOrder>) -> Self {
+        OrderSearch {
+            given,
+            fitting: Orders::that(|order| given.is_none_or(|given| given == order)),
+            deciding_line: 0,
+            hinted: Some(Orders::that(|_| true)),
+            first: None,
+            provisional: Vec::new(),
+            values: [0; 3],
+        }
+    }
+
+    /// Takes the date of the step at this position. `text` is its time in the file.
+    pub(super) fn add(
+        &mut self,
+        date: WrittenDate,
+        step: usize,
+        line: u64,
+        text: &str,
+    ) -> Result<(), TimeError> {
+        let fitting = self.fitting.shared(date.orders);
+        let fitting = fitting.ok_or_else(|| match self.given {
+            Some(given) => TimeError::NotInOrder(shown(text), given),
+            None => TimeError::OtherOrder(shown(text), self.deciding_line),
+        })?;
+        if fitting != self.fitting {
+            (self.fitting, self.deciding_line) = (fitting, line);
+        }
+        let (first_line, _, first) = self.first.get_or_insert_with(|| (line, shown(text), date));
+        if self.given.is_none() && first.begins_with_whole_year() != date.begins_with_whole_year() {
+            return Err(TimeError::OtherOrder(shown(text), *first_line));
+        }
+        if !date.orders.iter().take(1).eq(fitting.iter()) {
+            let step = u32::try_from(step).expect("the steps are bounded");
+            self.provisional.push((step, date));
+        }
+        for (values, number) in self.values.iter_mut().zip(date.numbers) {
+            *values |= 1_u128.unbounded_shl(number.unsigned_abs().into());
+        }
+        Ok(())
+    }
+
+    /// Takes the date of a skipped row. It can settle the order, but is never an error.
+    pub(super) fn hint(&mut self, date: WrittenDate) {
+        if !date.begins_with_whole_year() {
+            self.hinted = self.hinted.and_then(|hinted| hinted.shared(date.orders));
+        }
+    }
+
+    /// Chooses the order, and moves the steps to their dates in it. Returns none for a file without dates.
+    ///
+    /// # Errors
+    /// Several orders remain, and they give different dates. The error comes with its line.
+    pub(super) fn settle(self, steps: &mut [Step]) -> Result<Option<Settled>, (u64, TimeError)> {
+        let Some((line, text, _)) = self.first else {
+            return Ok(None);
+        };
+        let hinted = self.hinted.and_then(|hinted| hinted.shared(self.fitting));
+        let fitting = hinted.unwrap_or(self.fitting);
+        // Nearly every date like 28.01.24 could also begin with its year. But the day changes more often than the year, and
+        // if nothing changes, both readings give the same replay.
+        let counts = self.values.map(u128::count_ones);
+        let (is_one_day, year_seems_last) = (counts == [1; 3], counts[0] > counts[2]);
+        let likely = Orders::that(|it| it != DateOrder::Ymd || !(is_one_day || year_seems_last));
+        let left = fitting.shared(likely).unwrap_or(fitting);
+        let order = left.iter().next().expect("an order fits");
+        for (step, date) in self.provisional {
+            let day = date.read(order);
+            if left.iter().any(|other| date.read(other) != day) {
+                return Err((line, TimeError::AmbiguousDate(text, fitting)));
+            }
+            let shift = day.duration_since(date.provisional()).as_nanos();
+            let due_ns = &mut steps[step as usize].due_ns;
+            *due_ns = u64::try_from(i128::from(*due_ns) + shift).expect("dates begin with 1980");
+        }
+        Ok(Some(Settled {
+            order,
+            year_may_be_first: left != fitting && !is_one_day,
+        }))
+    }
+}

@@ -1,0 +1,239 @@
+//! Merging of a recording's parts into its file, by an external merge sort.
+//!
+//! Each part is sorted in runs that fit into memory, and these are merged (Knuth, "The Art of Computer
+//! Programming", volume 3, §5.4). A sorted run is written back to its place on the disk. The sort is stable:
+//! steps of one part with the same time stay in their order.
+
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::fs::File;
+use std::ops::Range;
+use std::path::Path;
+
+use super::RecordError;
+use super::columns::{self, COLUMNS};
+use super::spool::Spool;
+use crate::workload::{NO_ROOM, Step};
+
+/// The steps of a run. They take 24 MB, and sorting them half as much again.
+const RUN_STEPS: usize = 1 << 20;
+/// The steps of each run that are in memory while the runs are merged.
+const READ_STEPS: usize = 4_096;
+/// The size of the write buffer, in bytes.
+const WRITE_BYTES: usize = 1 << 18;
+
+/// Writes the steps of all parts to `file`. `path` is for error messages. `user` and `room` return names.
+pub(super) fn write<'n>(
+    spools: Vec<Spool>,
+    file: &File,
+    path: &Path,
+    user: &dyn Fn(u32) -> Cow<'n, str>,
+    room: &dyn Fn(u32) -> Cow<'n, str>,
+) -> Result<(), RecordError> {
+    let mut runs = Runs::sort(spools, RUN_STEPS, READ_STEPS)?;
+    let mut lines = Lines {
+        csv: csv::WriterBuilder::new()
+            .buffer_capacity(WRITE_BYTES)
+            .from_writer(file),
+        text: String::new(),
+        user,
+        room,
+    };
+    let failed = |error: csv::Error| RecordError::io("write", path)(error.into());
+    lines.csv.write_record(COLUMNS).map_err(failed)?;
+    // The steps of one microsecond. There are few, unless a recording with a coarse clock is replayed.
+    let mut together: Vec<Step> = Vec::new();
+    while let Some(step) = runs.next()? {
+        if together
+            .first()
+            .is_some_and(|first| micros(first) != micros(&step))
+        {
+            lines.write(&mut together).map_err(failed)?;
+        }
+        together.push(step);
+    }
+    lines.write(&mut together).map_err(failed)?;
+    lines.csv.flush().map_err(RecordError::io("write", path))
+}
+
+fn micros(step: &Step) -> u64 {
+    step.due_ns / 1_000
+}
+
+/// Writes steps as lines of the file.
+struct Lines<'a, 'n> {
+    csv: csv::Writer<&'a File>,
+    /// A buffer for fields, to avoid an allocation for each.
+    text: String,
+    user: &'a dyn Fn(u32) -> Cow<'n, str>,
+    room: &'a dyn Fn(u32) -> Cow<'n, str>,
+}
+
+impl<'n> Lines<'_, 'n> {
+    fn room(&self, step: &Step) -> Cow<'n, str> {
+        match step.room {
+            NO_ROOM => Cow::Borrowed(""),
+            room => (self.room)(room),
+        }
+    }
+
+    /// Writes the steps of one microsecond in their canonical order, and clears the list.
+    fn write(&mut self, together: &mut Vec<Step>) -> Result<(), csv::Error> {
+        if together.len() > 1 {
+            // The order depends only on the contents of the lines, not on the threads that did the steps.
+            together.sort_by_cached_key(|step| {
+                let (user, room) = ((self.user)(step.user), self.room(step));
+                (user, columns::operation_name(step), room, step.size)
+            });
+        }
+        for step in together.drain(..) {
+            self.text.clear();
+            columns::write_offset(&mut self.text, step.due_ns);
+            self.csv.write_field(&self.text)?;
+            self.csv.write_field((self.user)(step.user).as_bytes())?;
+            self.csv.write_field(columns::operation_name(&step))?;
+            self.csv.write_field(self.room(&step).as_bytes())?;
+            self.text.clear();
+            columns::write_size(&mut self.text, &step);
+            self.csv.write_field(&self.text)?;
+            self.csv.write_record(None::<&[u8]>)?;
+        }
+        Ok(())
+    }
+}
+
+/// A sorted range of a part.
+struct SortedRange {
+    part: usize,
+    /// The indexes in the part of the steps that are not in memory yet.
+    rest: Range<u64>,
+    /// The steps in memory.
+    steps: std::vec::IntoIter<Step>,
+}
+
+/// The runs of all parts, which are merged in order of time.
+struct Runs {
+    spools: Vec<Spool>,
+    runs: Vec<SortedRange>,
+    read_steps: usize,
+    /// The time of each run's next step, with the index of the run. Steps with the same time come in the
+    /// order of the parts and of their runs.
+    next: BinaryHeap<Reverse<(u64, usize)>>,
+}
+
+impl Runs {
+    /// Sorts the parts on the disk in runs of `run_steps`.
+    fn sort(
+        mut spools: Vec<Spool>,
+        run_steps: usize,
+        read_steps: usize,
+    ) -> Result<Runs, RecordError> {
+        let mut runs = Vec::new();
+        let mut steps = Vec::new();
+        for (part, spool) in spools.iter_mut().enumerate() {
+            for first in (0..spool.len()).step_by(run_steps) {
+                let rest = first..spool.len().min(first + run_steps as u64);
+                read(spool, &rest, run_steps, &mut steps)?;
+                if !steps.is_sorted_by_key(|step| step.due_ns) {
+                    steps.sort_by_key(|step| step.due_ns);
+                    let written = spool.overwrite(first, &steps);
+                    written.map_err(RecordError::io("write", spool.path()))?;
+                }
+                let steps = Vec::new().into_iter();
+                runs.push(SortedRange { part, rest, steps });
+            }
+        }
+        let mut runs = Runs {
+            spools,
+            runs,
+            read_steps,
+            next: BinaryHeap::new(),
+        };
+        for run in 0..runs.runs.len() {
+            runs.queue_next_of(run)?;
+        }
+        Ok(runs)
+    }
+
+    /// Adds the next step of a run to `next`, and reads more steps from the disk if necessary.
+    fn queue_next_of(&mut self, nth: usize) -> Result<(), RecordError> {
+        let run = &mut self.runs[nth];
+        if run.steps.as_slice().is_empty() && !run.rest.is_empty() {
+            let mut steps = Vec::new();
+            read(
+                &self.spools[run.part],
+                &run.rest,
+                self.read_steps,
+                &mut steps,
+            )?;
+            run.rest.start += steps.len() as u64;
+            run.steps = steps.into_iter();
+        }
+        if let Some(step) = run.steps.as_slice().first() {
+            self.next.push(Reverse((step.due_ns, nth)));
+        }
+        Ok(())
+    }
+
+    fn next(&mut self) -> Result<Option<Step>, RecordError> {
+        let Some(Reverse((_, nth))) = self.next.pop() else {
+            return Ok(None);
+        };
+        let step = self.runs[nth].steps.next();
+        self.queue_next_of(nth)?;
+        Ok(step)
+    }
+}
+
+/// Reads the first `max` steps of `range`, or all if there are fewer.
+fn read(
+    spool: &Spool,
+    range: &Range<u64>,
+    max: usize,
+    out: &mut Vec<Step>,
+) -> Result<(), RecordError> {
+    let count = usize::try_from(range.end - range.start).map_or(max, |count| count.min(max));
+    spool
+        .read(range.start, count, out)
+        .map_err(RecordError::io("read", spool.path()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::Kind;
+
+    #[test]
+    fn parts_are_merged_by_a_stable_sort() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let mut spools = Vec::new();
+        let mut all = Vec::new();
+        for part in 0..3 {
+            let mut spool = Spool::create(&dir.path().join("chat.csv"), part).expect("a file");
+            // A few times that repeat often, far out of order: 1, 3, 9, … modulo 7.
+            let steps: Vec<Step> = (0..100_u32)
+                .map(|nth| Step {
+                    due_ns: 3_u64.pow(nth % 6) % 7,
+                    kind: Kind::Send,
+                    user: u32::try_from(part).expect("three"),
+                    room: nth,
+                    size: 32,
+                    latest: false,
+                })
+                .collect();
+            for chunk in steps.chunks(9) {
+                spool.append(chunk).expect("space");
+            }
+            all.extend(steps);
+            spools.push(spool);
+        }
+        all.sort_by_key(|step| step.due_ns);
+        let mut runs = Runs::sort(spools, 16, 5).expect("the disk works");
+        let mut merged = Vec::new();
+        while let Some(step) = runs.next().expect("the disk works") {
+            merged.push(step);
+        }
+        assert_eq!(merged, all);
+    }
+}

@@ -1,0 +1,310 @@
+//! Reading of recordings: rows become steps, and names become numbers.
+
+use std::collections::HashMap;
+use std::io::{self, Read};
+
+use xxhash_rust::xxh3::Xxh3;
+
+use super::date_order::OrderSearch;
+use super::error::{FieldError, LineError, ParseError};
+use super::layout::{self, Layout};
+use super::other_format::{OtherFormat, START_BYTES};
+use super::row::Values;
+use super::time::{Clock, OFFSET_ZERO_NS, TICKS, TimeError};
+use super::{
+    MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
+};
+use crate::csv_reader::{self, RawRow, shown};
+use crate::workload::bounds::MIN_BODY_BYTES;
+use crate::workload::{Kind, NO_ROOM, Step};
+
+/// The name of the room for messages that have none.
+const UNNAMED_ROOM: &str = "(no room)";
+
+/// Reads a file of at most `max_lines` operations. Sends without a size get `send_bytes`.
+pub(super) fn parse(
+    input: impl Read,
+    selection: &Selection,
+    send_bytes: u32,
+    max_lines: u64,
+) -> Result<(Trace, Understood), ParseError> {
+    let mut input = Hashing {
+        input,
+        hash: Xxh3::new(),
+    };
+    let mut start = Vec::new();
+    let read = input.by_ref().take(START_BYTES).read_to_end(&mut start);
+    read.map_err(ParseError::Io)?;
+    let refusal = |format: OtherFormat| ParseError::Line(1, format.into());
+    if let Some(format) = OtherFormat::of_bytes(&start) {
+        return Err(refusal(format));
+    }
+    let known = layout::known_names(&selection.columns);
+    let known: Vec<&str> = known.iter().map(String::as_str).collect();
+    let mut sheet = csv_reader::open_any(start.as_slice().chain(&mut input), &known)?;
+    let (head_line, names) = sheet.head();
+    let layout = Layout::find(names, &selection.columns).map_err(|error| {
+        OtherFormat::of_text(&start).map_or(ParseError::Line(head_line, error.into()), refusal)
+    })?;
+    let mut rows = ParsedRows {
+        understood: Understood::new(layout, send_bytes),
+        clock: None,
+        ticks: None,
+        has_nanoseconds: false,
+        dates: OrderSearch::new(selection.columns.date_order),
+        users: NameNumbers::default(),
+        rooms: NameNumbers::default(),
+        steps: Vec::new(),
+    };
+    while let Some((line, row)) = sheet.next().map_err(ParseError::Io)? {
+        let row = row.map_err(|wrong| wrong.cause.into());
+        let added = row.and_then(|row| rows.add(&row, line, max_lines));
+        added.map_err(|error| ParseError::Line(line, error))?;
+    }
+    drop(sheet);
+    rows.finish(selection, input.hash.digest(), head_line)
+}
+
+/// The rows so far.
+struct ParsedRows {
+    understood: Understood,
+    /// The clock of the first row. All others must have the same.
+    clock: Option<Clock>,
+    /// The first line whose time may be .NET's ticks, and that time.
+    ticks: Option<(u64, String)>,
+    /// Whether a time can only be Unix nanoseconds. The others are no ticks then.
+    has_nanoseconds: bool,
+    dates: OrderSearch,
+    users: NameNumbers,
+    rooms: NameNumbers,
+    /// The operations, with the times and sizes that the file has.
+    steps: Vec<Step>,
+}
+
+impl ParsedRows {
+    fn add(&mut self, row: &RawRow<'_>, line: u64, max_lines: u64) -> Result<(), LineError> {
+        row.check_width()?;
+        let understood = &mut self.understood;
+        let layout = &understood.layout;
+        understood.may_be_cut_off = layout.is_recording && row.lacks_line_break();
+        let values = Values { row, layout };
+        if !layout.is_recording && values.hides_rows() {
+            understood.hides_rows.get_or_insert(line);
+        }
+        let Some(user) = values.name(Meaning::User) else {
+            understood.without_user.add(line);
+            if let Some(date) = values.date() {
+                self.dates.hint(date);
+            }
+            return Ok(());
+        };
+        if self.steps.len() as u64 == max_lines {
+            return Err(LineError::TooManyLines(max_lines));
+        }
+        let due_ns = values.time_ns(&mut self.clock, &mut self.dates, self.steps.len(), line)?;
+        match values.long_number() {
+            Some((number, text)) if TICKS.contains(&number) => {
+                self.ticks.get_or_insert_with(|| (line, shown(&text)));
+            }
+            Some(_) => self.has_nanoseconds = true,
+            None => {}
+        }
+        let user = self
+            .users
+            .number(user)
+            .map_err(layout.error_in(Meaning::User))?;
+        let (kind, latest) = values.operation()?;
+        let room = match (kind, values.name(Meaning::Room)) {
+            (Kind::Inbox | Kind::CreateRoom, _) => Ok(NO_ROOM),
+            (_, Some(room)) => self.rooms.number(room),
+            (_, None) if layout.is_recording => Err(FieldError::NoRoom),
+            (_, None) => {
+                understood.without_room.add(line);
+                self.rooms.number(UNNAMED_ROOM)
+            }
+        };
+        self.steps.push(Step {
+            due_ns,
+            kind,
+            user,
+            room: room.map_err(layout.error_in(Meaning::Room))?,
+            size: values.size(kind, understood.send_bytes)?,
+            latest,
+        });
+        Ok(())
+    }
+
+    /// Sorts the steps, keeps the selected ones, and fits their times and sizes to a run.
+    fn finish(
+        mut self,
+        selection: &Selection,
+        hash: u64,
+        head_line: u64,
+    ) -> Result<(Trace, Understood), ParseError> {
+        let mut understood = self.understood;
+        let Some(clock) = self.clock else {
+            let error = match understood.without_user.count {
+                0 => LineError::NoLines,
+                _ => LineError::NoUsers,
+            };
+            return Err(ParseError::Line(head_line, error));
+        };
+        let layout = &understood.layout;
+        let ambiguous = |(line, error): (u64, TimeError)| {
+            ParseError::Line(line, layout.error_in(layout.time().0)(error.into()))
+        };
+        if let Some((line, text)) = self.ticks.filter(|_| !self.has_nanoseconds) {
+            return Err(ambiguous((line, TimeError::Ticks(text))));
+        }
+        understood.dates = self.dates.settle(&mut self.steps).map_err(ambiguous)?;
+        let mut trace = Trace {
+            steps: self.steps,
+            users: self.users.names,
+            rooms: self.rooms.names,
+            raised: 0,
+            hash,
+        };
+        if !trace.steps.is_sorted_by_key(|step| step.due_ns) {
+            trace.steps.sort_by_key(|step| step.due_ns);
+        }
+        understood.note_whole_file(&trace, clock);
+        if let Some(length) = selection.busiest {
+            busiest::keep(&mut trace, length);
+            understood.note_stretch(&trace, length);
+        }
+        // Offsets count from the start of their run, which may be before its first operation.
+        let start_ns = match (clock, selection.busiest) {
+            (Clock::Offset, None) => OFFSET_ZERO_NS.min(trace.steps[0].due_ns),
+            _ => trace.steps[0].due_ns,
+        };
+        let min = u32::try_from(MIN_BODY_BYTES).expect("an id is short");
+        for step in &mut trace.steps {
+            step.due_ns -= start_ns;
+            if step.kind == Kind::Send {
+                trace.raised += u64::from(step.size < min);
+                understood.lowered += usize::from(step.size > MAX_SEND_BYTES);
+                step.size = step.size.clamp(min, MAX_SEND_BYTES);
+            }
+        }
+        trace.steps.shrink_to_fit();
+        Ok((trace, understood))
+    }
+}
+
+/// Names with their numbers, in the order of their first lines.
+#[derive(Default)]
+struct NameNumbers {
+    numbers: HashMap<Box<str>, u32>,
+    names: Vec<String>,
+}
+
+impl NameNumbers {
+    /// Returns the number of a name. A new name gets the next number.
+    fn number(&mut self, name: &str) -> Result<u32, FieldError> {
+        if let Some(number) = self.numbers.get(name) {
+            return Ok(*number);
+        }
+        if name.len() > MAX_NAME_BYTES {
+            return Err(FieldError::LongName(name.len()));
+        }
+        if self.names.len() == MAX_NAMES {
+            return Err(FieldError::TooManyNames);
+        }
+        let number = u32::try_from(self.names.len()).expect("the bound fits");
+        self.names.push(name.to_owned());
+        self.numbers.insert(name.into(), number);
+        Ok(number)
+    }
+}
+
+/// A reader that hashes the bytes that it passes on.
+struct Hashing<R> {
+    input: R,
+    hash: Xxh3,
+}
+
+impl<R: Read> Read for Hashing<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.input.read(buffer)?;
+        self.hash.update(&buffer[..read]);
+        Ok(read)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::workload::trace::TraceError;
+
+    fn parsed(text: &str, max_lines: u64) -> Result<Trace, TraceError> {
+        let parsed = parse(text.as_bytes(), &Selection::default(), 128, max_lines);
+        let (trace, _) = parsed.map_err(|error| error.in_file(Path::new("chat.csv")))?;
+        Ok(trace)
+    }
+
+    #[test]
+    fn lines_are_bounded() {
+        let text = "offset,user,operation,room,size\n0,a,inbox,,\n1,b,inbox,,\n";
+        assert_eq!(parsed(text, 2).expect("two lines").steps.len(), 2);
+        let error = parsed(text, 1).expect_err("two lines");
+        assert_eq!(
+            error.to_string(),
+            "chat.csv:3: a recording has at most 1 lines"
+        );
+    }
+
+    #[test]
+    fn a_time_may_follow_its_date_without_a_space() {
+        let text = "time,user\n2026-03-0112:00,a\n2026/3/1 12:01,a\n";
+        assert_eq!(parsed(text, 2).unwrap().steps[1].due_ns, 60_000_000_000);
+        assert!(parsed("time,user\n3/25 12.10.45,a\n", 2).is_err());
+    }
+
+    #[test]
+    fn names_are_bounded() {
+        let mut names = NameNumbers::default();
+        for number in 0..MAX_NAMES {
+            names.number(&format!("user-{number}")).expect("a name");
+        }
+        assert_eq!(names.number("user-7"), Ok(7));
+        let more = names.number("one more").expect_err("too many");
+        assert_eq!(more, FieldError::TooManyNames);
+    }
+
+    fn warnings(text: &str) -> Vec<String> {
+        let read = parse(text.as_bytes(), &Selection::default(), 128, 100);
+        read.expect("it can be read").1.warnings()
+    }
+
+    #[test]
+    fn rows_that_a_quote_swallows_are_named() {
+        let start = "time\tuser\troom\ttext\n1772366401\ta\tr\t\"hello\n";
+        assert_eq!(warnings(&format!("{start}second line\"\n")), [""; 0]);
+        let found = warnings(&format!("{start}1772366402\tb\tr\tbye\"\n"));
+        assert!(found[0].starts_with("a quote in line 2 "), "{found:?}");
+    }
+
+    #[test]
+    fn a_line_of_numbers_in_a_message_is_no_row() {
+        let start = "date,time,user,room,text\n3/30/26,12:00:01,a,r,\"Lottery\n";
+        assert_eq!(warnings(&format!("{start}4,8,15,16,23\"\n")), [""; 0]);
+        let found = warnings(&format!("{start}3/30/26,12:00:09,b,r,bye\"\n"));
+        assert!(found[0].starts_with("a quote in line 2 "), "{found:?}");
+    }
+
+    #[test]
+    fn a_year_that_could_also_be_first_is_named() {
+        let two_days = "time,user,room,size\n28.01.24 9:00:01,a,r,40\n29.01.24 9:00:02,a,r,40\n";
+        assert!(warnings(two_days)[0].contains("--date-order ymd"));
+        assert_eq!(warnings(&two_days.replace(".24", ".2024")), [""; 0]);
+        assert_eq!(warnings(&two_days.replace("29.", "28.")), [""; 0]);
+    }
+
+    #[test]
+    fn an_offset_that_wins_over_a_time_is_named() {
+        let found = warnings("offset,timestamp,user,room,text\n100,1772366400,a,r,x\n");
+        assert!(found[0].contains("not those in \"timestamp\""), "{found:?}");
+    }
+}

@@ -1,0 +1,424 @@
+//! Recording of a load. The load threads never wait for the disk.
+//!
+//! Each load thread has a [`RecordingPart`], which collects steps in a buffer and sends full buffers to one
+//! writer thread. The writer appends them to a temporary file for each part. When the load is over,
+//! [`Recording::finish`] merges these files.
+
+use std::borrow::Cow;
+use std::collections::VecDeque;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use tempfile::TempPath;
+
+use super::spool::Spool;
+use super::{MAX_LINES, RecordError, merge};
+use crate::workload::Step;
+
+/// The bounds of a recording. Tests use smaller ones.
+#[derive(Clone, Copy, Debug)]
+struct RecordingBounds {
+    /// The steps in a full buffer.
+    buffer_steps: usize,
+    /// The full buffers that may wait for the writer, of all parts together.
+    waiting_buffers: usize,
+    /// The full buffers that each part keeps when no more may wait.
+    kept_buffers: usize,
+    /// The steps of the whole recording.
+    steps: u64,
+}
+
+const LIMITS: RecordingBounds = RecordingBounds {
+    // A buffer has about 100 KB, a good size for a write.
+    buffer_steps: 4_096,
+    waiting_buffers: 64,
+    // These take about 25 MB. At 100,000 operations per second they last for a stall of ten seconds.
+    kept_buffers: 256,
+    steps: MAX_LINES,
+};
+
+/// A buffer with steps of one part, for the writer.
+#[derive(Debug)]
+struct Buffer {
+    part: usize,
+    steps: Vec<Step>,
+}
+
+/// The steps that the parts had not sent to the writer when they were dropped.
+#[derive(Debug, Default)]
+struct Remaining {
+    buffers: Vec<Buffer>,
+    /// The number of lost steps.
+    lost: u64,
+}
+
+/// A recording in progress. If it is dropped before it is finished, it leaves no files.
+#[derive(Debug)]
+pub struct Recording {
+    path: PathBuf,
+    limits: RecordingBounds,
+    writer: JoinHandle<Result<Vec<Spool>, RecordError>>,
+    remaining: Arc<Mutex<Remaining>>,
+}
+
+/// A finished recording.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecordingSummary {
+    /// The file.
+    pub path: PathBuf,
+    /// The number of operations.
+    pub steps: u64,
+    /// The size of the file.
+    pub bytes: u64,
+}
+
+impl Recording {
+    /// Starts a recording of a load, and returns a part for each of its `threads`.
+    ///
+    /// Temporary files are created next to `path`. An existing file at `path` stays until the recording is
+    /// finished.
+    ///
+    /// # Errors
+    /// The temporary files cannot be created.
+    pub fn begin(
+        path: &Path,
+        threads: usize,
+    ) -> Result<(Recording, Vec<RecordingPart>), RecordError> {
+        Self::begin_with(path, threads, LIMITS)
+    }
+
+    fn begin_with(
+        path: &Path,
+        threads: usize,
+        limits: RecordingBounds,
+    ) -> Result<(Recording, Vec<RecordingPart>), RecordError> {
+        let spools: Result<Vec<Spool>, RecordError> = (0..threads)
+            .map(|nth| Spool::create(path, nth).map_err(RecordError::io("write parts of", path)))
+            .collect();
+        let (sender, receiver) = sync_channel(limits.waiting_buffers);
+        let spools = spools?;
+        let target = path.to_owned();
+        let writer = thread::Builder::new()
+            .name("recording".to_owned())
+            .spawn(move || write_parts(&target, spools, &receiver, limits.steps))
+            .map_err(RecordError::io("start the thread that writes", path))?;
+        let remaining = Arc::new(Mutex::new(Remaining::default()));
+        let parts = (0..threads)
+            .map(|part| RecordingPart {
+                part,
+                limits,
+                steps: Vec::with_capacity(limits.buffer_steps),
+                kept: VecDeque::new(),
+                lost: 0,
+                sender: sender.clone(),
+                remaining: Arc::clone(&remaining),
+            })
+            .collect();
+        let recording = Recording {
+            path: path.to_owned(),
+            limits,
+            writer,
+            remaining,
+        };
+        Ok((recording, parts))
+    }
+
+    /// Merges the parts in order of time and writes the file, completely or not at all. Blocks the thread
+    /// until the file is on the disk. `user` and `room` return the names for the numbers in the steps.
+    ///
+    /// Steps of the same microsecond are sorted by the names of users, operations and rooms, and by size. A
+    /// recording that is replayed and recorded again therefore has the same bytes, no matter how its steps
+    /// were distributed over threads.
+    ///
+    /// # Panics
+    /// When a part still exists. The load must be over.
+    ///
+    /// # Errors
+    /// Writing failed, operations are missing because the disk was too slow, or there are no operations or
+    /// too many.
+    pub fn finish<'n>(
+        self,
+        user: &dyn Fn(u32) -> Cow<'n, str>,
+        room: &dyn Fn(u32) -> Cow<'n, str>,
+    ) -> Result<RecordingSummary, RecordError> {
+        assert_eq!(
+            Arc::strong_count(&self.remaining),
+            1,
+            "a recording is finished when all of its parts are dropped"
+        );
+        let mut spools = self
+            .writer
+            .join()
+            .expect("the writer thread does not panic")?;
+        let remaining = std::mem::take(&mut *lock(&self.remaining));
+        for Buffer { part, steps } in remaining.buffers {
+            let spool = &mut spools[part];
+            let appended = spool.append(&steps);
+            appended.map_err(RecordError::io("write", spool.path()))?;
+        }
+        let steps: u64 = spools.iter().map(Spool::len).sum();
+        let path = self.path;
+        if remaining.lost > 0 {
+            let lost = remaining.lost;
+            let steps = steps + lost;
+            return Err(RecordError::Lost { path, lost, steps });
+        }
+        if steps == 0 {
+            return Err(RecordError::Nothing { path });
+        }
+        if steps > self.limits.steps {
+            return Err(RecordError::TooMany { path });
+        }
+        // The rename would replace a symbolic link, and not its file.
+        let target = fs::canonicalize(&path).unwrap_or_else(|_| path.clone());
+        let new = target.with_added_extension(format!("new-{}", std::process::id()));
+        let file = File::create_new(&new).map_err(RecordError::io("write", &new))?;
+        // After an error, this removes the incomplete file.
+        let temporary = TempPath::try_from_path(&new).map_err(RecordError::io("write", &new))?;
+        merge::write(spools, &file, &new, user, room)?;
+        let bytes = publish(&file, temporary, &target)?;
+        Ok(RecordingSummary { path, steps, bytes })
+    }
+}
+
+fn lock(remaining: &Mutex<Remaining>) -> std::sync::MutexGuard<'_, Remaining> {
+    // The value is consistent even if a thread panicked while it held the lock.
+    remaining.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Runs the writer thread: appends buffers to the temporary files until all parts are dropped.
+fn write_parts(
+    path: &Path,
+    mut spools: Vec<Spool>,
+    buffers: &Receiver<Buffer>,
+    max_steps: u64,
+) -> Result<Vec<Spool>, RecordError> {
+    let mut total = 0;
+    // An error drops the receiver. The parts notice this and continue without recording.
+    for Buffer { part, steps } in buffers {
+        total += steps.len() as u64;
+        if total > max_steps {
+            let path = path.to_owned();
+            return Err(RecordError::TooMany { path });
+        }
+        let spool = &mut spools[part];
+        let appended = spool.append(&steps);
+        appended.map_err(RecordError::io("write", spool.path()))?;
+    }
+    Ok(spools)
+}
+
+/// One load thread's part of a recording.
+#[derive(Debug)]
+pub struct RecordingPart {
+    part: usize,
+    limits: RecordingBounds,
+    /// The buffer that is being filled.
+    steps: Vec<Step>,
+    /// Full buffers that the channel had no room for, the oldest first.
+    kept: VecDeque<Vec<Step>>,
+    lost: u64,
+    // Must be dropped before `remaining`, because `finish` counts the owners of `remaining` and then waits
+    // for the channel to close.
+    sender: SyncSender<Buffer>,
+    remaining: Arc<Mutex<Remaining>>,
+}
+
+impl RecordingPart {
+    /// Records a step. Never waits: while the disk is too slow, steps are kept in memory up to a bound, and
+    /// lost beyond it.
+    pub fn push(&mut self, step: &Step) {
+        if self.steps.len() == self.limits.buffer_steps {
+            self.send_kept();
+            if self.kept.len() < self.limits.kept_buffers {
+                let next = Vec::with_capacity(self.limits.buffer_steps);
+                let full = std::mem::replace(&mut self.steps, next);
+                self.kept.push_back(full);
+                self.send_kept();
+            } else {
+                self.lost += 1;
+                return;
+            }
+        }
+        self.steps.push(*step);
+    }
+
+    /// Returns the number of steps that have been lost.
+    pub fn lost(&self) -> u64 {
+        self.lost
+    }
+
+    /// Sends as many of the kept buffers as the channel has room for.
+    fn send_kept(&mut self) {
+        while let Some(steps) = self.kept.pop_front() {
+            let part = self.part;
+            match self.sender.try_send(Buffer { part, steps }) {
+                Ok(()) => {}
+                Err(TrySendError::Full(buffer)) => return self.kept.push_front(buffer.steps),
+                // The writer has failed. `finish` returns its error.
+                Err(TrySendError::Disconnected(buffer)) => self.lost += buffer.steps.len() as u64,
+            }
+        }
+    }
+}
+
+impl Drop for RecordingPart {
+    fn drop(&mut self) {
+        let last = std::mem::take(&mut self.steps);
+        let part = self.part;
+        let all = self.kept.drain(..).chain([last]);
+        let mut remaining = lock(&self.remaining);
+        remaining.lost += self.lost;
+        let buffers = all.map(|steps| Buffer { part, steps });
+        remaining.buffers.extend(buffers);
+    }
+}
+
+/// Gives a complete file its name, syncs it to the disk, and returns its size.
+fn publish(file: &File, temporary: TempPath, target: &Path) -> Result<u64, RecordError> {
+    let failed = || RecordError::io("write", target);
+    let synced = file.sync_all().and_then(|()| file.metadata());
+    let bytes = synced.map_err(failed())?.len();
+    temporary.persist(target).map_err(|it| failed()(it.error))?;
+    let directory = target.parent().filter(|it| !it.as_os_str().is_empty());
+    let directory = directory.unwrap_or(Path::new("."));
+    File::open(directory)
+        .and_then(|directory| directory.sync_all())
+        .map_err(RecordError::io("sync", directory))?;
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::Kind;
+
+    fn step(nth: u32) -> Step {
+        Step {
+            due_ns: u64::from(nth) * 1_000,
+            kind: Kind::Send,
+            user: nth,
+            room: 0,
+            size: 32,
+            latest: false,
+        }
+    }
+
+    fn name<'n>(number: u32) -> Cow<'n, str> {
+        format!("name-{number}").into()
+    }
+
+    /// Returns the names of the files in a directory.
+    fn files(dir: &Path) -> Vec<String> {
+        let entries = fs::read_dir(dir).expect("a directory");
+        entries
+            .map(|entry| entry.expect("an entry").file_name().into_string())
+            .map(|name| name.expect("ASCII"))
+            .collect()
+    }
+
+    #[test]
+    fn a_part_neither_waits_nor_loses_a_step_before_its_bound() {
+        let limits = RecordingBounds {
+            buffer_steps: 4,
+            waiting_buffers: 1,
+            kept_buffers: 2,
+            steps: MAX_LINES,
+        };
+        // The writer does nothing at first.
+        let (sender, writer) = sync_channel(limits.waiting_buffers);
+        let remaining = Arc::new(Mutex::new(Remaining::default()));
+        let mut part = RecordingPart {
+            part: 0,
+            limits,
+            steps: Vec::new(),
+            kept: VecDeque::new(),
+            lost: 0,
+            sender,
+            remaining: Arc::clone(&remaining),
+        };
+        // One full buffer waits, two are kept, and a fourth one is being filled.
+        for nth in 0..16 {
+            part.push(&step(nth));
+            assert_eq!(part.lost(), 0, "step {nth}");
+        }
+        part.push(&step(16));
+        part.push(&step(17));
+        assert_eq!(part.lost(), 2);
+        // As soon as the writer takes a buffer, the part can record again.
+        let mut seen = writer.recv().expect("a buffer").steps;
+        part.push(&step(18));
+        assert_eq!(part.lost(), 2);
+        drop(part);
+        let remaining = std::mem::take(&mut *lock(&remaining));
+        assert_eq!(remaining.lost, 2);
+        let buffers = writer.iter().chain(remaining.buffers);
+        seen.extend(buffers.flat_map(|buffer| buffer.steps));
+        let expected: Vec<Step> = (0..16).chain([18]).map(step).collect();
+        assert_eq!(seen, expected);
+    }
+
+    #[test]
+    fn a_recording_with_missing_steps_is_not_written() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("chat.csv");
+        let (recording, mut parts) = Recording::begin(&path, 2).expect("a recording");
+        parts[0].push(&step(1));
+        parts[1].push(&step(2));
+        parts[1].lost = 3;
+        drop(parts);
+        let error = recording.finish(&name, &name).expect_err("missing steps");
+        assert!(
+            error.to_string().starts_with("3 of 5 operations"),
+            "{error}"
+        );
+        assert!(files(dir.path()).is_empty());
+    }
+
+    #[test]
+    fn more_steps_than_can_be_read_are_not_recorded() {
+        for buffer_steps in [2, 100] {
+            let limits = RecordingBounds {
+                buffer_steps,
+                steps: 10,
+                ..LIMITS
+            };
+            let dir = tempfile::tempdir().expect("a directory");
+            let path = dir.path().join("chat.csv");
+            let begun = Recording::begin_with(&path, 1, limits);
+            let (recording, mut parts) = begun.expect("a recording");
+            for nth in 0..11 {
+                parts[0].push(&step(nth));
+            }
+            drop(parts);
+            let error = recording.finish(&name, &name).expect_err("eleven");
+            assert!(matches!(error, RecordError::TooMany { .. }), "{error}");
+            assert!(files(dir.path()).is_empty());
+        }
+    }
+
+    #[test]
+    fn a_disk_error_does_not_stop_the_load_and_is_returned_at_the_end() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("chat.csv");
+        let (mut recording, mut parts) = Recording::begin(&path, 1).expect("a recording");
+        // The writer has ended with an error.
+        let full = std::io::Error::from(std::io::ErrorKind::StorageFull);
+        let failed = RecordError::io("write", &path)(full);
+        let (sender, gone) = sync_channel(1);
+        drop(gone);
+        parts[0].sender = sender;
+        recording.writer = thread::spawn(|| Err(failed));
+        for nth in 0..20_000 {
+            parts[0].push(&step(nth));
+        }
+        assert!(parts[0].lost() > 0);
+        drop(parts);
+        let error = recording.finish(&name, &name).expect_err("a full disk");
+        assert!(matches!(error, RecordError::Io { .. }), "{error}");
+        assert!(files(dir.path()).is_empty());
+    }
+}

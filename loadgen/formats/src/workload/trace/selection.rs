@@ -1,0 +1,150 @@
+//! The user's choice of the columns and the stretch of a file to replay.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+use std::time::Duration;
+
+use serde::Serialize;
+use strum::{Display, EnumCount, EnumString, IntoStaticStr, VariantNames};
+
+use super::DateOrder;
+
+/// The columns and the stretch of a file to replay. The default is the whole file, with the usual
+/// column names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Selection {
+    /// The columns that do not have their usual names.
+    pub columns: Columns,
+    /// Replay only the stretch of this length that has the most operations.
+    pub busiest: Option<Duration>,
+}
+
+impl Selection {
+    #[doc(hidden)]
+    pub fn new(columns: Columns, busiest: Option<Duration>) -> Self {
+        Selection { columns, busiest }
+    }
+
+    pub(crate) fn is_default(&self) -> bool {
+        *self == Selection::default()
+    }
+}
+
+/// What a column holds.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Display,
+    EnumCount,
+    EnumString,
+    IntoStaticStr,
+    VariantNames,
+)]
+#[strum(serialize_all = "lowercase", ascii_case_insensitive)]
+pub enum Meaning {
+    /// The seconds since the start of the recording.
+    Offset,
+    /// The day, if the time of day has a column of its own.
+    Date,
+    /// The time.
+    Time,
+    /// The user.
+    User,
+    /// The kind of operation.
+    Operation,
+    /// The room.
+    Room,
+    /// The size of a message, or of a page.
+    Size,
+    /// The text of a message.
+    Text,
+}
+
+/// Column names by meaning, parsed from a text like `time=created,room=room_id`. An empty name says
+/// that no column has this meaning. It may also say in which order the dates are written.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Columns {
+    // ⚠ The hash of a run covers this form. Without an order, it is the map alone.
+    #[serde(flatten)]
+    #[doc(hidden)]
+    pub names: BTreeMap<Meaning, String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
+    pub date_order: Option<DateOrder>,
+}
+
+impl Columns {
+    /// Sets the order of day, month and year, for a file whose dates do not show it.
+    #[must_use]
+    pub fn with_date_order(mut self, order: DateOrder) -> Columns {
+        self.date_order = Some(order);
+        self
+    }
+}
+
+#[doc(hidden)]
+impl Columns {
+    pub fn new(names: BTreeMap<Meaning, String>, date_order: Option<DateOrder>) -> Self {
+        Columns { names, date_order }
+    }
+
+    /// Whether this sets the order of dates, and names no column.
+    pub fn is_only_date_order(&self) -> bool {
+        self.names.is_empty() && self.date_order.is_some()
+    }
+
+    /// Replaces the names, the order of dates or both by the `given` ones.
+    pub fn replace_by(&mut self, given: &Columns) {
+        if !given.is_only_date_order() {
+            self.names.clone_from(&given.names);
+        }
+        self.date_order = given.date_order.or(self.date_order);
+    }
+}
+
+/// A text that is no choice of columns.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ColumnsError {
+    /// A part of the text has no `=`.
+    #[error("{0:?} is not MEANING=NAME: write time=created,room=room_id")]
+    NoPair(String),
+    /// The word before `=` is unknown.
+    #[error("{0:?} is not a meaning of a column: there are {known}", known = Meaning::VARIANTS.join(", "))]
+    UnknownMeaning(String),
+    /// A meaning has two names.
+    #[error("{0} is given twice")]
+    Twice(&'static str),
+}
+
+impl FromStr for Columns {
+    type Err = ColumnsError;
+
+    fn from_str(text: &str) -> Result<Columns, ColumnsError> {
+        let mut names = BTreeMap::new();
+        for pair in text.split(',') {
+            let (meaning, name) = pair
+                .split_once('=')
+                .ok_or_else(|| ColumnsError::NoPair(pair.to_owned()))?;
+            let meaning: Meaning = meaning
+                .trim()
+                .parse()
+                .map_err(|_| ColumnsError::UnknownMeaning(meaning.to_owned()))?;
+            if names.insert(meaning, name.trim().to_owned()).is_some() {
+                return Err(ColumnsError::Twice(meaning.into()));
+            }
+        }
+        Ok(Columns {
+            names,
+            date_order: None,
+        })
+    }
+}

@@ -1,0 +1,288 @@
+//! Tells the user how a file was read: the text for `--explain`, and the warnings before every replay.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::date_order::{DateOrder, Settled};
+use super::layout::Layout;
+use super::time::{Clock, OFFSET_ZERO_NS};
+use super::{MAX_SEND_BYTES, Meaning, Trace};
+use crate::csv_reader::{Cause, shown};
+use crate::workload::bounds::MIN_BODY_BYTES;
+use crate::workload::counted;
+use crate::workload::units::{duration_text, rounded_duration_text};
+
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_secs(60);
+
+/// How a file was read.
+#[derive(Debug)]
+pub struct Understood {
+    pub(super) layout: Layout,
+    /// The size of a send for which the file has neither a size nor a text.
+    pub(super) send_bytes: u32,
+    pub(super) without_user: RowCount,
+    pub(super) without_room: RowCount,
+    /// The first line with a quoted field that seems to hold further rows.
+    pub(super) hides_rows: Option<u64>,
+    /// How the dates were read; none if all times are numbers.
+    pub(super) dates: Option<Settled>,
+    /// The number of sends whose text is longer than a message may be.
+    pub(super) lowered: usize,
+    /// Whether the file is a recording whose last line has no line break.
+    pub(super) may_be_cut_off: bool,
+    clock: Clock,
+    /// A minute or a second if all times are whole ones, and otherwise zero.
+    tick: Duration,
+    /// Whether two operations have the same time.
+    has_ties: bool,
+    /// See [`Understood::span`].
+    span: Duration,
+    /// Warnings about different names that may be spellings of one.
+    alike: Vec<String>,
+    /// Sentences on what the file has, and on the part that is replayed.
+    contents: Vec<String>,
+}
+
+/// The rows that lack a value.
+#[derive(Debug, Default)]
+pub(super) struct RowCount {
+    pub(super) count: usize,
+    first_line: u64,
+}
+
+impl RowCount {
+    pub(super) fn add(&mut self, line: u64) {
+        if self.count == 0 {
+            self.first_line = line;
+        }
+        self.count += 1;
+    }
+
+    /// Returns a text like `3 rows without a user, first in line 7`; none without such rows.
+    fn without(&self, what: Meaning) -> Option<String> {
+        let (rows, line) = (counted(self.count, "row"), self.first_line);
+        (self.count > 0).then(|| format!("{rows} without a {what}, first in line {line}"))
+    }
+}
+
+impl Understood {
+    pub(super) fn new(layout: Layout, send_bytes: u32) -> Self {
+        Understood {
+            layout,
+            send_bytes,
+            without_user: RowCount::default(),
+            without_room: RowCount::default(),
+            hides_rows: None,
+            dates: None,
+            lowered: 0,
+            may_be_cut_off: false,
+            clock: Clock::Offset,
+            tick: Duration::ZERO,
+            has_ties: false,
+            span: Duration::ZERO,
+            alike: Vec::new(),
+            contents: Vec::new(),
+        }
+    }
+
+    /// Notes what the file has. The steps are in order, and still have their times on `clock`.
+    pub(super) fn note_whole_file(&mut self, trace: &Trace, clock: Clock) {
+        self.clock = clock;
+        let times = || trace.steps.iter().map(|step| step.due_ns);
+        let divides_all =
+            |tick: &Duration| times().all(|ns| u128::from(ns).is_multiple_of(tick.as_nanos()));
+        if clock != Clock::Offset {
+            self.tick = [MINUTE, SECOND]
+                .into_iter()
+                .find(divides_all)
+                .unwrap_or_default();
+        }
+        self.has_ties = times().zip(times().skip(1)).any(|(one, next)| one == next);
+        let (first, last) = (trace.steps[0], trace.steps[trace.steps.len() - 1]);
+        self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.tick;
+        if !self.layout.is_recording {
+            self.alike.extend(alike(Meaning::User, &trace.users));
+            self.alike.extend(alike(Meaning::Room, &trace.rooms));
+        }
+        self.note("The recording", trace);
+    }
+
+    /// Notes what the busiest stretch has.
+    pub(super) fn note_stretch(&mut self, trace: &Trace, length: Duration) {
+        // With coarse times, a stretch has all operations of each tick that it touches.
+        let ticks = length
+            .as_nanos()
+            .checked_next_multiple_of(self.tick.as_nanos());
+        self.span = self
+            .span
+            .min(ticks.map_or(length, Duration::from_nanos_u128));
+        let length = duration_text(length);
+        self.note(
+            &format!("Only its busiest stretch of {length} is replayed. That"),
+            trace,
+        );
+    }
+
+    /// The time that the replayed operations stand for: the busiest stretch, or the whole file if that is shorter. A time in
+    /// whole minutes stands for all of its minute.
+    pub fn span(&self) -> Duration {
+        self.span
+    }
+
+    fn note(&mut self, subject: &str, trace: &Trace) {
+        let operations = counted(trace.steps.len(), "operation");
+        let users = counted(trace.users.len(), "user");
+        let rooms = counted(trace.rooms.len(), "room");
+        let (first, last) = (
+            trace.steps[0].due_ns,
+            trace.steps[trace.steps.len() - 1].due_ns,
+        );
+        let span = span_text(Duration::from_nanos(last - first));
+        let (from, to) = (self.time_text(first), self.time_text(last));
+        self.contents.extend([
+            format!("{subject} has {operations} of {users} in {rooms}."),
+            format!("They span {span}, from {from} to {to}."),
+        ]);
+    }
+
+    fn time_text(&self, ns: u64) -> String {
+        let time = Timestamp::from_nanosecond(ns.into()).expect("times end with 2099");
+        match self.clock {
+            Clock::Offset => {
+                let sign = if ns < OFFSET_ZERO_NS { "-" } else { "" };
+                let offset = Duration::from_nanos(ns.abs_diff(OFFSET_ZERO_NS));
+                format!("offset {sign}{}", offset.as_secs_f64())
+            }
+            Clock::Utc => time.strftime("%F %T UTC").to_string(),
+            Clock::Local => time.strftime("%F %T").to_string(),
+        }
+    }
+
+    /// Describes the columns, the contents and the skipped rows of the file that `trace` was read from.
+    pub fn describe(&self, trace: &Trace) -> String {
+        let mut lines = vec![format!("Columns: {}.", self.layout.used())];
+        let ignored = self.layout.ignored();
+        if !ignored.is_empty() {
+            lines.push(format!("Ignored columns: {ignored}."));
+        }
+        if self.layout.place(Meaning::Operation).is_none() {
+            lines.push("Every row is a send.".to_owned());
+        }
+        if let Some(dates) = self.dates.filter(|dates| dates.order != DateOrder::Ymd) {
+            lines.push(format!("The dates are read as {}.", dates.order.in_words()));
+        }
+        let skipped = self.without_user.without(Meaning::User);
+        lines.push(format!(
+            "Skipped: {}.",
+            skipped.as_deref().unwrap_or("no rows")
+        ));
+        lines.extend_from_slice(&self.contents);
+        if let Some(median) = super::median_send_bytes(trace) {
+            lines.push(format!("The median message has {median} bytes."));
+        }
+        if trace.raised > 0 {
+            let raised = counted(trace.raised as usize, "message");
+            lines.push(format!(
+                "Raised to {MIN_BODY_BYTES} bytes, which an id needs: {raised}."
+            ));
+        }
+        format!("\nWhat the file has\n  {}\n", lines.join("\n  "))
+    }
+
+    /// Returns the ways in which the replay may differ from what the user expects.
+    pub fn warnings(&self) -> Vec<String> {
+        let has = |meaning| self.layout.place(meaning).is_some();
+        let mut warnings = Vec::new();
+        if !has(Meaning::Room) {
+            warnings.push(self.no_column("the room, so there is one room", Meaning::Room));
+        } else if let Some(rows) = self.without_room.without(Meaning::Room) {
+            warnings.push(format!("one more room takes {rows}"));
+        }
+        if !has(Meaning::Size) && !has(Meaning::Text) {
+            let bytes = self.send_bytes;
+            let what = format!("the size or the text, so every message has {bytes} bytes");
+            warnings.push(self.no_column(&what, Meaning::Text));
+        }
+        if let Some(rows) = self.without_user.without(Meaning::User) {
+            warnings.push(format!("skipped {rows}"));
+        }
+        if let Some(line) = self.hides_rows {
+            warnings.push(format!(
+                "a quote in line {line} makes one field of several lines, and some of them look like rows. They count as \
+                 text of that field"
+            ));
+        }
+        if let Some(Settled { order, .. }) = self.dates.filter(|dates| dates.year_may_be_first) {
+            warnings.push(format!(
+                "the years have two digits, and the dates are read as {}. --date-order {order} confirms that, and \
+                 --date-order ymd reads the year first",
+                order.in_words()
+            ));
+        }
+        if let (Clock::Offset, Some(time)) = (self.clock, self.layout.superseded_time())
+            && !self.layout.is_recording
+        {
+            warnings.push(format!(
+                "the times are the seconds in the column offset, not those in {time:?}. --columns offset= leaves it out"
+            ));
+        }
+        warnings.extend_from_slice(&self.alike);
+        if self.lowered > 0 {
+            let lowered = counted(self.lowered, "message");
+            warnings.push(format!(
+                "shortened {lowered} to the limit of {MAX_SEND_BYTES} bytes"
+            ));
+        }
+        let coarse = match self.tick {
+            MINUTE => Some("minute"),
+            SECOND if self.has_ties => Some("second"),
+            _ => None,
+        };
+        if let Some(unit) = coarse {
+            warnings.push(format!(
+                "the times are whole {unit}s, so all operations of a {unit} are due at once"
+            ));
+        }
+        if self.may_be_cut_off {
+            warnings.push(Cause::NoLineBreak.to_string());
+        }
+        warnings
+    }
+
+    fn no_column(&self, what: &str, meaning: Meaning) -> String {
+        match self.layout.ignored().as_str() {
+            "" => format!("no column has {what}"),
+            ignored => format!(
+                "no column has {what}. --columns {meaning}=NAME chooses one of the ignored columns: \
+                 {ignored}"
+            ),
+        }
+    }
+}
+
+/// Names the first two names that differ only in case, accents or punctuation.
+fn alike(what: Meaning, names: &[String]) -> Option<String> {
+    let mut seen = HashMap::new();
+    names.iter().find_map(|name| {
+        let plain = Some(slug::slugify(name)).filter(|plain| !plain.is_empty())?;
+        let (one, other) = (shown(seen.insert(plain, name)?), shown(name));
+        Some(format!(
+            "{one:?} and {other:?} look alike, but count as two {what}s"
+        ))
+    })
+}
+
+/// Returns a length of time in a unit that suits it.
+fn span_text(span: Duration) -> String {
+    let seconds = span.as_secs_f64();
+    match span.as_secs() {
+        0 => rounded_duration_text(span),
+        1..120 => format!("{}s", (seconds * 1e3).round() / 1e3),
+        120..7_200 => format!("{:.1} minutes", seconds / 60.0),
+        7_200..172_800 => format!("{:.1} hours", seconds / 3_600.0),
+        _ => format!("{:.1} days", seconds / 86_400.0),
+    }
+}

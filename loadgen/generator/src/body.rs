@@ -1,0 +1,65 @@
+//! Message bodies. Each body names its message, so the audit can compute it again and compare it
+//! with what a replica holds, byte for byte, without a list of what was sent.
+//!
+//! A body is `5f3a9c21-17-204-128-` (the run's nonce, the client, the client's number for the
+//! message, the size in bytes), filled up with letters to that size. JSON escapes none of it.
+
+use std::io::Write as _;
+
+/// The text that fills bodies up.
+const FILLING: &[u8; 64] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.";
+
+/// Identifies a message of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct MessageId {
+    /// The client's number, from 0.
+    pub client: u32,
+    /// The client's number for the message, from 0.
+    pub number: u32,
+}
+
+/// Appends the body of a message to `out`; it is `bytes` long.
+pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
+    let start = out.len();
+    write!(out, "{nonce}-{}-{}-{bytes}-", id.client, id.number).expect("a vector takes every byte");
+    let end = start + bytes;
+    // The filling begins at another letter for each message, so that mixed-up bodies are noticed.
+    let mut from = (id.number as usize).wrapping_add(id.client as usize) % FILLING.len();
+    while out.len() < end {
+        let part = &FILLING[from..];
+        let take = part.len().min(end - out.len());
+        out.extend_from_slice(&part[..take]);
+        from = 0;
+    }
+}
+
+/// Returns which message of the run `nonce` a body claims to be, and the size that it claims.
+pub fn id(body: &str, nonce: &str) -> Option<(MessageId, usize)> {
+    let mut parts = body.strip_prefix(nonce)?.strip_prefix('-')?.splitn(4, '-');
+    let client = parts.next()?.parse().ok()?;
+    let number = parts.next()?.parse().ok()?;
+    let bytes = parts.next()?.parse().ok()?;
+    parts.next()?;
+    Some((MessageId { client, number }, bytes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_body_names_its_message_and_has_the_size() {
+        for (client, number, bytes) in [(0, 0, 32), (17, 204, 128), (9_999_999, 99_999_999, 61_440)]
+        {
+            let mut body = Vec::new();
+            let message = MessageId { client, number };
+            write(&mut body, "5f3a9c21", message, bytes);
+            let body = String::from_utf8(body).expect("ASCII");
+            assert_eq!(body.len(), bytes, "{body}");
+            assert_eq!(id(&body, "5f3a9c21"), Some((message, bytes)), "{body}");
+            assert_eq!(id(&body, "5f3a9c22"), None, "{body}");
+        }
+        assert_eq!(id("hello", "5f3a9c21"), None);
+        assert_eq!(id("5f3a9c21-1-x-32-", "5f3a9c21"), None);
+    }
+}

@@ -1,0 +1,176 @@
+//! The population: users, rooms and memberships.
+
+use telegraft_formats::workload::{Popularity, Population};
+
+use super::stream;
+use crate::plan::draw::{DrawError, Draws, Hot, Zipf};
+
+/// The attempts to draw a room that the user is not a member of yet. After them, the first such room is
+/// taken.
+const MAX_ATTEMPTS: usize = 64;
+
+/// Lists of numbers in one allocation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Lists {
+    /// The index in `items` at which each list starts, and the end of the last list.
+    starts: Vec<usize>,
+    items: Vec<u32>,
+}
+
+impl Lists {
+    fn new(lists: impl Iterator<Item = Vec<u32>>) -> Self {
+        let mut all = Lists {
+            starts: vec![0],
+            items: Vec::new(),
+        };
+        for list in lists {
+            all.items.extend_from_slice(&list);
+            all.starts.push(all.items.len());
+        }
+        all
+    }
+
+    fn get(&self, nth: u32) -> &[u32] {
+        let nth = nth as usize;
+        &self.items[self.starts[nth]..self.starts[nth + 1]]
+    }
+
+    fn len(&self) -> usize {
+        self.starts.len() - 1
+    }
+}
+
+/// A population. Users and rooms are numbered from 0.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct People {
+    /// The rooms of each user, in ascending order.
+    rooms: Lists,
+    /// The members of each room, in ascending order.
+    members: Lists,
+    /// The creator of each room.
+    creators: Vec<u32>,
+    /// The number of messages in each room before the load begins.
+    prefill: usize,
+}
+
+impl People {
+    /// Draws the memberships of a workload's population.
+    ///
+    /// # Errors
+    /// The distribution of room sizes has impossible parameters.
+    pub fn new(population: &Population, seed: u64) -> Result<Self, DrawError> {
+        let users = number(population.users);
+        let rooms = population.rooms;
+        let each = population.rooms_per_user;
+        let of_user: Vec<Vec<u32>> = match population.room_sizes {
+            // Rooms are dealt out in turn, so their sizes differ by one at most. Nothing is drawn.
+            Popularity::Uniform | Popularity::Latest(_) => (0..population.users)
+                .map(|user| {
+                    let own = user * each..(user + 1) * each;
+                    own.map(|nth| number(nth % rooms)).collect()
+                })
+                .collect(),
+            Popularity::Zipf(exponent) => {
+                let zipf = Zipf::new(rooms, exponent)?;
+                (0..users)
+                    .map(|user| drawn(population, seed, user, |draws| zipf.rank(draws)))
+                    .collect()
+            }
+            Popularity::Hot { rooms: hot, share } => {
+                let hot = Hot::new(rooms, hot, share)?;
+                (0..users)
+                    .map(|user| drawn(population, seed, user, |draws| hot.pick(draws)))
+                    .collect()
+            }
+        };
+        Ok(Self::from_memberships(of_user, rooms, population.prefill))
+    }
+
+    /// Returns a population in which the users have these rooms, of `rooms` in total. The first user joins
+    /// every room that has no member.
+    pub fn from_memberships(mut of_user: Vec<Vec<u32>>, rooms: usize, prefill: usize) -> Self {
+        let mut members: Vec<Vec<u32>> = vec![Vec::new(); rooms];
+        for (user, rooms) in (0..).zip(&mut of_user) {
+            rooms.sort_unstable();
+            rooms.dedup();
+            for room in rooms {
+                members[*room as usize].push(user);
+            }
+        }
+        for (room, members) in (0..).zip(&mut members) {
+            if members.is_empty() {
+                members.push(0);
+                let of_first = &mut of_user[0];
+                let at = of_first.partition_point(|other| *other < room);
+                of_first.insert(at, room);
+            }
+        }
+        People {
+            creators: members.iter().map(|members| members[0]).collect(),
+            rooms: Lists::new(of_user.into_iter()),
+            members: Lists::new(members.into_iter()),
+            prefill,
+        }
+    }
+
+    /// Returns the number of users.
+    pub fn users(&self) -> usize {
+        self.rooms.len()
+    }
+
+    /// Returns the number of rooms.
+    pub fn rooms(&self) -> usize {
+        self.members.len()
+    }
+
+    /// Returns the rooms of a user, in ascending order.
+    pub fn rooms_of(&self, user: u32) -> &[u32] {
+        self.rooms.get(user)
+    }
+
+    /// Returns the members of a room, in ascending order. There is at least one.
+    pub fn members_of(&self, room: u32) -> &[u32] {
+        self.members.get(room)
+    }
+
+    /// Returns the member who creates a room and sends its first messages.
+    pub fn creator(&self, room: u32) -> u32 {
+        self.creators[room as usize]
+    }
+
+    /// Returns the number of messages in each room before the load begins.
+    pub fn prefill(&self) -> usize {
+        self.prefill
+    }
+}
+
+/// Draws the rooms of a user, each at most once. Before that, the user gets its share of all rooms in turn,
+/// so that no room stays empty.
+fn drawn(
+    population: &Population,
+    seed: u64,
+    user: u32,
+    mut draw: impl FnMut(&mut Draws) -> usize,
+) -> Vec<u32> {
+    let Population {
+        users,
+        rooms,
+        rooms_per_user,
+        ..
+    } = *population;
+    let mut draws = Draws::new(seed, stream::MEMBERS, u64::from(user));
+    let mut own: Vec<u32> = (user as usize..rooms).step_by(users).map(number).collect();
+    while own.len() < rooms_per_user {
+        let free = |room: &u32| !own.contains(room);
+        let room = (0..MAX_ATTEMPTS)
+            .map(|_| number(draw(&mut draws)))
+            .find(free)
+            .or_else(|| (0..number(rooms)).find(free));
+        own.push(room.expect("a user has at most as many rooms as there are"));
+    }
+    own
+}
+
+fn number(place: usize) -> u32 {
+    u32::try_from(place).expect("populations are bounded")
+}

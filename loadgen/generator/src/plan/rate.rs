@@ -1,0 +1,193 @@
+//! The due times of arrivals when the rate changes.
+//!
+//! Arrivals are drawn for a process with one arrival per second. The inverse of the integrated rate maps the
+//! times of this process to the times of the run (the time-rescaling theorem; Çinlar, "Introduction to
+//! Stochastic Processes", 1975, section 4.7). Rates may therefore change in any way, and every due time has
+//! a closed formula.
+
+use std::time::Duration;
+
+use telegraft_formats::workload::Stage;
+
+/// A part of the run in which the rate is constant or changes linearly.
+#[derive(Clone, Copy, Debug)]
+struct Piece {
+    /// Its start, in seconds from the start of the run.
+    start: f64,
+    /// Its length, in seconds.
+    length: f64,
+    /// The rate at its start, per second.
+    from: f64,
+    /// The rate at its end, per second.
+    to: f64,
+    /// The expected number of arrivals before it.
+    before: f64,
+}
+
+impl Piece {
+    /// Returns the expected number of arrivals in it.
+    fn arrivals(&self) -> f64 {
+        (self.from + self.to) / 2.0 * self.length
+    }
+
+    /// Returns the time at which `nth` arrivals are expected, in seconds from its start.
+    fn when(&self, nth: f64) -> f64 {
+        if nth <= 0.0 {
+            // For a rate that rises from zero, the formula below would be 0 / 0.
+            return 0.0;
+        }
+        if self.from == self.to {
+            return nth / self.from;
+        }
+        // The solution t of from × t + slope / 2 × t² = nth, in the form without cancellation.
+        let slope = (self.to - self.from) / self.length;
+        let root = (self.from * self.from + 2.0 * slope * nth).max(0.0).sqrt();
+        2.0 * nth / (self.from + root)
+    }
+}
+
+/// The rate of arrivals over a run.
+#[derive(Clone, Debug)]
+pub struct Rate {
+    pieces: Vec<Piece>,
+    /// The endless piece after the others. Its rate is constant.
+    last: Piece,
+}
+
+impl Rate {
+    /// Returns the rate for `stages` after a warm-up. The warm-up has the first stage's first rate. The last
+    /// stage's last rate continues for ever.
+    pub fn new(stages: &[Stage], warmup: Duration) -> Self {
+        let first = stages.first().map_or(0.0, |stage| stage.rate);
+        let mut pieces = Vec::new();
+        let mut at = Piece {
+            start: 0.0,
+            length: warmup.as_secs_f64(),
+            from: first,
+            to: first,
+            before: 0.0,
+        };
+        for stage in stages {
+            let to = stage.to.unwrap_or(stage.rate);
+            let next = Piece {
+                start: at.start + at.length,
+                length: stage
+                    .length
+                    .map_or(f64::INFINITY, |length| length.as_secs_f64()),
+                from: stage.rate,
+                to,
+                before: at.before + at.arrivals(),
+            };
+            pieces.push(at);
+            at = next;
+        }
+        // A last stage without a length is the endless piece itself.
+        if at.length.is_finite() {
+            pieces.push(at);
+            at = Piece {
+                start: at.start + at.length,
+                length: f64::INFINITY,
+                from: at.to,
+                to: at.to,
+                before: at.before + at.arrivals(),
+            };
+        }
+        pieces.retain(|piece| piece.length > 0.0);
+        Rate { pieces, last: at }
+    }
+
+    /// Returns the time at which `nth` arrivals are expected, in seconds from the start of the run. `None`
+    /// if there are never so many.
+    pub fn due(&self, nth: f64) -> Option<f64> {
+        let within = |piece: &&Piece| nth < piece.before + piece.arrivals();
+        match self.pieces.iter().find(within) {
+            Some(piece) => Some(piece.start + piece.when(nth - piece.before)),
+            None if self.last.from > 0.0 => {
+                Some(self.last.start + (nth - self.last.before) / self.last.from)
+            }
+            None => None,
+        }
+    }
+
+    /// Returns the expected number of arrivals between two times, in seconds from the start of the run.
+    pub fn expected(&self, from: f64, to: f64) -> f64 {
+        self.expected_by(to) - self.expected_by(from)
+    }
+
+    fn expected_by(&self, at: f64) -> f64 {
+        let within = |piece: &&Piece| at < piece.start + piece.length;
+        match self.pieces.iter().find(within) {
+            Some(piece) => {
+                let since = at - piece.start;
+                let slope = (piece.to - piece.from) / piece.length;
+                piece.before + since * (piece.from + slope * since / 2.0)
+            }
+            None => self.last.before + (at - self.last.start) * self.last.from,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn stage(rate: f64, to: Option<f64>, seconds: Option<u64>) -> Stage {
+        Stage {
+            rate,
+            to,
+            length: seconds.map(Duration::from_secs),
+        }
+    }
+
+    fn near(a: f64, b: f64) {
+        assert!((a - b).abs() < 1e-9 * b.abs().max(1.0), "{a} is not {b}");
+    }
+
+    #[test]
+    fn arrivals_of_a_constant_rate_are_evenly_spaced() {
+        let rate = Rate::new(&[stage(250.0, None, None)], Duration::from_secs(2));
+        for nth in [0.0, 1.0, 499.0, 500.0, 12_345.0] {
+            near(rate.due(nth).expect("the rate never ends"), nth / 250.0);
+        }
+        near(rate.expected(2.0, 6.0), 1_000.0);
+    }
+
+    #[test]
+    fn due_times_are_the_inverse_of_the_expected_arrivals() {
+        let stages = [
+            stage(100.0, None, Some(2)),
+            stage(100.0, Some(500.0), Some(4)),
+            stage(500.0, Some(0.0), Some(2)),
+            stage(0.0, None, Some(1)),
+            stage(50.0, None, Some(1)),
+        ];
+        let rate = Rate::new(&stages, Duration::from_secs(1));
+        // The warm-up has 100 arrivals, the stages 200, 1200, 500, 0 and 50. Then there are 50 a second.
+        near(rate.expected(0.0, 10.0), 2_000.0);
+        near(rate.expected(9.0, 10.0), 0.0);
+        near(rate.expected(11.0, 13.0), 100.0);
+        for nth in 0..2_500 {
+            let nth = f64::from(nth) + 0.25;
+            let due = rate.due(nth).expect("the last rate holds");
+            let expected = rate.expected(0.0, due);
+            assert!(
+                (expected - nth).abs() < 1e-6,
+                "{nth}: {expected} are due by {due}"
+            );
+        }
+        // When the rate rises from zero, the first arrival is at the start of the rise.
+        let rises = [
+            stage(0.0, Some(10.0), Some(2)),
+            stage(10.0, Some(0.0), Some(2)),
+            stage(0.0, Some(10.0), Some(2)),
+        ];
+        let rises = Rate::new(&rises, Duration::from_secs(1));
+        let due: Vec<f64> = [0.0, 10.0, 20.0]
+            .map(|nth| rises.due(nth).expect("the last rate holds"))
+            .to_vec();
+        assert_eq!(due, [1.0, 3.0, 5.0]);
+        let ends = Rate::new(&[stage(10.0, Some(0.0), Some(2))], Duration::ZERO);
+        assert!(ends.due(9.9).is_some());
+        assert_eq!(ends.due(10.1), None);
+    }
+}

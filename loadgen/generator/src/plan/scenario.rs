@@ -1,0 +1,337 @@
+//! A workload with its population and its recording.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use telegraft_cluster::say;
+use telegraft_formats::workload::trace::{Trace, TraceError, median_send_bytes, read_selected};
+use telegraft_formats::workload::{
+    Arrival, Kind, Popularity, Spacing, Stage, Targets, Think, Workload,
+};
+
+use crate::plan::draw::DrawError;
+use crate::plan::{ClientPlan, Drawn, Mix, People, Rate, StepSource, Timeline};
+
+/// The most entries in the room lists of all closed-loop clients. An entry needs four bytes.
+const MAX_LISTED: usize = 10_000_000;
+
+/// A workload, its population and its recording.
+#[derive(Clone, Debug)]
+pub struct Scenario {
+    workload: Workload,
+    people: Arc<People>,
+    trace: Option<Arc<Trace>>,
+    /// See [`Replay::span`]; zero if it is not known.
+    span: Duration,
+    kinds: Vec<Kind>,
+}
+
+/// A recording as a workload replays it. Several runs share it.
+#[derive(Clone, Debug)]
+pub struct Replay {
+    /// Its operations.
+    pub trace: Arc<Trace>,
+    /// The time that its operations stand for. It may end long after the last one is due.
+    span: Duration,
+}
+
+/// Why the operations of a workload cannot be determined.
+#[derive(Debug, thiserror::Error)]
+pub enum ScenarioError {
+    /// The recording cannot be read.
+    #[error(transparent)]
+    Trace(#[from] TraceError),
+    /// A distribution cannot be drawn from.
+    #[error(transparent)]
+    Draw(#[from] DrawError),
+    /// The clients' room lists would need too much memory.
+    #[error(
+        "workload {workload}: with popularity \"latest\", every client of a closed loop keeps a list \
+         of all rooms, and {clients} clients × {rooms} rooms are more than {MAX_LISTED}: take fewer, \
+         or an open arrival"
+    )]
+    RoomLists {
+        /// The workload's name.
+        workload: String,
+        /// The number of clients.
+        clients: usize,
+        /// The number of rooms.
+        rooms: usize,
+    },
+    /// A closed loop has no timeline.
+    #[error("a closed loop has no set times")]
+    NoTimeline,
+}
+
+/// The names of users and rooms in a recording.
+#[derive(Clone, Debug)]
+pub struct Names(Option<Arc<Trace>>);
+
+impl Names {
+    /// Returns the name of a user.
+    pub fn user(&self, user: u32) -> Cow<'_, str> {
+        match &self.0 {
+            Some(trace) => Cow::Borrowed(&trace.users[user as usize]),
+            None => Cow::Owned(format!("user-{user}")),
+        }
+    }
+
+    /// Returns the name of a room.
+    pub fn room(&self, room: u32) -> Cow<'_, str> {
+        match &self.0 {
+            Some(trace) => Cow::Borrowed(&trace.rooms[room as usize]),
+            None => Cow::Owned(format!("room-{room}")),
+        }
+    }
+}
+
+impl Scenario {
+    /// Reads the recording that a workload replays; none for other workloads. Warnings about the
+    /// file go to stderr.
+    ///
+    /// # Errors
+    /// What is wrong with the recording, and in which line.
+    pub fn read_trace(workload: &Workload) -> Result<Option<Arc<Trace>>, ScenarioError> {
+        Ok(Scenario::read_and_describe(workload)?.map(|(replay, _)| replay.trace))
+    }
+
+    /// Draws the population of `workload` with `seed`, or takes it from the recording `trace`.
+    ///
+    /// # Errors
+    /// A distribution cannot be drawn from, or the clients would need too much memory.
+    pub fn new(
+        workload: Workload,
+        seed: u64,
+        trace: Option<Arc<Trace>>,
+    ) -> Result<Self, ScenarioError> {
+        let lists = workload.connections() * workload.population.rooms;
+        let latest = matches!(workload.population.popularity, Popularity::Latest(_));
+        if latest && workload.is_closed() && lists > MAX_LISTED {
+            return Err(ScenarioError::RoomLists {
+                clients: workload.connections(),
+                rooms: workload.population.rooms,
+                workload: workload.name,
+            });
+        }
+        let (people, kinds) = match &trace {
+            Some(trace) => {
+                let rooms = trace.rooms.len();
+                let kinds: BTreeSet<Kind> = trace.steps.iter().map(|step| step.kind).collect();
+                let people = People::from_memberships(trace.memberships(), rooms, 0);
+                (people, kinds.into_iter().collect())
+            }
+            None => {
+                let people = People::new(&workload.population, seed);
+                (people?, workload.kinds())
+            }
+        };
+        Ok(Scenario {
+            workload,
+            people: Arc::new(people),
+            trace,
+            span: Duration::ZERO,
+            kinds,
+        })
+    }
+
+    /// The workload.
+    pub fn workload(&self) -> &Workload {
+        &self.workload
+    }
+
+    /// Replaces the workload's choice of replicas that the clients send to.
+    pub fn talk_to(&mut self, targets: Targets) {
+        self.workload.targets = targets;
+    }
+
+    /// The users and their rooms.
+    pub fn people(&self) -> &Arc<People> {
+        &self.people
+    }
+
+    /// The recording, if the workload replays one.
+    pub fn trace(&self) -> Option<&Arc<Trace>> {
+        self.trace.as_ref()
+    }
+
+    /// The kinds of operations.
+    pub fn kinds(&self) -> &[Kind] {
+        &self.kinds
+    }
+
+    /// The names of users and rooms for a new recording.
+    pub fn names(&self) -> Names {
+        Names(self.trace.clone())
+    }
+
+    /// Returns how long the replay takes, which is at least until just after its last operation; none without a recording.
+    pub fn length(&self) -> Option<Duration> {
+        let Arrival::Trace { speed, .. } = &self.workload.arrival else {
+            return None;
+        };
+        let last = self.trace.as_ref()?.steps.last()?;
+        let length = Duration::from_nanos(last.due_ns).div_f64(*speed);
+        Some(
+            self.span
+                .div_f64(*speed)
+                .max(length + Duration::from_millis(1)),
+        )
+    }
+
+    /// Returns all operations that are due in a run of an open workload.
+    ///
+    /// # Errors
+    /// A distribution cannot be drawn from, or the workload is a closed loop.
+    pub fn timeline(
+        &self,
+        seed: u64,
+        warmup: Duration,
+        duration: Duration,
+    ) -> Result<Timeline, ScenarioError> {
+        let end_ns = u64::try_from((warmup + duration).as_nanos()).expect("runs are bounded");
+        let source = match (&self.workload.arrival, &self.trace) {
+            (Arrival::Trace { speed, .. }, Some(trace)) => StepSource::Recorded {
+                trace: Arc::clone(trace),
+                speed: *speed,
+            },
+            (
+                Arrival::Open {
+                    spacing, stages, ..
+                },
+                _,
+            ) => self.drawn(seed, *spacing, stages, warmup)?,
+            _ => return Err(ScenarioError::NoTimeline),
+        };
+        Ok(Timeline::new(source, end_ns))
+    }
+
+    fn drawn(
+        &self,
+        seed: u64,
+        spacing: Spacing,
+        stages: &[Stage],
+        warmup: Duration,
+    ) -> Result<StepSource, DrawError> {
+        let mix = Mix::new(&self.workload, &self.people)?;
+        let rate = Rate::new(stages, warmup);
+        let polling = self.workload.polling.as_ref();
+        let drawn = Drawn::new(seed, spacing, rate, mix, polling);
+        Ok(StepSource::Drawn(Box::new(drawn)))
+    }
+
+    /// Returns the plan of one client of a closed workload.
+    ///
+    /// # Errors
+    /// A distribution cannot be drawn from.
+    pub fn client_plan(&self, seed: u64, client: usize) -> Result<ClientPlan, DrawError> {
+        let think = match self.workload.arrival {
+            Arrival::Closed { think, .. } => think,
+            _ => Think::None,
+        };
+        let mix = Mix::new(&self.workload, &self.people)?;
+        let of = self.workload.connections();
+        Ok(ClientPlan::new(seed, client, of, think, mix))
+    }
+
+    /// Returns the expected number of operations per second that are due; none in a closed loop.
+    pub fn offered_per_s(&self, warmup: Duration, duration: Duration) -> Option<f64> {
+        let seconds = duration.as_secs_f64();
+        match (&self.workload.arrival, &self.trace) {
+            (Arrival::Open { stages, .. }, _) => {
+                let from = warmup.as_secs_f64();
+                let arrivals = Rate::new(stages, warmup).expected(from, from + seconds);
+                let polls = self.workload.polling.map_or(0.0, |polling| {
+                    let users = polling.users.unwrap_or(self.people.users());
+                    users.min(self.people.users()) as f64 / polling.every.as_secs_f64()
+                });
+                Some(arrivals / seconds + polls)
+            }
+            (Arrival::Trace { speed, .. }, Some(trace)) => {
+                let at = |moment: Duration| {
+                    let nanos = moment.mul_f64(*speed).as_nanos();
+                    let before =
+                        |step: &telegraft_formats::workload::Step| u128::from(step.due_ns) < nanos;
+                    trace.steps.partition_point(before) as f64
+                };
+                Some((at(warmup + duration) - at(warmup)) / seconds)
+            }
+            _ => None,
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Scenario {
+    /// Does the same as [`Scenario::read_trace`], and describes how the file was understood.
+    pub fn read_and_describe(
+        workload: &Workload,
+    ) -> Result<Option<(Replay, String)>, ScenarioError> {
+        let Arrival::Trace { file, .. } = &workload.arrival else {
+            return Ok(None);
+        };
+        let send_bytes = u32::try_from(workload.message_bytes.typical()).unwrap_or(u32::MAX);
+        let (trace, understood) = read_selected(file, &workload.selection, send_bytes)?;
+        for warning in understood.warnings() {
+            say!("warning: {}: {warning}", file.display());
+        }
+        let text = understood.describe(&trace);
+        let (trace, span) = (Arc::new(trace), understood.span());
+        Ok(Some((Replay { trace, span }, text)))
+    }
+
+    /// Does the same as [`Scenario::new`], for a recording whose span is known.
+    pub fn of(
+        workload: Workload,
+        seed: u64,
+        replay: Option<Replay>,
+    ) -> Result<Self, ScenarioError> {
+        let (trace, span) = replay.map(|replay| (replay.trace, replay.span)).unzip();
+        Ok(Scenario {
+            span: span.unwrap_or_default(),
+            ..Scenario::new(workload, seed, trace)?
+        })
+    }
+
+    /// Returns the median size of the messages in bytes. A replay has the sizes of its recording.
+    pub fn message_bytes(&self) -> usize {
+        let recorded = self.trace.as_deref().and_then(median_send_bytes);
+        recorded.unwrap_or_else(|| self.workload.message_bytes.typical())
+    }
+
+    /// Returns the plans of some clients of a closed workload; none for another workload.
+    pub fn client_plans(
+        &self,
+        seed: u64,
+        clients: impl Iterator<Item = usize>,
+    ) -> Result<Option<Vec<ClientPlan>>, DrawError> {
+        let Arrival::Closed { think, .. } = self.workload.arrival else {
+            return Ok(None);
+        };
+        let mix = Mix::new(&self.workload, &self.people)?;
+        let of = self.workload.connections();
+        let plan = |client| ClientPlan::new(seed, client, of, think, mix.clone());
+        Ok(Some(clients.map(plan).collect()))
+    }
+
+    /// Returns the most operations that are due within any stretch of this length. For drawn arrivals, it is the expected number
+    /// at the highest rate.
+    pub fn most_due_within(&self, stretch: Duration) -> usize {
+        let workload = &self.workload;
+        if let (Arrival::Trace { speed, .. }, Some(trace)) = (&workload.arrival, &self.trace) {
+            let (steps, stretch_ns) = (&trace.steps, stretch.mul_f64(*speed).as_nanos());
+            let (mut first, mut most) = (0, 0);
+            for (last, step) in steps.iter().enumerate() {
+                while u128::from(step.due_ns - steps[first].due_ns) > stretch_ns {
+                    first += 1;
+                }
+                most = most.max(last - first + 1);
+            }
+            return most;
+        }
+        let polls = workload.polling.map(|it| it.rate(&workload.population));
+        let per_s = workload.arrival.peak().unwrap_or(0.0) + polls.unwrap_or(0.0);
+        (per_s * stretch.as_secs_f64()).ceil() as usize
+    }
+}

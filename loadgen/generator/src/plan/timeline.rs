@@ -1,0 +1,331 @@
+//! The operations of an open workload, in order of time.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use telegraft_formats::workload::trace::Trace;
+use telegraft_formats::workload::{Kind, NO_ROOM, Polling, Share, Spacing, Step};
+
+use super::{Mix, Rate, stream};
+use crate::plan::draw::Draws;
+
+/// The source of a timeline's operations.
+#[derive(Clone, Debug)]
+pub enum StepSource {
+    /// Random draws.
+    Drawn(Box<Drawn>),
+    /// A recording.
+    Recorded {
+        /// The recording.
+        trace: Arc<Trace>,
+        /// The speed relative to the recording: 2 is twice as fast.
+        speed: f64,
+    },
+}
+
+/// Arrivals and polls in order of time.
+#[derive(Clone, Debug)]
+pub struct Drawn {
+    seed: u64,
+    spacing: Spacing,
+    rate: Rate,
+    mix: Mix,
+    /// The number of the next arrival, from 0.
+    nth: u64,
+    /// The time of the next arrival in a process with one arrival per second. See [`Rate`].
+    expected: f64,
+    polls: Option<Polls>,
+}
+
+impl Drawn {
+    /// Returns arrivals with these rates and operations, and the polls of `polling`.
+    pub fn new(
+        seed: u64,
+        spacing: Spacing,
+        rate: Rate,
+        mix: Mix,
+        polling: Option<&Polling>,
+    ) -> Self {
+        let polls = polling.and_then(|polling| Polls::new(seed, polling, mix.people().users()));
+        let mut drawn = Drawn {
+            seed,
+            spacing,
+            rate,
+            mix,
+            nth: 0,
+            expected: 0.0,
+            polls,
+        };
+        if spacing != Spacing::Constant {
+            drawn.expected = drawn.gap(0);
+        }
+        drawn
+    }
+
+    /// Returns the gap before an arrival, in a process with one arrival per second.
+    fn gap(&self, nth: u64) -> f64 {
+        match self.spacing {
+            Spacing::Constant => 1.0,
+            Spacing::Poisson => Draws::new(self.seed, stream::GAPS, nth).exponential(),
+            Spacing::Bursts => Draws::new(self.seed, stream::GAPS, nth).burst_gap(),
+        }
+    }
+
+    /// Returns the due time of the next arrival, if there is one.
+    fn arrival_ns(&self) -> Option<u64> {
+        let due = self.rate.due(self.expected)?;
+        // A time that does not fit into 64 bits is centuries away.
+        Duration::try_from_secs_f64(due)
+            .ok()
+            .and_then(|due| u64::try_from(due.as_nanos()).ok())
+    }
+
+    fn next(&mut self) -> Option<Step> {
+        let arrival = self.arrival_ns();
+        let poll = self.polls.as_ref().map(Polls::due_ns);
+        match (arrival, poll) {
+            (None, None) => None,
+            (Some(arrival), poll) if poll.is_none_or(|poll| arrival <= poll) => {
+                let nth = self.nth;
+                self.nth += 1;
+                self.expected += self.gap(self.nth);
+                let mut draws = Draws::new(self.seed, stream::ARRIVALS, nth);
+                if !self.mix.is_in_turn() {
+                    return Some(self.mix.drawn(arrival, &mut draws));
+                }
+                let users = self.mix.people().users() as u64;
+                let user = u32::try_from(nth % users).expect("populations are bounded");
+                Some(self.mix.in_turn(arrival, nth / users, user, &mut draws))
+            }
+            _ => self.polls.as_mut().map(Polls::next),
+        }
+    }
+}
+
+/// The periodic inbox reads of all online users. The interval is the same for all, the first time is drawn.
+#[derive(Clone, Debug)]
+struct Polls {
+    every_ns: u64,
+    limit: u32,
+    /// The time of each user's first poll in nanoseconds, with the user, in order of time.
+    firsts: Arc<[(u64, u32)]>,
+    /// The index in `firsts` of the next poll.
+    at: usize,
+    /// The number of polls that each user has done before this round.
+    round: u64,
+}
+
+impl Polls {
+    /// Returns `None` when no user is online.
+    fn new(seed: u64, polling: &Polling, users: usize) -> Option<Self> {
+        let online = polling.users.unwrap_or(users).min(users);
+        let every_ns = u64::try_from(polling.every.as_nanos()).expect("durations are bounded");
+        let first = |user: u32| Draws::new(seed, stream::POLLING, u64::from(user)).below(every_ns);
+        let mut firsts: Vec<(u64, u32)> = (0..u32::try_from(online).expect("bounded"))
+            .map(|user| (first(user), user))
+            .collect();
+        firsts.sort_unstable();
+        (!firsts.is_empty()).then(|| Polls {
+            every_ns,
+            limit: u32::try_from(polling.limit).expect("pages are bounded"),
+            firsts: firsts.into(),
+            at: 0,
+            round: 0,
+        })
+    }
+
+    fn due_ns(&self) -> u64 {
+        self.firsts[self.at].0 + self.round * self.every_ns
+    }
+
+    fn next(&mut self) -> Step {
+        let step = Step {
+            due_ns: self.due_ns(),
+            kind: Kind::Inbox,
+            user: self.firsts[self.at].1,
+            room: NO_ROOM,
+            size: self.limit,
+            latest: false,
+        };
+        self.at += 1;
+        if self.at == self.firsts.len() {
+            self.at = 0;
+            self.round += 1;
+        }
+        step
+    }
+}
+
+/// The operations of a run in order of time, or a share of them.
+///
+/// Each thread has its own copy, which computes all operations and returns those of its share. The threads
+/// therefore need no shared queue.
+#[derive(Clone, Debug)]
+pub struct Timeline {
+    source: StepSource,
+    /// The index of the next step in a recording.
+    at: usize,
+    /// The machine's share of the users.
+    machine: Share,
+    /// The thread's share of the machine's operations.
+    thread: Share,
+    /// The number of operations after which the threads' shares repeat: the number of connections.
+    round: u64,
+    /// The number of the machine's operations so far, including those of other threads.
+    count: u64,
+    /// The end of the run. Later operations are left out.
+    end_ns: u64,
+    next: Option<Step>,
+}
+
+impl Timeline {
+    /// Returns the operations that are due before `end_ns`.
+    pub fn new(source: StepSource, end_ns: u64) -> Self {
+        let mut timeline = Timeline {
+            source,
+            at: 0,
+            machine: Share::WHOLE,
+            thread: Share::WHOLE,
+            round: u64::MAX,
+            count: 0,
+            end_ns,
+            next: None,
+        };
+        timeline.next = timeline.find();
+        timeline
+    }
+
+    /// Returns the operations of one machine's share of the users.
+    ///
+    /// # Panics
+    /// When the timeline is a machine's share already.
+    pub fn of_machine(mut self, machine: Share) -> Self {
+        assert_eq!(
+            self.machine,
+            Share::WHOLE,
+            "a share cannot be divided again"
+        );
+        self.machine = machine;
+        match self.next {
+            Some(step) if !machine.has(u64::from(step.user)) => {
+                self.count = 0;
+                self.next = self.find();
+            }
+            _ => {}
+        }
+        self
+    }
+
+    /// Sets the number of connections, which are dealt out to the threads one by one. A thread with more
+    /// connections than another one gets more operations.
+    pub fn among(mut self, connections: usize) -> Self {
+        self.round = u64::try_from(connections).unwrap_or(u64::MAX).max(1);
+        self
+    }
+
+    /// Returns the operations of one thread. The operations are dealt out to the threads one by one.
+    ///
+    /// # Panics
+    /// When an operation has been taken from the timeline.
+    pub fn of_thread(&self, thread: Share) -> Self {
+        assert_eq!(
+            self.count,
+            u64::from(self.next.is_some()),
+            "a timeline is shared before its first operation is taken"
+        );
+        let mut own = self.clone();
+        own.thread = thread;
+        if self.next.is_some() && !thread.has(0) {
+            own.next = own.find();
+        }
+        own
+    }
+
+    /// Returns the due time of the next operation, if there is one.
+    pub fn due_ns(&self) -> Option<u64> {
+        self.next.map(|step| step.due_ns)
+    }
+
+    fn find(&mut self) -> Option<Step> {
+        loop {
+            let step = match &mut self.source {
+                StepSource::Drawn(drawn) => drawn.next(),
+                StepSource::Recorded { trace, speed } => {
+                    let step = trace.steps.get(self.at).copied();
+                    self.at += 1;
+                    step.map(|step| Step {
+                        due_ns: scaled(step.due_ns, *speed),
+                        ..step
+                    })
+                }
+            };
+            let step = step.filter(|step| step.due_ns < self.end_ns)?;
+            if !self.machine.has(u64::from(step.user)) {
+                continue;
+            }
+            let nth = self.count;
+            self.count += 1;
+            if self.thread.has(nth % self.round) {
+                return Some(step);
+            }
+        }
+    }
+}
+
+impl Iterator for Timeline {
+    type Item = Step;
+
+    fn next(&mut self) -> Option<Step> {
+        let step = self.next?;
+        self.next = self.find();
+        Some(step)
+    }
+}
+
+#[allow(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "casts to integers saturate, and no recording is centuries long"
+)]
+fn scaled(due_ns: u64, speed: f64) -> u64 {
+    if speed == 1.0 {
+        due_ns
+    } else {
+        (due_ns as f64 / speed) as u64
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn threads_with_more_connections_get_more_operations() {
+        let step = |due_ns| Step {
+            due_ns,
+            kind: Kind::Inbox,
+            user: 0,
+            room: NO_ROOM,
+            size: 1,
+            latest: false,
+        };
+        let trace = Arc::new(Trace {
+            steps: (0..30).map(step).collect(),
+            users: vec!["someone".to_owned()],
+            rooms: Vec::new(),
+            raised: 0,
+            hash: 0,
+        });
+        let whole = Timeline::new(StepSource::Recorded { trace, speed: 1.0 }, 1_000).among(5);
+        // Of the five connections, the first two threads have two each, and the third has one.
+        let mut all = Vec::new();
+        for (nth, many) in [(0, 12), (1, 12), (2, 6)] {
+            let own = whole.of_thread(Share { nth, of: 3 });
+            let own: Vec<u64> = own.map(|step| step.due_ns).collect();
+            assert_eq!(own.len(), many);
+            all.extend(own);
+        }
+        all.sort_unstable();
+        assert_eq!(all, (0..30).collect::<Vec<u64>>());
+    }
+}
