@@ -33,7 +33,6 @@ use telegraft_formats::suite::{Overrides, load_workload};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Share;
 use telegraft_generator::driver::Endpoint;
-use telegraft_generator::driver::telegraft::call::key;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::recorder::Window;
 use telegraft_generator::engine::world::Checks;
@@ -237,7 +236,7 @@ impl Setting {
                 host: self.server.url.trim_start_matches("http://").to_owned(),
                 path: format!("/v1/rooms/{room_id}/messages"),
                 body: format!(r#"{{"author":{author},"body":"{text}"}}"#).into(),
-                key: key(nth as u64 + 1, 1),
+                key: HeaderValue::try_from(format!("{}/1", nth + 1)).unwrap(),
             }
         };
         (0..clients.len()).map(send).collect()

@@ -3,8 +3,10 @@
 //! A session remembers the outcomes of its newest writes by their sequence numbers. Sessions open
 //! and expire at fixed log indexes, so all replicas remember the same outcomes, also after a restart.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
+
+use rustc_hash::FxHashMap;
 
 use super::command::RequestHash;
 use super::digest::{Change, Changes};
@@ -125,8 +127,8 @@ pub(super) struct Session {
     /// The highest sequence number used so far.
     highest: Option<u64>,
     /// The outcomes within the window below `highest`, ordered by sequence number. Writes commit
-    /// almost in order, so a new outcome belongs at or near the end.
-    outcomes: VecDeque<Remembered>,
+    /// almost in order, so a new outcome belongs at or near the end. Copies of the state share them.
+    outcomes: Arc<VecDeque<Remembered>>,
     /// The log index of the last write with this session.
     last_used: LogIndex,
 }
@@ -146,8 +148,8 @@ pub(super) enum Admission {
 #[derive(Debug)]
 pub(super) struct Sessions {
     limits: SessionLimits,
-    /// Copies of the state share these.
-    open: BTreeMap<u64, Arc<Session>>,
+    /// ⚠ Nothing may depend on the order of this map.
+    open: FxHashMap<u64, Session>,
     /// Every session once, as (a use, id). A write does not move its session here, because that would take longer than the
     /// rest of it. So the use may be older than the last one, until [`Sessions::oldest`] gets to it.
     by_last_use: BTreeSet<(LogIndex, u64)>,
@@ -159,15 +161,17 @@ impl Sessions {
     pub(super) fn new(limits: SessionLimits) -> Self {
         Sessions {
             limits,
-            open: BTreeMap::new(),
+            open: FxHashMap::default(),
             by_last_use: BTreeSet::new(),
             outcomes: 0,
         }
     }
 
-    /// All open sessions, in the order of their ids.
-    pub(super) fn all(&self) -> impl ExactSizeIterator<Item = (u64, &Arc<Session>)> {
-        self.open.iter().map(|(id, session)| (*id, session))
+    /// Copies all open sessions, in the order of their ids.
+    pub(super) fn all(&self) -> Vec<(u64, Session)> {
+        let mut all = Vec::from_iter(self.open.clone());
+        all.sort_unstable_by_key(|(id, _)| *id);
+        all
     }
 
     /// Decodes all sessions.
@@ -178,7 +182,7 @@ impl Sessions {
             let session = Session::decode(reader)?;
             sessions.outcomes += session.outcomes.len();
             sessions.by_last_use.insert((session.last_used, id));
-            sessions.open.insert(id, Arc::new(session));
+            sessions.open.insert(id, session);
         }
         Ok(sessions)
     }
@@ -200,10 +204,10 @@ impl Sessions {
     pub(super) fn register(&mut self, index: LogIndex, changes: &mut Changes) -> u64 {
         let session = Session {
             highest: None,
-            outcomes: VecDeque::new(),
+            outcomes: Arc::default(),
             last_used: index,
         };
-        self.open.insert(index, Arc::new(session));
+        self.open.insert(index, session);
         self.by_last_use.insert((index, index));
         changes.note(Change::SessionOpened(index));
         while self.open.len() > self.limits.sessions {
@@ -222,14 +226,13 @@ impl Sessions {
         let Some(session) = self.open.get_mut(&key.session_id) else {
             return Admission::Refused(WriteError::SessionExpired(key.session_id));
         };
-        let session = Arc::make_mut(session);
         session.last_used = index;
         match session.highest {
             Some(highest) if key.sequence <= highest => {
                 if highest - key.sequence >= self.limits.window {
                     return Admission::Refused(WriteError::OutcomeUnknown(key.sequence));
                 }
-                match session.find(key.sequence) {
+                match find(&session.outcomes, key.sequence) {
                     Err(_) => Admission::New,
                     Ok(at) if session.outcomes[at].request == request => {
                         Admission::Again(session.outcomes[at].kept)
@@ -253,23 +256,23 @@ impl Sessions {
         let Some(session) = self.open.get_mut(&key.session_id) else {
             return;
         };
-        let session = Arc::make_mut(session);
+        let outcomes = Arc::make_mut(&mut session.outcomes);
         let place = if session.highest.is_none_or(|highest| highest < key.sequence) {
             session.highest = Some(key.sequence);
             // The outcomes are seldom in the processor's cache, so look at them only if one may leave the window.
             while key.sequence >= self.limits.window
-                && let Some(oldest) = session.outcomes.front()
+                && let Some(oldest) = outcomes.front()
                 && key.sequence - oldest.sequence >= self.limits.window
             {
-                session.outcomes.pop_front();
+                outcomes.pop_front();
                 self.outcomes -= 1;
             }
-            Some(session.outcomes.len())
+            Some(outcomes.len())
         } else {
-            session.find(key.sequence).err()
+            find(outcomes, key.sequence).err()
         };
         if let Some(place) = place {
-            session.outcomes.insert(
+            outcomes.insert(
                 place,
                 Remembered {
                     sequence: key.sequence,
@@ -318,7 +321,7 @@ impl Session {
         out.push(self.highest.is_some().into());
         codec::put_varint(out, self.highest.unwrap_or(0));
         codec::put_varint(out, self.outcomes.len() as u64);
-        for outcome in &self.outcomes {
+        for outcome in self.outcomes.iter() {
             codec::put_varint(out, outcome.sequence);
             codec::put_u64(out, outcome.request.0);
             outcome.kept.encode(out);
@@ -340,18 +343,13 @@ impl Session {
             .collect::<Result<VecDeque<Remembered>, DecodeError>>()?;
         Ok(Session {
             highest: used.then_some(highest),
-            outcomes,
+            outcomes: Arc::new(outcomes),
             last_used,
         })
     }
+}
 
-    /// The position of a sequence number, or the position where it belongs.
-    fn find(&self, sequence: u64) -> Result<usize, usize> {
-        match self.outcomes.back() {
-            Some(last) if last.sequence < sequence => Err(self.outcomes.len()),
-            _ => self
-                .outcomes
-                .binary_search_by_key(&sequence, |remembered| remembered.sequence),
-        }
-    }
+/// The position of a sequence number, or the position where it belongs.
+fn find(outcomes: &VecDeque<Remembered>, sequence: u64) -> Result<usize, usize> {
+    outcomes.binary_search_by_key(&sequence, |remembered| remembered.sequence)
 }

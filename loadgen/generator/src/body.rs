@@ -4,8 +4,6 @@
 //! A body is `5f3a9c21-17-204-128-` (the run's nonce, the client, the client's number for the
 //! message, the size in bytes), filled up with letters to that size. JSON escapes none of it.
 
-use std::io::Write as _;
-
 /// The text that fills bodies up.
 const FILLING: &[u8; 64] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.";
 
@@ -21,7 +19,11 @@ pub struct MessageId {
 /// Appends the body of a message to `out`; it is `bytes` long.
 pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
     let start = out.len();
-    write!(out, "{nonce}-{}-{}-{bytes}-", id.client, id.number).expect("a vector takes every byte");
+    out.extend_from_slice(nonce.as_bytes());
+    for number in [id.client.into(), id.number.into(), bytes as u64] {
+        put_field(out, "-", number);
+    }
+    out.push(b'-');
     let end = start + bytes;
     // The filling begins at another letter for each message, so that mixed-up bodies are noticed.
     let mut from = (id.number as usize).wrapping_add(id.client as usize) % FILLING.len();
@@ -31,6 +33,13 @@ pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
         out.extend_from_slice(&part[..take]);
         from = 0;
     }
+}
+
+/// Appends a text and a number. This is several times faster than `write!`.
+#[inline]
+pub(crate) fn put_field(out: &mut Vec<u8>, text: &str, number: u64) {
+    out.extend_from_slice(text.as_bytes());
+    out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
 }
 
 /// Returns which message of the run `nonce` a body claims to be, and the size that it claims.

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
-use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -326,18 +325,17 @@ impl<C: Connection> MultiplexedSession<C> {
         let mut retry = Retry::new(Limits::default());
         loop {
             let (to, delay) = (self.destination(), self.delay);
-            let done = {
-                let attempting = pin!(async {
-                    travel(delay).await;
-                    let done = call.attempt(self.handle(to).await?).await;
-                    travel(delay).await;
-                    done
-                });
-                retry.attempt(tries, attempting).await
-            };
-            match done {
+            tries.attempts += 1;
+            let attempt = retry.limit(async {
+                travel(delay).await;
+                let done = call.attempt(self.handle(to).await?).await;
+                travel(delay).await;
+                done
+            });
+            match attempt.await {
                 Ok(done) => return Ok(done),
                 Err(trouble) => {
+                    tries.troubles.push(trouble);
                     self.leave(to);
                     if trouble.may_have_happened() && !call.is_repeatable() {
                         return Err(trouble.into());

@@ -1,7 +1,6 @@
 //! The attempts of an operation. All systems get the same time limits, and the same pauses between attempts.
 
 use std::fmt;
-use std::pin::Pin;
 use std::time::Duration;
 
 use telegraft_cluster::testbed::timer::Timer;
@@ -137,6 +136,8 @@ impl Default for Limits {
 pub struct Retry {
     attempt_limit: Duration,
     deadline: Instant,
+    /// When the next attempt is given up.
+    until: Instant,
     pause: Duration,
     /// Whether an earlier attempt may have had an effect.
     maybe: bool,
@@ -145,25 +146,29 @@ pub struct Retry {
 impl Retry {
     /// Begins an operation.
     pub fn new(limits: Limits) -> Self {
+        let now = Instant::now();
         Retry {
             attempt_limit: limits.attempt,
-            deadline: Instant::now() + limits.operation,
+            deadline: now + limits.operation,
+            until: now + limits.operation.min(limits.attempt),
             pause: FIRST_PAUSE,
             maybe: false,
         }
     }
 
-    /// Makes an attempt within the time limits, and counts it. It borrows the attempt, because a copy of it would be large.
-    pub(super) async fn attempt<T>(
+    /// Returns when the next attempt is given up.
+    pub(super) fn until(&self) -> Instant {
+        self.until
+    }
+
+    /// Gives `attempt` the time of one attempt.
+    pub(super) async fn limit<T>(
         &self,
-        tries: &mut Tries,
-        attempt: Pin<&mut impl Future<Output = Result<T, Trouble>>>,
+        attempt: impl Future<Output = Result<T, Trouble>>,
     ) -> Result<T, Trouble> {
-        tries.attempts += 1;
-        let until = self.deadline.min(Instant::now() + self.attempt_limit);
-        let done = timeout_at(until, attempt).await;
-        let done = done.unwrap_or(Err(Trouble::Timeout));
-        done.inspect_err(|trouble| tries.troubles.push(*trouble))
+        timeout_at(self.until, attempt)
+            .await
+            .unwrap_or(Err(Trouble::Timeout))
     }
 
     /// Pauses after a failed attempt.
@@ -176,7 +181,9 @@ impl Retry {
             let maybe = self.maybe;
             return Err(Failed { maybe, ..failed });
         }
-        sleep(self.pause).await;
+        // Without the box, the future of every operation would have room for the timer.
+        Box::pin(sleep(self.pause)).await;
+        self.until = self.deadline.min(Instant::now() + self.attempt_limit);
         self.pause = (self.pause * 2).min(LONGEST_PAUSE);
         Ok(())
     }

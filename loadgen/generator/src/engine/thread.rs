@@ -242,7 +242,7 @@ async fn closed_loop(
     let mut free = Instant::now().max(shared.start);
     loop {
         let begin = free + plan.think();
-        if begin > free || free > Instant::now() {
+        if begin > free || free == shared.start {
             tokio::select! {
                 () = sleep_until(begin.min(shared.window.to)) => {}
                 () = shared.stop.stopped() => return,

@@ -14,7 +14,6 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use hyper::Method;
 use telegraft_cluster::http::api::{MessageSent, NewMessage};
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
@@ -273,7 +272,6 @@ impl StressClient {
         how: How,
     ) -> bool {
         let world = Arc::clone(&self.world);
-        let path = format!("/v1/rooms/{}/messages", room.id);
         let sequence = match how {
             _ if self.session.is_none() => None,
             How::Unkeyed | How::Probe => None,
@@ -288,12 +286,11 @@ impl StressClient {
         let mut place = self.next_place();
         let mut send = self.open_send(room, author, bytes);
         let answer = loop {
-            let request = Request {
-                method: Method::POST,
-                path: &path,
-                body: Some(send.body.clone()),
-                key: sequence.map(|sequence| key(self.session_id(), sequence)),
-            };
+            let request = Request::send(
+                room.id,
+                send.body.clone(),
+                sequence.map(|sequence| key(self.session_id(), sequence)),
+            );
             let refusal = tokio::select! {
                 biased;
                 answer = self.caller.attempt(&request, place, &retry, &mut tries) => match answer {
@@ -359,7 +356,7 @@ impl StressClient {
             // Keep the first one until it is repeated, so that it is old by then.
             self.acknowledged.get_or_insert(Acknowledged {
                 sequence,
-                path,
+                room_id: room.id,
                 body: send.body,
                 answer,
             });

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hyper::header::HeaderValue;
 use hyper::{Method, StatusCode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use telegraft_cluster::chat::SessionKey;
 use telegraft_cluster::http::api::{NewRoom, NewUser, RoomCreated, UserCreated};
 use telegraft_formats::systems::{Promise, Promises};
 use tokio::time::{Instant, sleep};
@@ -105,12 +105,12 @@ impl Builder {
     /// Makes a user a member of a room.
     pub async fn join(&mut self, room: u64, user: u64) -> Result<(), SetUpError> {
         let path = format!("/v1/rooms/{room}/members/{user}");
-        let request = Request {
-            method: Method::PUT,
-            path: &path,
-            body: None,
-            key: self.keys.as_mut().map(Keys::take),
-        };
+        let request = Request::new(
+            &Method::PUT,
+            &path,
+            None,
+            self.keys.as_mut().map(Keys::take),
+        );
         let done = self.caller.call(&request, &mut Tries::default()).await;
         done.map(drop).map_err(request_error(Method::PUT, &path))
     }
@@ -120,14 +120,9 @@ async fn post<T: DeserializeOwned>(
     caller: &mut Caller,
     path: &str,
     body: Option<Bytes>,
-    key: Option<HeaderValue>,
+    key: Option<SessionKey>,
 ) -> Result<T, SetUpError> {
-    let request = Request {
-        method: Method::POST,
-        path,
-        body,
-        key,
-    };
+    let request = Request::new(&Method::POST, path, body, key);
     let answer = caller.call(&request, &mut Tries::default()).await;
     let answer = answer.map_err(request_error(Method::POST, path))?;
     parse(&Method::POST, path, &answer)

@@ -1,7 +1,6 @@
 //! Sends a request and retries it until the operation's deadline. All tries of a write carry the
 //! same idempotency key, so the cluster applies it once. A write without a key is tried again only if it certainly had no effect.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,13 +8,14 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper::Method;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
+use telegraft_cluster::chat::SessionKey;
 use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, LEADER_HEADER, Problem};
 use telegraft_formats::workload::Transport;
 use telegraft_formats::workload::text::excerpt;
 
 use super::connections::Connections;
+use super::frame::{Answer, Operation};
 use super::routes::{ReplicaIndex, Routes};
-use super::socket::Operation;
 use crate::driver::retry::{Retry, travel};
 use crate::driver::{Failed, Limits, Tries, Trouble};
 
@@ -53,34 +53,54 @@ impl From<Trouble> for FailedTry {
     }
 }
 
+/// What a request asks for.
+#[derive(Debug)]
+pub(super) enum Route<'a> {
+    /// A send to the room with this id. On a socket it needs no path.
+    Send(u64),
+    /// A method, and a path with its query, as `/v1/rooms/7/messages?limit=5`.
+    Other(&'static Method, &'a str),
+}
+
 /// A request that can be sent several times.
 #[derive(Debug)]
 pub struct Request<'a> {
-    /// `GET`, `POST` or `PUT`.
-    pub method: Method,
-    /// Its path with the query, as `/v1/rooms/7/messages?limit=5`.
-    pub path: &'a str,
+    pub(super) route: Route<'a>,
     /// The JSON body of a write.
-    pub body: Option<Bytes>,
-    /// The idempotency key of a write that must be applied once: `<session>/<sequence>`.
-    pub key: Option<HeaderValue>,
+    pub(super) body: Option<Bytes>,
+    /// The idempotency key of a write that must be applied once.
+    pub(super) key: Option<SessionKey>,
 }
 
 impl<'a> Request<'a> {
     /// Creates a read.
     pub fn get(path: &'a str) -> Self {
-        Request {
-            method: Method::GET,
-            path,
-            body: None,
-            key: None,
-        }
+        Request::new(&Method::GET, path, None, None)
+    }
+
+    /// Creates a send. `body` has its author and its text, as JSON.
+    pub fn send(room_id: u64, body: Bytes, key: Option<SessionKey>) -> Self {
+        let (route, body) = (Route::Send(room_id), Some(body));
+        Request { route, body, key }
+    }
+
+    pub(super) fn new(
+        method: &'static Method,
+        path: &'a str,
+        body: Option<Bytes>,
+        key: Option<SessionKey>,
+    ) -> Self {
+        let route = Route::Other(method, path);
+        Request { route, body, key }
     }
 }
 
 /// Returns the idempotency key of a write.
-pub fn key(session: u64, sequence: u64) -> HeaderValue {
-    HeaderValue::try_from(format!("{session}/{sequence}")).expect("digits and a slash are visible")
+pub fn key(session_id: u64, sequence: u64) -> SessionKey {
+    SessionKey {
+        session_id,
+        sequence,
+    }
 }
 
 /// The idempotency keys of a session.
@@ -105,7 +125,7 @@ impl Keys {
     }
 
     /// Returns the key of the next write.
-    pub(super) fn take(&mut self) -> HeaderValue {
+    pub(super) fn take(&mut self) -> SessionKey {
         self.next += 1;
         key(self.session, self.next - 1)
     }
@@ -206,37 +226,40 @@ impl Caller {
         retry: &Retry,
         tries: &mut Tries,
     ) -> Result<Bytes, FailedTry> {
-        let exchange = pin!(self.exchange(request, place));
-        let answer = retry.attempt(tries, exchange).await?;
-        let Some(trouble) = answer.trouble else {
-            return Ok(answer.body);
-        };
-        tries.troubles.push(trouble);
-        Err(FailedTry::new(trouble, answer.names_leader, answer.body))
-    }
-
-    /// Sends the request and reads the answer.
-    async fn exchange(&self, request: &Request<'_>, place: ReplicaIndex) -> Result<Reply, Trouble> {
-        travel(self.delay).await;
-        let reply = if self.transport == Transport::WebSocket
-            && let Some(operation) = Operation::of(request)
-        {
-            let sockets = &self.connections.sockets;
-            let answer = sockets
-                .exchange(&self.routes, place, self.client, &operation)
-                .await?;
-            let leader = answer.leader.as_deref().map(str::as_bytes);
-            let mut reply = self.reply(place, answer.status, leader, answer.body);
-            // On a socket, only followers name the leader. ⚠ A leader that is merely overloaded must keep its clients, or each
-            // refusal would send all of them to a follower.
-            reply.names_leader |= answer.status == 503 && is_overloaded(&reply.body);
-            reply
+        tries.attempts += 1;
+        let on_socket = (self.transport == Transport::WebSocket).then(|| Operation::of(request));
+        // Each layer of futures costs a miss of the processor's cache, so a request on a socket has none below this one.
+        let reply = if let Some(operation) = on_socket.flatten() {
+            travel(self.delay).await;
+            let (sockets, until) = (&self.connections.sockets, retry.until() - self.delay);
+            let answer = match sockets
+                .send(&self.routes, place, self.client, &operation, until)
+                .await
+            {
+                Ok(awaited) => awaited.await,
+                Err(trouble) => Err(trouble),
+            };
+            travel(self.delay).await;
+            answer.map(|answer| self.reply_on_socket(place, answer))
         } else {
             // This future is large. Without the box, every operation on a socket would copy it.
-            Box::pin(self.over_http(request, place)).await?
+            Box::pin(retry.limit(self.over_http(request, place))).await
         };
-        travel(self.delay).await;
-        Ok(reply)
+        let reply = reply.inspect_err(|trouble| tries.troubles.push(*trouble))?;
+        let Some(trouble) = reply.trouble else {
+            return Ok(reply.body);
+        };
+        tries.troubles.push(trouble);
+        Err(FailedTry::new(trouble, reply.names_leader, reply.body))
+    }
+
+    fn reply_on_socket(&self, place: ReplicaIndex, answer: Answer) -> Reply {
+        let leader = answer.leader.as_deref().map(str::as_bytes);
+        let mut reply = self.reply(place, answer.status, leader, answer.body);
+        // On a socket, only followers name the leader. ⚠ A leader that is merely overloaded must keep its clients, or each
+        // refusal would send all of them to a follower.
+        reply.names_leader |= answer.status == 503 && is_overloaded(&reply.body);
+        reply
     }
 
     /// Describes an answer, and learns from it which replica leads.
@@ -256,21 +279,33 @@ impl Caller {
         request: &Request<'_>,
         place: ReplicaIndex,
     ) -> Result<Reply, Trouble> {
-        let mut sent = self.routes.request(place, request.path);
-        *sent.method_mut() = request.method.clone();
+        travel(self.delay).await;
+        let (method, mut sent) = match request.route {
+            Route::Send(room_id) => (
+                &Method::POST,
+                self.routes
+                    .request(place, &format!("/v1/rooms/{room_id}/messages")),
+            ),
+            Route::Other(method, path) => (method, self.routes.request(place, path)),
+        };
+        *sent.method_mut() = method.clone();
         if let Some(body) = &request.body {
             sent.headers_mut().insert(CONTENT_TYPE, JSON);
             *sent.body_mut() = Full::new(body.clone());
         }
-        if let Some(key) = &request.key {
-            sent.headers_mut().insert(IDEMPOTENCY, key.clone());
+        if let Some(key) = request.key {
+            let key = HeaderValue::try_from(format!("{}/{}", key.session_id, key.sequence));
+            sent.headers_mut()
+                .insert(IDEMPOTENCY, key.expect("digits and a slash are visible"));
         }
         let (head, body) = self
             .connections
             .exchange(self.routes.server(place), sent)
             .await?;
         let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
-        Ok(self.reply(place, head.status.as_u16(), leader, body))
+        let reply = self.reply(place, head.status.as_u16(), leader, body);
+        travel(self.delay).await;
+        Ok(reply)
     }
 }
 

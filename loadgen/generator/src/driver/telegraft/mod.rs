@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `session.rs`, `call.rs` | a client's operations as requests, and their attempts |
 //! | `routes.rs`, `connections.rs` | which replica a request goes to, and on which connection |
-//! | `socket.rs`, `subscription.rs` | requests on a shared WebSocket, and the pages of a subscription |
+//! | `socket.rs`, `frame.rs`, `subscription.rs` | requests on a shared WebSocket, and the pages of a subscription |
 //! | `populate.rs`, `builder.rs` | users, rooms and sessions before the load |
 //! | `read_back.rs` | all messages after the load |
 //! | `inspector.rs`, `members.rs` | the replicas' status, and changes of the members |
@@ -13,6 +13,7 @@
 pub mod builder;
 pub mod call;
 pub mod connections;
+mod frame;
 pub mod inspector;
 pub mod members;
 pub(super) mod populate;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use hyper::Method;
+use telegraft_cluster::chat::SessionKey;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewRoom, RoomCreated};
@@ -11,6 +11,7 @@ use telegraft_formats::systems::{Promise, Promises};
 
 use super::builder::Builder;
 use super::call::{Caller, Keys, Request};
+use super::frame::usual_sent;
 use crate::body;
 use crate::driver::{
     Delivered, Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries, Trouble,
@@ -42,14 +43,8 @@ impl HttpSession {
         }
     }
 
-    /// Returns a write with the next idempotency key.
-    fn write<'a>(&mut self, method: Method, path: &'a str, body: Option<Bytes>) -> Request<'a> {
-        Request {
-            method,
-            path,
-            body,
-            key: self.keys.as_mut().map(Keys::take),
-        }
+    fn next_key(&mut self) -> Option<SessionKey> {
+        self.keys.as_mut().map(Keys::take)
     }
 }
 
@@ -83,11 +78,11 @@ impl Session for HttpSession {
         message: NewMessage,
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Sent, Failed>> {
+        let request = Request::send(message.room_id, message.content, self.next_key());
         Box::pin(async move {
-            let path = format!("/v1/rooms/{}/messages", message.room_id);
-            let request = self.write(Method::POST, &path, Some(message.content));
             let answer = self.caller.call(&request, tries).await?;
-            let sent: MessageSent = parsed("send", &answer, tries)?;
+            let sent: MessageSent =
+                usual_sent(&answer).map_or_else(|| parsed("send", &answer, tries), Ok)?;
             Ok(Sent {
                 room_id: sent.room_id,
                 seq: sent.seq,
@@ -130,7 +125,12 @@ impl Session for HttpSession {
                 creator,
             };
             let body = serde_json::to_vec(&room).expect("names and numbers have a JSON form");
-            let request = self.write(Method::POST, "/v1/rooms", Some(body.into()));
+            let request = Request::new(
+                &Method::POST,
+                "/v1/rooms",
+                Some(body.into()),
+                self.next_key(),
+            );
             let answer = self.caller.call(&request, tries).await?;
             let made: RoomCreated = parsed("create-room", &answer, tries)?;
             Ok(made.room_id)
@@ -166,7 +166,7 @@ impl Session for HttpSession {
     ) -> BoxFuture<'a, Result<(), Failed>> {
         Box::pin(async move {
             let path = format!("/v1/rooms/{room_id}/members/{user_id}");
-            let request = self.write(Method::PUT, &path, None);
+            let request = Request::new(&Method::PUT, &path, None, self.next_key());
             self.caller.call(&request, tries).await.map(drop)
         })
     }

@@ -1,39 +1,41 @@
-//! Requests on a WebSocket that the clients of a thread share. One task writes all requests that wait with one flush, and
-//! hands each answer to its client.
+//! Requests on a WebSocket that the clients of a thread share.
+//!
+//! A client writes its request into the socket's buffer. One task flushes all requests that wait, hands each answer to its
+//! client, and keeps one timer for the request that times out first.
 
-use std::borrow::Cow;
-use std::collections::HashMap;
-use std::fmt::Write as _;
 use std::future::poll_fn;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll};
+use std::pin::{Pin, pin};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
 
-use bytes::Bytes;
+use bytes::BytesMut;
 use futures_util::{SinkExt as _, StreamExt as _};
-use hyper::Method;
 use hyper::header::AUTHORIZATION;
-use serde::Deserialize;
+use slab::Slab;
 use telegraft_cluster::client::MAX_ANSWER_BYTES;
 use telegraft_cluster::env;
-use tokio::sync::{OnceCell, mpsc, oneshot};
+use tokio::sync::OnceCell;
+use tokio::task::AbortHandle;
+use tokio::time::{Instant, Sleep, sleep_until, timeout_at};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::protocol::frame::Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::call::Request;
+use super::frame::{Answer, Operation};
 use super::routes::{ReplicaIndex, Routes};
-use crate::driver::Trouble;
+use crate::driver::{OPERATION_DEADLINE, Trouble};
 
-/// The most requests that wait to be written. Further clients wait for room.
-const QUEUE: usize = 1024;
 /// The most clients that share a socket. A replica serves each socket on one thread.
 const CLIENTS_PER_SOCKET: usize = 1024;
-/// How much of the answers is read at once, in bytes.
-const READ_BYTES: usize = 64 << 10;
-/// The number of open requests from which those that their clients have given up are forgotten.
-const FIRST_SWEEP: usize = 4096;
+/// The most bytes that wait to be written: the longest request of each client. Further requests are refused.
+const MAX_UNWRITTEN_BYTES: usize = CLIENTS_PER_SOCKET * (64 << 10);
+/// How much of the answers is read at once, in bytes. The WebSocket crate clears as many before each read.
+const READ_BYTES: usize = 16 << 10;
+/// The remainder of a request's id by this is its place among the open requests. A client has only a few open.
+const PLACES: u64 = 100_000;
 
 pub(super) type Stream = WebSocketStream<Box<dyn env::Stream>>;
 
@@ -51,6 +53,7 @@ pub(super) async fn open(
     headers.extend(authorization.map(|value| (AUTHORIZATION, value)));
     let config = WebSocketConfig::default()
         .read_buffer_size(read_bytes)
+        .max_write_buffer_size(MAX_UNWRITTEN_BYTES)
         .max_frame_size(Some(MAX_ANSWER_BYTES))
         .max_message_size(Some(MAX_ANSWER_BYTES));
     let stream = routes
@@ -68,109 +71,28 @@ pub(super) async fn open(
     }
 }
 
-/// A frame from a replica. Its `body` can be read like that of the same route over HTTP.
-#[derive(Debug)]
-pub(super) struct Answer {
-    id: u64,
-    pub(super) status: u16,
-    /// The leader's URL, if a follower has answered.
-    pub(super) leader: Option<String>,
-    pub(super) body: Bytes,
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Answer {
-    /// Returns `None` for a frame of the WebSocket protocol itself.
-    pub(super) fn of(frame: Option<Result<Message, Error>>) -> Result<Option<Answer>, Trouble> {
-        #[derive(Deserialize)]
-        struct Head {
-            id: u64,
-            status: u16,
-            leader: Option<String>,
-        }
-        let text = match frame {
-            Some(Ok(Message::Text(text))) => text,
-            Some(Ok(Message::Ping(_) | Message::Pong(_))) => return Ok(None),
-            _ => return Err(Trouble::Reset),
-        };
-        let Head { id, status, leader } =
-            serde_json::from_str(&text).map_err(|_| Trouble::Malformed)?;
-        Ok(Some(Answer {
-            id,
-            status,
-            leader,
-            body: text.into(),
-        }))
-    }
-}
-
-/// A request of a route that sockets have too.
-#[derive(Debug)]
-pub(super) struct Operation<'a> {
-    op: &'static str,
-    /// The field with the id in the path, and that id.
-    subject: (&'static str, &'a str),
-    query: &'a str,
-    request: &'a Request<'a>,
-}
-
-impl<'a> Operation<'a> {
-    /// Returns `None` for a route that only HTTP has.
-    pub(super) fn of(request: &'a Request<'a>) -> Option<Self> {
-        let (path, query) = request.path.split_once('?').unwrap_or((request.path, ""));
-        let between = |start, end| path.strip_prefix(start)?.strip_suffix(end);
-        let (op, subject) = match between("/v1/rooms/", "/messages") {
-            Some(room) if request.method == Method::POST => ("send", ("room_id", room)),
-            Some(room) => ("read", ("room_id", room)),
-            None => ("inbox", ("user_id", between("/v1/users/", "/inbox")?)),
-        };
-        Some(Operation {
-            op,
-            subject,
-            query,
-            request,
-        })
-    }
-
-    /// Returns the frame. Nothing in our own paths and keys needs escaping.
-    fn frame(&self, id: u64) -> String {
-        let body = self.request.body.as_deref().unwrap_or_default();
-        let body = str::from_utf8(body).map_or_else(|_| String::from_utf8_lossy(body), Cow::from);
-        let mut frame = String::with_capacity(body.len() + self.query.len() + 96);
-        let (op, (field, subject)) = (self.op, self.subject);
-        write!(frame, r#"{{"id":{id},"op":"{op}","{field}":{subject}"#).expect("a string takes it");
-        for (name, value) in self.query.split('&').filter_map(|it| it.split_once('=')) {
-            let is_number = value.bytes().all(|byte| byte.is_ascii_digit());
-            let quote = if is_number { "" } else { "\"" };
-            frame.extend([",\"", name, "\":", quote, value, quote]);
-        }
-        if let Some(key) = self.request.key.as_ref().and_then(|key| key.to_str().ok()) {
-            frame.extend([",\"key\":\"", key, "\""]);
-        }
-        match body.strip_prefix('{') {
-            Some(fields) => frame.extend([",", fields]),
-            None => frame.push('}'),
-        }
-        frame
-    }
-}
-
-/// A request on its way to the socket's task.
-#[derive(Debug)]
-struct Call {
-    id: u64,
-    frame: String,
-    reply: oneshot::Sender<Answer>,
+fn wake(waker: &mut Option<Waker>) {
+    waker.take().into_iter().for_each(Waker::wake);
 }
 
 /// A socket that the first client to need it opens.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Slot {
     /// The replica's address.
     address: String,
     /// Which of the sockets to that replica it is.
     number: usize,
-    calls: OnceCell<mpsc::Sender<Call>>,
-    next_id: AtomicU64,
+    socket: OnceCell<(Arc<Mutex<Socket>>, AbortHandle)>,
+}
+
+impl Drop for Slot {
+    fn drop(&mut self) {
+        self.socket.get().inspect(|(_, task)| task.abort());
+    }
 }
 
 /// The sockets of a thread. Clones share them. A socket closes with the last clone.
@@ -178,130 +100,228 @@ struct Slot {
 pub(super) struct Sockets(Arc<Mutex<Vec<Arc<Slot>>>>);
 
 impl Sockets {
-    /// Sends a request, and waits for its answer. If this future is dropped, the request may still take effect.
-    pub(super) async fn exchange(
+    /// Sends a request that times out at `until`. If the result is dropped, the request may still take effect.
+    pub(super) async fn send(
         &self,
         routes: &Routes,
         to: ReplicaIndex,
         client: usize,
         operation: &Operation<'_>,
-    ) -> Result<Answer, Trouble> {
-        let slot = self.slot(routes.address(to), client / CLIENTS_PER_SOCKET);
-        let calls = match slot.calls.get() {
-            Some(calls) => calls,
-            // This future is large. Without the box, every operation would copy it.
-            None => Box::pin(slot.calls.get_or_try_init(|| start(routes, to))).await?,
+        until: Instant,
+    ) -> Result<AwaitedAnswer, Trouble> {
+        let socket = match self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
+            Ok(socket) => socket,
+            Err(slot) => {
+                // This future is large. Without the box, every operation would copy it.
+                let opening = Box::pin(timeout_at(
+                    until,
+                    slot.socket.get_or_try_init(|| start(routes, to)),
+                ));
+                Arc::clone(&opening.await.map_err(|_| Trouble::Timeout)??.0)
+            }
         };
-        let id = slot.next_id.fetch_add(1, Ordering::Relaxed);
-        let (reply, answer) = oneshot::channel();
-        let frame = operation.frame(id);
-        let queued = calls.send(Call { id, frame, reply }).await;
-        queued.map_err(|_| Trouble::Refused)?;
-        answer.await.map_err(|_| Trouble::Reset)
+        let place = locked(&socket).send(operation, until)?;
+        Ok(AwaitedAnswer { socket, place })
     }
 
-    /// Returns the slot of a replica; a new one if its socket has ended.
-    fn slot(&self, address: &str, number: usize) -> Arc<Slot> {
-        let mut slots = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        slots.retain(|slot| !slot.calls.get().is_some_and(mpsc::Sender::is_closed));
-        if let Some(slot) = slots
+    /// Returns the socket to a replica, or the slot in which to open one.
+    fn find(&self, address: &str, number: usize) -> Result<Arc<Mutex<Socket>>, Arc<Slot>> {
+        let mut slots = locked(&self.0);
+        if let Some(at) = slots
             .iter()
-            .find(|slot| slot.number == number && slot.address == address)
+            .position(|slot| slot.number == number && slot.address == address)
         {
-            return Arc::clone(slot);
+            match slots[at].socket.get() {
+                None => return Err(Arc::clone(&slots[at])),
+                Some((socket, _)) if locked(socket).stream.is_some() => {
+                    return Ok(Arc::clone(socket));
+                }
+                Some(_) => drop(slots.swap_remove(at)),
+            }
         }
+        let (address, socket) = (address.to_owned(), OnceCell::new());
         let slot = Arc::new(Slot {
-            address: address.to_owned(),
+            address,
             number,
-            ..Slot::default()
+            socket,
         });
         slots.push(Arc::clone(&slot));
-        slot
+        Err(slot)
     }
 }
 
 /// Opens a socket, and starts its task.
-async fn start(routes: &Routes, to: ReplicaIndex) -> Result<mpsc::Sender<Call>, Trouble> {
-    let (sender, calls) = mpsc::channel(QUEUE);
-    let mut carrier = Carrier {
-        calls,
-        stream: open(routes, to, READ_BYTES).await?,
-        taken: Vec::new(),
-        open: HashMap::new(),
-        sweep_at: FIRST_SWEEP,
-    };
-    tokio::spawn(poll_fn(move |context| match carrier.turn(context) {
-        Some(()) => Poll::Pending,
-        None => Poll::Ready(()),
+async fn start(
+    routes: &Routes,
+    to: ReplicaIndex,
+) -> Result<(Arc<Mutex<Socket>>, AbortHandle), Trouble> {
+    let socket = Arc::new(Mutex::new(Socket {
+        stream: Some(open(routes, to, READ_BYTES).await?),
+        open: Slab::new(),
+        sent: 0,
+        next_timeout: Instant::now(),
+        task: None,
+        text: Vec::new(),
+        frame: BytesMut::new(),
     }));
-    Ok(sender)
+    let served = Served(Arc::clone(&socket));
+    let task = tokio::spawn(async move {
+        let mut timer = pin!(sleep_until(Instant::now()));
+        poll_fn(
+            |context| match locked(&served.0).turn(context, timer.as_mut()) {
+                Some(()) => Poll::Pending,
+                None => Poll::Ready(()),
+            },
+        )
+        .await;
+        drop(served);
+    });
+    Ok((socket, task.abort_handle()))
 }
 
-/// The task of a socket. When it ends, all open requests learn of that.
-struct Carrier {
-    /// Declared first, so that the slot is closed before a client tries again.
-    calls: mpsc::Receiver<Call>,
-    stream: Stream,
-    /// The calls that are not written yet, the next one last.
-    taken: Vec<Call>,
-    open: HashMap<u64, oneshot::Sender<Answer>>,
-    sweep_at: usize,
-}
+/// Closes a socket when its task ends for any reason, and tells the open requests.
+struct Served(Arc<Mutex<Socket>>);
 
-impl Carrier {
-    /// Reads and writes as far as that is possible without waiting. Returns `None` if the socket ends.
-    fn turn(&mut self, context: &mut Context<'_>) -> Option<()> {
-        while let Poll::Ready(frame) = self.stream.poll_next_unpin(context) {
-            if let Some(answer) = Answer::of(frame).ok()?
-                && let Some(reply) = self.open.remove(&answer.id)
-            {
-                // The client may have given up; ignore the error.
-                let _ = reply.send(answer);
-            }
+impl Drop for Served {
+    fn drop(&mut self) {
+        let mut socket = locked(&self.0);
+        socket.stream = None;
+        for (_, request) in &mut socket.open {
+            request.end(Err(Trouble::Reset));
         }
-        while let Poll::Ready(ready) = self.stream.poll_ready_unpin(context) {
-            ready.ok()?;
-            if let Some(Call { id, frame, reply }) = self.taken.pop() {
-                self.open.insert(id, reply);
-                self.stream.start_send_unpin(Message::text(frame)).ok()?;
-                continue;
-            }
-            match self.calls.poll_recv_many(context, &mut self.taken, QUEUE) {
-                Poll::Ready(0) => return None,
-                Poll::Ready(_) => self.taken.reverse(),
-                Poll::Pending => break,
-            }
-        }
-        if self.open.len() >= self.sweep_at {
-            self.open.retain(|_, reply| !reply.is_closed());
-            self.sweep_at = FIRST_SWEEP.max(2 * self.open.len());
-        }
-        let flushed = self.stream.poll_flush_unpin(context);
-        (!matches!(flushed, Poll::Ready(Err(_)))).then_some(())
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::driver::telegraft::call::key;
+/// A request whose client has not taken the answer yet.
+struct OpenRequest {
+    id: u64,
+    until: Instant,
+    answer: Option<Result<Answer, Trouble>>,
+    client: Option<Waker>,
+}
 
-    #[test]
-    fn a_frame_has_the_fields_and_parameters_of_its_route() {
-        let frame = |request: Request<'_>| Some(Operation::of(&request)?.frame(7));
-        let post = |path| Request {
-            method: Method::POST,
-            path,
-            body: Some(r#"{"author":1,"body":"hi"}"#.into()),
-            key: Some(key(2, 3)),
-        };
-        let send = r#"{"id":7,"op":"send","room_id":5,"key":"2/3","author":1,"body":"hi"}"#;
-        assert_eq!(frame(post("/v1/rooms/5/messages")).unwrap(), send);
-        let read = Request::get("/v1/rooms/5/messages?limit=9&consistency=local");
-        let expected = r#"{"id":7,"op":"read","room_id":5,"limit":9,"consistency":"local"}"#;
-        assert_eq!(frame(read).unwrap(), expected);
-        let inbox = frame(Request::get("/v1/users/4/inbox")).unwrap();
-        assert_eq!(inbox, r#"{"id":7,"op":"inbox","user_id":4}"#);
-        assert_eq!(frame(post("/v1/rooms")), None);
+impl OpenRequest {
+    /// Ends the request, unless it has ended already.
+    fn end(&mut self, answer: Result<Answer, Trouble>) {
+        self.answer.get_or_insert(answer);
+        wake(&mut self.client);
+    }
+}
+
+/// The answer to a request.
+pub(super) struct AwaitedAnswer {
+    socket: Arc<Mutex<Socket>>,
+    place: usize,
+}
+
+impl Future for AwaitedAnswer {
+    type Output = Result<Answer, Trouble>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        let request = &mut locked(&self.socket).open[self.place];
+        request.answer.take().map_or_else(
+            || {
+                request.client = Some(context.waker().clone());
+                Poll::Pending
+            },
+            Poll::Ready,
+        )
+    }
+}
+
+impl Drop for AwaitedAnswer {
+    fn drop(&mut self) {
+        locked(&self.socket).open.remove(self.place);
+    }
+}
+
+/// What the clients of a socket share with its task.
+struct Socket {
+    /// None once the socket has ended.
+    stream: Option<Stream>,
+    open: Slab<OpenRequest>,
+    /// The number of requests so far. It is part of each id, so that a late answer fits no later request.
+    sent: u64,
+    /// No open request times out earlier.
+    next_timeout: Instant,
+    /// Wakes the task; none if it is woken already.
+    task: Option<Waker>,
+    /// The text of the last request, and its frame. The crate copies a frame at once, so each request takes the same memory.
+    text: Vec<u8>,
+    frame: BytesMut,
+}
+
+impl std::fmt::Debug for Socket {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "a socket with {} open requests", self.open.len())
+    }
+}
+
+impl Socket {
+    /// Writes a request into the buffer, and returns its place.
+    fn send(&mut self, operation: &Operation<'_>, until: Instant) -> Result<usize, Trouble> {
+        let stream = self.stream.as_mut().ok_or(Trouble::Refused)?;
+        self.sent += 1;
+        let id = self.sent * PLACES + self.open.vacant_key() as u64;
+        self.text.clear();
+        operation.write(id, &mut self.text);
+        self.frame.extend_from_slice(&self.text);
+        let frame = Frame::message(self.frame.split().freeze(), OpCode::Data(Data::Text), true);
+        wake(&mut self.task);
+        match stream.start_send_unpin(Message::Frame(frame)) {
+            Ok(()) => {}
+            Err(Error::WriteBufferFull(_)) => return Err(Trouble::Refused),
+            Err(_) => {
+                self.stream = None;
+                return Err(Trouble::Reset);
+            }
+        }
+        self.next_timeout = self.next_timeout.min(until);
+        Ok(self.open.insert(OpenRequest {
+            id,
+            until,
+            answer: None,
+            client: None,
+        }))
+    }
+
+    /// Reads and writes as far as that is possible without waiting. Returns `None` if the socket ends.
+    fn turn(&mut self, context: &mut Context<'_>, mut timer: Pin<&mut Sleep>) -> Option<()> {
+        let stream = self.stream.as_mut()?;
+        while let Poll::Ready(frame) = stream.poll_next_unpin(context) {
+            // The client may have given up.
+            if let Some(answer) = Answer::of(frame).ok()?
+                && let Some(request) = self.open.get_mut((answer.id % PLACES) as usize)
+                && request.id == answer.id
+            {
+                request.end(Ok(answer));
+            }
+        }
+        if let Poll::Ready(Err(_)) = stream.poll_flush_unpin(context) {
+            return None;
+        }
+        loop {
+            if timer.deadline() != self.next_timeout {
+                timer.as_mut().reset(self.next_timeout);
+            }
+            if timer.as_mut().poll(context).is_pending() {
+                self.task = Some(context.waker().clone());
+                return Some(());
+            }
+            self.time_out();
+        }
+    }
+
+    /// Ends the requests whose time is over, and finds the next timeout.
+    fn time_out(&mut self) {
+        let now = Instant::now();
+        self.next_timeout = now + OPERATION_DEADLINE;
+        for (_, request) in &mut self.open {
+            if request.until <= now {
+                request.end(Err(Trouble::Timeout));
+            } else {
+                self.next_timeout = self.next_timeout.min(request.until);
+            }
+        }
     }
 }

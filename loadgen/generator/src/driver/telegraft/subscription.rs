@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 
 use super::call::FailedTry;
+use super::frame::Answer;
 use super::routes::{ReplicaIndex, Routes};
-use super::socket::{self, Answer, Stream};
+use super::socket::{self, Stream};
 use crate::driver::Trouble;
 
 /// How long a replica may send nothing. It sends an empty page after 5 s, and refuses a first page after as long.

@@ -3,7 +3,6 @@
 
 mod judge;
 
-use std::io::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -56,7 +55,6 @@ pub struct Client {
     creations: u32,
     /// The number of the message that is being sent.
     open: Option<u32>,
-    buffer: Vec<u8>,
 }
 
 impl Client {
@@ -74,7 +72,6 @@ impl Client {
             catches_up: false,
             creations: 0,
             open: None,
-            buffer: Vec::new(),
         }
     }
 
@@ -193,12 +190,15 @@ impl Client {
     }
 
     /// Returns the JSON of a new message. Nothing in it needs escaping.
-    fn content(&mut self, author: u64, id: MessageId, bytes: usize) -> Bytes {
-        self.buffer.clear();
-        write!(self.buffer, "{{\"author\":{author},\"body\":\"").expect("a vector takes it");
-        body::write(&mut self.buffer, &self.world.nonce, id, bytes);
-        self.buffer.extend_from_slice(b"\"}");
-        Bytes::copy_from_slice(&self.buffer)
+    fn content(&self, author: u64, id: MessageId, bytes: usize) -> Bytes {
+        let digits = author.checked_ilog10().unwrap_or(0) as usize + 1;
+        // `Bytes` takes a vector without a further allocation only if it is full.
+        let mut json = Vec::with_capacity(r#"{"author":,"body":""}"#.len() + digits + bytes);
+        body::put_field(&mut json, r#"{"author":"#, author);
+        json.extend_from_slice(br#","body":""#);
+        body::write(&mut json, &self.world.nonce, id, bytes);
+        json.extend_from_slice(b"\"}");
+        json.into()
     }
 
     /// Reads a page of a room.

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use hyper::Method;
 use telegraft_cluster::http::api::MessageSent;
 use telegraft_generator::driver::telegraft::call::{Request, key};
 use telegraft_generator::driver::{Failed, Tries, Trouble};
@@ -16,7 +15,7 @@ use super::{ONCE, StressClient};
 #[derive(Clone, Debug)]
 pub(super) struct Acknowledged {
     pub(super) sequence: u64,
-    pub(super) path: String,
+    pub(super) room_id: u64,
     pub(super) body: Bytes,
     pub(super) answer: Bytes,
 }
@@ -26,12 +25,11 @@ impl StressClient {
     /// already; its check notices a message that appears twice.
     pub(super) async fn repeat(&mut self, first: &Acknowledged) {
         let world = Arc::clone(&self.world);
-        let request = Request {
-            method: Method::POST,
-            path: &first.path,
-            body: Some(first.body.clone()),
-            key: Some(key(self.session_id(), first.sequence)),
-        };
+        let request = Request::send(
+            first.room_id,
+            first.body.clone(),
+            Some(key(self.session_id(), first.sequence)),
+        );
         let place = self.draws.place(self.caller.routes.count());
         self.caller.limits = ONCE;
         let mut tries = Tries::default();
@@ -95,7 +93,7 @@ mod tests {
     fn the_first_answer_is_required_until_the_window_has_passed() {
         let first = Acknowledged {
             sequence: 7,
-            path: String::new(),
+            room_id: 1,
             body: Bytes::new(),
             answer: answer(5),
         };

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hyper::Method;
 use telegraft_cluster::http::api::{MessageSent, NewMessage};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::Promises;
@@ -85,12 +84,11 @@ impl Clients {
             body::write(&mut text, &readers.nonce, message, MIN_BODY_BYTES);
             let body = String::from_utf8(text).expect("ASCII").into();
             let body = serde_json::to_vec(&NewMessage { author, body });
-            let request = Request {
-                method: Method::POST,
-                path: &format!("/v1/rooms/{room}/messages"),
-                body: Some(body.expect("numbers and text have a JSON form").into()),
-                key: None,
-            };
+            let request = Request::send(
+                room,
+                body.expect("numbers and text have a JSON form").into(),
+                None,
+            );
             let place = usize::try_from(id - 1).expect("replicas are few");
             let mut caller = Caller::new(readers.connections, readers.routes, place);
             caller.limits = limits(limit);

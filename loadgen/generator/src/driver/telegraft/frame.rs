@@ -1,0 +1,230 @@
+//! The texts of requests and answers on a WebSocket.
+
+use bytes::Bytes;
+use hyper::Method;
+use serde::Deserialize;
+use telegraft_cluster::http::api::MessageSent;
+use tokio_tungstenite::tungstenite::{Error, Message};
+
+use super::call::{Request, Route};
+use crate::body::put_field;
+use crate::driver::Trouble;
+
+/// A frame from a replica. Its `body` can be read like that of the same route over HTTP.
+#[derive(Debug)]
+pub(super) struct Answer {
+    pub(super) id: u64,
+    pub(super) status: u16,
+    /// The leader's URL, if a follower has answered.
+    pub(super) leader: Option<String>,
+    pub(super) body: Bytes,
+}
+
+impl Answer {
+    /// Returns `None` for a frame of the WebSocket protocol itself.
+    pub(super) fn of(frame: Option<Result<Message, Error>>) -> Result<Option<Answer>, Trouble> {
+        #[derive(Deserialize)]
+        struct Head {
+            id: u64,
+            status: u16,
+            leader: Option<String>,
+        }
+        let text = match frame {
+            Some(Ok(Message::Text(text))) => text,
+            Some(Ok(Message::Ping(_) | Message::Pong(_))) => return Ok(None),
+            _ => return Err(Trouble::Reset),
+        };
+        let Head { id, status, leader } = match take_usual_head(&mut text.as_bytes()) {
+            Some((id, status)) => Head {
+                id,
+                status,
+                leader: None,
+            },
+            None => serde_json::from_str(&text).map_err(|_| Trouble::Malformed)?,
+        };
+        Ok(Some(Answer {
+            id,
+            status,
+            leader,
+            body: text.into(),
+        }))
+    }
+}
+
+/// Takes `field` and the number after it from the front of `text`.
+fn take_number(text: &mut &[u8], field: &str) -> Option<u64> {
+    let rest = text.strip_prefix(field.as_bytes())?;
+    let length = rest.iter().position(|byte| !byte.is_ascii_digit())?;
+    let (digits, rest) = rest.split_at(length);
+    *text = rest;
+    let number = || {
+        digits
+            .iter()
+            .fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0'))
+    };
+    // Longer numbers may not fit.
+    (1..=19).contains(&length).then(number)
+}
+
+/// Takes the id and the status from the front of a leader's answer to a request that succeeded. The client parses the rest.
+fn take_usual_head(text: &mut &[u8]) -> Option<(u64, u16)> {
+    let id = take_number(text, r#"{"id":"#)?;
+    let status = take_number(text, r#","status":"#)?.try_into().ok()?;
+    let is_usual = (200..300).contains(&status)
+        && text.starts_with(b",")
+        && !text.starts_with(br#","leader""#);
+    is_usual.then_some((id, status))
+}
+
+/// Reads the answer to a send, if it is exactly what a leader writes on a socket. Other answers need the slower parser of JSON.
+pub(super) fn usual_sent(mut text: &[u8]) -> Option<MessageSent> {
+    take_usual_head(&mut text)?;
+    let sent = MessageSent {
+        room_id: take_number(&mut text, r#","room_id":"#)?,
+        seq: take_number(&mut text, r#","seq":"#)?,
+        index: take_number(&mut text, r#","index":"#)?,
+        term: take_number(&mut text, r#","term":"#)?,
+    };
+    (text == b"}").then_some(sent)
+}
+
+/// A request of a route that sockets have too.
+#[derive(Debug)]
+pub(super) struct Operation<'a> {
+    /// The text of the frame between its id and the id of its room or user.
+    op: &'static str,
+    subject: u64,
+    query: &'a str,
+    request: &'a Request<'a>,
+}
+
+impl<'a> Operation<'a> {
+    /// Returns `None` for a route that only HTTP has.
+    pub(super) fn of(request: &'a Request<'a>) -> Option<Self> {
+        let (op, subject, query) = match request.route {
+            Route::Send(room_id) => (r#","op":"send","room_id":"#, room_id, ""),
+            Route::Other(method, path) if method == Method::GET => {
+                let (path, query) = path.split_once('?').unwrap_or((path, ""));
+                let between =
+                    |start, end| path.strip_prefix(start)?.strip_suffix(end)?.parse().ok();
+                match between("/v1/rooms/", "/messages") {
+                    Some(room_id) => (r#","op":"read","room_id":"#, room_id, query),
+                    None => (
+                        r#","op":"inbox","user_id":"#,
+                        between("/v1/users/", "/inbox")?,
+                        query,
+                    ),
+                }
+            }
+            Route::Other(..) => return None,
+        };
+        Some(Operation {
+            op,
+            subject,
+            query,
+            request,
+        })
+    }
+
+    /// Appends the text of the frame. Nothing in our own paths and keys needs escaping.
+    pub(super) fn write(&self, id: u64, frame: &mut Vec<u8>) {
+        put_field(frame, r#"{"id":"#, id);
+        put_field(frame, self.op, self.subject);
+        if !self.query.is_empty() {
+            for (name, value) in self.query.split('&').filter_map(|it| it.split_once('=')) {
+                let is_number = value.bytes().all(|byte| byte.is_ascii_digit());
+                let quote = if is_number { "" } else { "\"" };
+                frame.extend(
+                    [",\"", name, "\":", quote, value, quote]
+                        .iter()
+                        .flat_map(|it| it.bytes()),
+                );
+            }
+        }
+        if let Some(key) = self.request.key {
+            put_field(frame, r#","key":""#, key.session_id);
+            put_field(frame, "/", key.sequence);
+            frame.push(b'"');
+        }
+        match self.request.body.as_deref() {
+            Some([b'{', fields @ ..]) => {
+                frame.push(b',');
+                frame.extend_from_slice(fields);
+            }
+            _ => frame.push(b'}'),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::driver::telegraft::call::key;
+
+    #[test]
+    fn a_frame_has_the_fields_and_parameters_of_its_route() {
+        let frame = |request: Request<'_>| {
+            let mut frame = Vec::new();
+            Operation::of(&request)?.write(7, &mut frame);
+            Some(String::from_utf8(frame).unwrap())
+        };
+        let body = r#"{"author":1,"body":"hi"}"#.into();
+        let send = r#"{"id":7,"op":"send","room_id":5,"key":"2/3","author":1,"body":"hi"}"#;
+        assert_eq!(
+            frame(Request::send(5, body, Some(key(2, 3)))).unwrap(),
+            send
+        );
+        let read = Request::get("/v1/rooms/5/messages?limit=9&consistency=local");
+        let expected = r#"{"id":7,"op":"read","room_id":5,"limit":9,"consistency":"local"}"#;
+        assert_eq!(frame(read).unwrap(), expected);
+        let inbox = frame(Request::get("/v1/users/4/inbox")).unwrap();
+        assert_eq!(inbox, r#"{"id":7,"op":"inbox","user_id":4}"#);
+        assert_eq!(
+            frame(Request::new(&Method::POST, "/v1/rooms", None, None)),
+            None
+        );
+    }
+
+    #[test]
+    fn an_answer_gives_its_id_its_status_and_the_leader() {
+        let head = |text: &str| {
+            let answer = Answer::of(Some(Ok(Message::text(text))))?.unwrap();
+            Ok((answer.id, answer.status, answer.leader))
+        };
+        assert_eq!(head(r#"{"id":7,"status":201,"seq":1}"#), Ok((7, 201, None)));
+        assert_eq!(head(r#"{"id":7,"status":204}"#), Ok((7, 204, None)));
+        assert_eq!(head(r#"{ "status": 201, "id": 7 }"#), Ok((7, 201, None)));
+        let named = |status| Ok((7, status, Some("x".to_owned())));
+        assert_eq!(
+            head(r#"{"id":7,"status":201,"leader":"x","seq":1}"#),
+            named(201)
+        );
+        assert_eq!(head(r#"{"id":7,"leader":"x","status":503}"#), named(503));
+        assert_eq!(
+            head(r#"{"id":null,"status":201,"seq":1}"#),
+            Err(Trouble::Malformed)
+        );
+    }
+
+    #[test]
+    fn the_short_way_reads_a_send_as_the_parser_does_or_not_at_all() {
+        let usual = r#"{"id":7,"status":201,"room_id":5,"seq":60,"index":700,"term":8}"#;
+        let fields = |it: MessageSent| [it.room_id, it.seq, it.index, it.term];
+        assert_eq!(
+            usual_sent(usual.as_bytes()).map(fields),
+            Some([5, 60, 700, 8])
+        );
+        for (part, other) in [
+            ("60", "-60"),
+            ("60", "6.0"),
+            ("60", ""),
+            ("700", &"9".repeat(20)),
+            ("}", "}x"),
+            ("}", ""),
+            ("201", "503"),
+        ] {
+            let text = usual.replace(part, other);
+            assert!(usual_sent(text.as_bytes()).is_none(), "{text}");
+        }
+    }
+}
