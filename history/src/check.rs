@@ -17,7 +17,7 @@ use crate::memory::History;
 use crate::op::Kind;
 use crate::options::CheckOptions;
 use crate::places::Places;
-use crate::source::Source;
+use crate::source;
 use crate::store::{Ending, Store};
 use crate::sweep::sweep;
 use crate::verdict::{Operations, Verdict};
@@ -25,7 +25,7 @@ use crate::{dropped, inboxes, log_order, mistake, pages, unplaced};
 
 /// Checks the history in a file.
 pub fn check_file(path: &Path, options: &CheckOptions<'_>) -> Result<Verdict, HistoryError> {
-    let mut file = Source::open(path, MAX_HISTORY_BYTES, "a history")?;
+    let mut file = source::open(path, MAX_HISTORY_BYTES, "a history")?;
     // One thread parses the lines while this one puts them together.
     let (to, batches) = sync_channel(MAX_BATCHES);
     let loaded = thread::scope(|scope| {

@@ -1,6 +1,7 @@
 //! Pairs the lines of a history: each operation with its outcome.
 
 use std::collections::HashMap;
+use std::hash::BuildHasherDefault;
 
 use crate::entry::{Entry, EntryEvent, Id, Outcome, PageRequest, Value};
 use crate::error::{Conflict, LineError};
@@ -30,13 +31,13 @@ enum State {
 }
 
 /// Builds a [`Store`] from entries.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Loader {
     store: Store,
     times: Vec<u64>,
     index: Option<u64>,
     processes: HashMap<u64, Process>,
-    messages: HashMap<Id, u32, IdHash>,
+    messages: HashMap<Id, u32, BuildHasherDefault<IdHash>>,
     rooms: Numbers,
     users: Numbers,
     replicas: Numbers,
@@ -66,12 +67,7 @@ impl Loader {
         Loader {
             store,
             times: vec![0],
-            index: None,
-            processes: HashMap::new(),
-            messages: HashMap::with_hasher(IdHash::default()),
-            rooms: Numbers::default(),
-            users: Numbers::default(),
-            replicas: Numbers::default(),
+            ..Loader::default()
         }
     }
 

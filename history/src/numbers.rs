@@ -1,7 +1,7 @@
 //! Small numbers for the names in a history, and limits on large ones.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, Hasher};
+use std::hash::Hasher;
 
 use crate::entry::{EntryEvent, Outcome, Value};
 use crate::error::{Conflict, LineError};
@@ -34,13 +34,6 @@ impl Hasher for IdHash {
     }
     fn write_u128(&mut self, id: u128) {
         self.0 = id as u64;
-    }
-}
-
-impl BuildHasher for IdHash {
-    type Hasher = IdHash;
-    fn build_hasher(&self) -> IdHash {
-        IdHash(0)
     }
 }
 

@@ -140,8 +140,8 @@ fn report_missing(store: &Store, places: &Places, found: &mut Found, missing: &[
         let ack = places.rooms[page.room as usize]
             .slot(seq)
             .map_or(NONE, |slot| slot.line);
-        let room = if is_lost.len() < MAX_TRACED {
-            reads_of(&by_room, page.room)
+        let room: &[u32] = if is_lost.len() < MAX_TRACED {
+            &by_room[&page.room]
         } else {
             &[]
         };
@@ -200,10 +200,6 @@ fn is_behind(store: &Store, read: &Read, message: u32) -> bool {
     is_other
         && read.applied_index < send.log_index
         && !faults.any(|(line, fault)| fault.restarts() && is_between(*line))
-}
-
-fn reads_of(by_room: &HashMap<u32, Vec<u32>>, room: u32) -> &[u32] {
-    by_room.get(&room).map_or(&[], Vec::as_slice)
 }
 
 /// Names a read of this consistency.

@@ -25,87 +25,68 @@ const COMPRESSED: [(&[u8], &str); 5] = [
 const MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
 
 /// A history's lines in UTF-8, separated by line feeds.
-pub(crate) enum Source {
-    /// The file as it was recorded.
-    File(File),
-    /// The whole content. A pipe can be read only once, and the offsets of a decoded file differ
-    /// from those on disk.
-    Memory(Cursor<Vec<u8>>),
-}
+pub(crate) trait Source: Read + Seek + Send {}
 
-impl Source {
-    /// Opens a file of at most `most` bytes. The error for a larger file says that this is the
-    /// limit of `of`.
-    pub(crate) fn open(path: &Path, most: u64, of: &'static str) -> Result<Source, HistoryError> {
-        let unreadable = |error| HistoryError::Read {
+impl<T: Read + Seek + Send> Source for T {}
+
+/// Opens a file of at most `most` bytes. The error for a larger file says that this is the
+/// limit of `of`.
+pub(crate) fn open(
+    path: &Path,
+    most: u64,
+    of: &'static str,
+) -> Result<Box<dyn Source>, HistoryError> {
+    let unreadable = |error| HistoryError::Read {
+        path: path.to_owned(),
+        error,
+    };
+    let mut file = File::open(path).map_err(unreadable)?;
+    let metadata = file.metadata().map_err(unreadable)?;
+    let too_large = |most, of| HistoryError::TooLarge {
+        path: path.to_owned(),
+        most,
+        of,
+    };
+    if metadata.len() > most {
+        return Err(too_large(most, of));
+    }
+    let mut bytes = Vec::new();
+    let mut head = file.by_ref().take(HEAD_BYTES as u64);
+    head.read_to_end(&mut bytes).map_err(unreadable)?;
+    let mut compressed = COMPRESSED.iter();
+    if let Some((_, tool)) = compressed.find(|(first, _)| bytes.starts_with(first)) {
+        return Err(HistoryError::Compressed {
             path: path.to_owned(),
-            error,
-        };
-        let mut file = File::open(path).map_err(unreadable)?;
-        let metadata = file.metadata().map_err(unreadable)?;
-        let too_large = |most, of| HistoryError::TooLarge {
-            path: path.to_owned(),
-            most,
-            of,
-        };
-        if metadata.len() > most {
-            return Err(too_large(most, of));
-        }
-        let mut bytes = Vec::new();
-        let mut head = file.by_ref().take(HEAD_BYTES as u64);
-        head.read_to_end(&mut bytes).map_err(unreadable)?;
-        let mut compressed = COMPRESSED.iter();
-        if let Some((_, tool)) = compressed.find(|(first, _)| bytes.starts_with(first)) {
-            return Err(HistoryError::Compressed {
-                path: path.to_owned(),
-                tool,
-            });
-        }
-        if let [0, _, ..] | [_, 0, ..] = bytes[..] {
-            let text = "it has NUL bytes: if it is UTF-16, save it as UTF-8";
-            return Err(unreadable(io::Error::new(io::ErrorKind::InvalidData, text)));
-        }
-        let is_marked = MARKS.iter().any(|mark| bytes.starts_with(mark));
-        if metadata.is_file() && !is_marked && !has_returns_only(&bytes) {
-            file.seek(SeekFrom::Start(0)).map_err(unreadable)?;
-            return Ok(Source::File(file));
-        }
-        let decoder = DecodeReaderBytesBuilder::new()
-            .utf8_passthru(true)
-            .strip_bom(true)
-            .build(Cursor::new(bytes).chain(file));
-        let mut bytes = Vec::new();
-        let mut decoded = decoder.take(MAX_WHOLE_BYTES + 1);
-        decoded.read_to_end(&mut bytes).map_err(unreadable)?;
-        if bytes.len() as u64 > MAX_WHOLE_BYTES {
-            let of = "a pipe, or of a file that is not plain UTF-8";
-            return Err(too_large(MAX_WHOLE_BYTES, of));
-        }
-        if has_returns_only(&bytes) {
-            // JSON strings escape carriage returns, so these are line ends.
-            let returns = bytes.iter_mut().filter(|byte| **byte == b'\r');
-            returns.for_each(|byte| *byte = b'\n');
-        }
-        Ok(Source::Memory(Cursor::new(bytes)))
+            tool,
+        });
     }
-}
-
-impl Read for Source {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        match self {
-            Source::File(file) => file.read(into),
-            Source::Memory(bytes) => bytes.read(into),
-        }
+    if let [0, _, ..] | [_, 0, ..] = bytes[..] {
+        let text = "it has NUL bytes: if it is UTF-16, save it as UTF-8";
+        return Err(unreadable(io::Error::new(io::ErrorKind::InvalidData, text)));
     }
-}
-
-impl Seek for Source {
-    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        match self {
-            Source::File(file) => file.seek(to),
-            Source::Memory(bytes) => bytes.seek(to),
-        }
+    let is_marked = MARKS.iter().any(|mark| bytes.starts_with(mark));
+    if metadata.is_file() && !is_marked && !has_returns_only(&bytes) {
+        file.seek(SeekFrom::Start(0)).map_err(unreadable)?;
+        return Ok(Box::new(file));
     }
+    // A pipe can be read only once, and the offsets of a decoded file differ from those on disk. So both stay in memory.
+    let decoder = DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(Cursor::new(bytes).chain(file));
+    let mut bytes = Vec::new();
+    let mut decoded = decoder.take(MAX_WHOLE_BYTES + 1);
+    decoded.read_to_end(&mut bytes).map_err(unreadable)?;
+    if bytes.len() as u64 > MAX_WHOLE_BYTES {
+        let of = "a pipe, or of a file that is not plain UTF-8";
+        return Err(too_large(MAX_WHOLE_BYTES, of));
+    }
+    if has_returns_only(&bytes) {
+        // JSON strings escape carriage returns, so these are line ends.
+        let returns = bytes.iter_mut().filter(|byte| **byte == b'\r');
+        returns.for_each(|byte| *byte = b'\n');
+    }
+    Ok(Box::new(Cursor::new(bytes)))
 }
 
 /// Whether carriage returns alone end the lines, as old Macintosh editors write them.

@@ -89,11 +89,7 @@ pub fn timeline_svg(violation: &Violation) -> String {
         escaped(&violation.rule)
     ));
     for (line, y) in reason.iter().zip(1..) {
-        let y = TITLE + LINE * f64::from(y);
-        put(format!(
-            "<text x=\"12\" y=\"{y:.0}\">{}</text>",
-            escaped(line)
-        ));
+        put(left_text(TITLE + LINE * f64::from(y), line));
     }
     for tick in 0..=4 {
         let at = first + (last - first) / 4 * tick;
@@ -129,14 +125,8 @@ pub fn timeline_svg(violation: &Violation) -> String {
     }
     let mut y = top;
     for row in rows {
-        let actor = row.map_or("observer".to_owned(), |process| {
-            format!("process {process}")
-        });
-        put(format!(
-            "<text x=\"12\" y=\"{:.0}\">{}</text>",
-            y + 34.0,
-            escaped(&actor)
-        ));
+        let actor = row.map_or("observer".to_owned(), |id| format!("process {id}"));
+        put(left_text(y + 34.0, &actor));
         for bar in bars.iter().filter(|bar| bar.process == row) {
             let from = x(bar.from);
             let to = bar.to.map_or(RIGHT, x);
@@ -162,6 +152,11 @@ pub fn timeline_svg(violation: &Violation) -> String {
     }
     put("</svg>".to_owned());
     out
+}
+
+/// A text at the left edge, with its baseline at `y`.
+fn left_text(y: f64, text: &str) -> String {
+    format!("<text x=\"12\" y=\"{y:.0}\">{}</text>", escaped(text))
 }
 
 /// Pairs invocations with their answers.
@@ -210,17 +205,14 @@ fn clipped(text: &str, columns: usize) -> String {
 }
 
 fn wrapped(text: &str, columns: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split_whitespace() {
-        let line = lines.last().map_or(0, |line| line.chars().count());
-        if line > 0 && line + 1 + word.chars().count() > columns {
-            lines.push(String::new());
-        }
-        if let Some(line) = lines.last_mut() {
-            if !line.is_empty() {
-                line.push(' ');
+    let mut words = text.split_whitespace();
+    let mut lines = vec![words.next().unwrap_or_default().to_owned()];
+    for word in words {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + 1 + word.chars().count() <= columns => {
+                line.extend([" ", word])
             }
-            line.push_str(word);
+            _ => lines.push(word.to_owned()),
         }
     }
     lines

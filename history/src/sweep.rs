@@ -183,33 +183,31 @@ impl Sweep<'_> {
     fn acknowledged(&mut self, send: &Send) {
         let room = self.store.rooms[send.room as usize];
         let (seq, index) = (send.seq, send.log_index);
+        let found = &mut *self.found;
         if self.sent.log_index > index {
             let Claim { log_index, line } = self.sent;
-            self.found
-                .add(Rule::RealTimeOrder, &[line, send.invoke], || {
-                    format!(
-                        "Seq {seq} of room {room} is at log index {index}, before a message at log \
+            found.add(Rule::RealTimeOrder, &[line, send.invoke], || {
+                format!(
+                    "Seq {seq} of room {room} is at log index {index}, before a message at log \
                          index {log_index} that was acknowledged before it was sent."
-                    )
-                });
+                )
+            });
         } else if self.read.log_index >= index {
             let Claim { log_index, line } = self.read;
-            self.found
-                .add_once(Rule::FutureRead, send.message, &[line, send.invoke], || {
-                    format!(
-                        "Seq {seq} of room {room} is at log index {index}, but a read was answered \
+            found.add_once(Rule::FutureRead, send.message, &[line, send.invoke], || {
+                format!(
+                    "Seq {seq} of room {room} is at log index {index}, but a read was answered \
                          at applied index {log_index} before it was sent."
-                    )
-                });
+                )
+            });
         } else if self.digest.log_index >= index {
             let Claim { log_index, line } = self.digest;
-            self.found
-                .add(Rule::AppliedIndex, &[line, send.invoke], || {
-                    format!(
-                        "Seq {seq} of room {room} is at log index {index}, but a replica had \
+            found.add(Rule::AppliedIndex, &[line, send.invoke], || {
+                format!(
+                    "Seq {seq} of room {room} is at log index {index}, but a replica had \
                          applied log index {log_index} before it was sent."
-                    )
-                });
+                )
+            });
         }
     }
 
@@ -252,36 +250,34 @@ impl Sweep<'_> {
     fn fresh(&mut self, page: &Page) {
         let applied = page.applied_index;
         let read = || capitalized(read_name(page.consistency));
+        let found = &mut *self.found;
         if applied < self.sent.log_index {
             let Claim { log_index, line } = self.sent;
-            self.found
-                .add(Rule::AppliedIndex, &[line, page.complete], || {
-                    format!(
-                        "{} is answered at applied index {applied}, but log index {log_index} was \
+            found.add(Rule::AppliedIndex, &[line, page.complete], || {
+                format!(
+                    "{} is answered at applied index {applied}, but log index {log_index} was \
                          acknowledged before it began.",
-                        read()
-                    )
-                });
+                    read()
+                )
+            });
         } else if applied < self.read.log_index {
             let Claim { log_index, line } = self.read;
-            self.found
-                .add(Rule::BackwardsRead, &[line, page.complete], || {
-                    format!(
-                        "{} is answered at applied index {applied}, but another read was answered \
+            found.add(Rule::BackwardsRead, &[line, page.complete], || {
+                format!(
+                    "{} is answered at applied index {applied}, but another read was answered \
                          at {log_index} before it began.",
-                        read()
-                    )
-                });
+                    read()
+                )
+            });
         } else if applied < self.digest.log_index {
             let Claim { log_index, line } = self.digest;
-            self.found
-                .add(Rule::AppliedIndex, &[line, page.complete], || {
-                    format!(
-                        "{} is answered at applied index {applied}, but a replica had applied log \
+            found.add(Rule::AppliedIndex, &[line, page.complete], || {
+                format!(
+                    "{} is answered at applied index {applied}, but a replica had applied log \
                          index {log_index} before it began.",
-                        read()
-                    )
-                });
+                    read()
+                )
+            });
         }
     }
 

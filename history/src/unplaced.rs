@@ -143,11 +143,7 @@ impl Unplaced<'_> {
         let mut done = 0;
         while let Some(&at) = order.get(done) {
             done += 1;
-            let from = edges.partition_point(|&(from, ..)| from < at);
-            for &(from, to, _) in &edges[from..] {
-                if from != at {
-                    break;
-                }
+            for &(_, to, _) in out_of(edges, at) {
                 waits_for[to] -= 1;
                 if waits_for[to] == 0 {
                     order.push(to);
@@ -171,20 +167,15 @@ impl Unplaced<'_> {
 
     /// Makes the bounds agree with the order: a later node has a higher index.
     fn propagate(&mut self, edges: &[(usize, usize, u32)], order: &[usize]) {
-        let out_of = |at: usize| {
-            let from = edges.partition_point(|&(from, ..)| from < at);
-            let to = edges.partition_point(|&(from, ..)| from <= at);
-            &edges[from..to]
-        };
         for &at in order {
             let mut bound = self.nodes[at].least;
             bound.index = bound.index.saturating_add(1);
-            for &(_, to, _) in out_of(at) {
+            for &(_, to, _) in out_of(edges, at) {
                 self.nodes[to].least.raise(bound);
             }
         }
         for &at in order.iter().rev() {
-            for &(_, to, _) in out_of(at) {
+            for &(_, to, _) in out_of(edges, at) {
                 let mut bound = self.nodes[to].greatest;
                 bound.index = bound.index.saturating_sub(1);
                 self.nodes[at].greatest.lower(bound);
@@ -300,4 +291,11 @@ impl Unplaced<'_> {
             index += 1;
         }
     }
+}
+
+/// Returns the edges that begin at the node `at`. The edges must be sorted.
+fn out_of(edges: &[(usize, usize, u32)], at: usize) -> &[(usize, usize, u32)] {
+    let from = edges.partition_point(|&(from, ..)| from < at);
+    let to = edges.partition_point(|&(from, ..)| from <= at);
+    &edges[from..to]
 }

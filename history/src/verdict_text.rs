@@ -1,5 +1,6 @@
 //! Formats a verdict for terminals.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::verdict::{Operations, Percentiles, Verdict};
@@ -11,16 +12,11 @@ impl fmt::Display for Verdict {
         }
         let all: u64 = self.violated.values().sum();
         if all > self.violations.len() as u64 {
-            let rules: Vec<String> = self
-                .violated
-                .iter()
-                .map(|(rule, count)| format!("{count} {rule}"))
-                .collect();
             writeln!(
                 f,
                 "{} of {all} violations are shown: {}.\n",
                 self.violations.len(),
-                rules.join(", ")
+                counted(&self.violated)
             )?;
         }
         writeln!(
@@ -63,9 +59,9 @@ impl fmt::Display for Verdict {
                 f,
                 "Local reads were behind by (p50/p90/p99/max): {} ms, {} messages of their room, {} \
                  log entries",
-                Slashed(staleness.milliseconds),
-                Slashed(staleness.messages),
-                Slashed(staleness.log_entries)
+                slashed(staleness.milliseconds),
+                slashed(staleness.messages),
+                slashed(staleness.log_entries)
             )?;
         }
         writeln!(
@@ -74,12 +70,7 @@ impl fmt::Display for Verdict {
             self.longest_outage_ns as f64 / 1e6
         )?;
         if !self.faults.is_empty() {
-            let faults: Vec<String> = self
-                .faults
-                .iter()
-                .map(|(f, count)| format!("{count} {f}"))
-                .collect();
-            writeln!(f, "Faults: {}", faults.join(", "))?;
+            writeln!(f, "Faults: {}", counted(&self.faults))?;
         }
         if self.digests_compared > 0 {
             writeln!(f, "Digests compared: {}", self.digests_compared)?;
@@ -103,11 +94,12 @@ impl fmt::Display for Verdict {
     }
 }
 
-struct Slashed(Percentiles);
+/// Lists names with their counts, as in `2 kill, 1 pause`.
+fn counted(counts: &BTreeMap<String, u64>) -> String {
+    let each = counts.iter().map(|(name, count)| format!("{count} {name}"));
+    each.collect::<Vec<_>>().join(", ")
+}
 
-impl fmt::Display for Slashed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Percentiles { p50, p90, p99, max } = self.0;
-        write!(f, "{p50}/{p90}/{p99}/{max}")
-    }
+fn slashed(Percentiles { p50, p90, p99, max }: Percentiles) -> String {
+    format!("{p50}/{p90}/{p99}/{max}")
 }

@@ -2,6 +2,8 @@
 
 use std::io::{self, Write};
 
+use serde::Serialize;
+
 use crate::op::{Completion, EventType, Op};
 
 /// Writes the lines of a history and numbers them. It does not buffer: wrap a file in a
@@ -42,45 +44,31 @@ impl<W: Write> Writer<W> {
 
     /// Records that a process begins an operation.
     pub fn invoke(&mut self, time_ns: u64, process: u64, op: &Op) -> io::Result<()> {
-        self.begin();
-        self.number("process", process);
-        self.text("type", EventType::Invoke.name());
-        self.text("f", op.kind().name());
-        match op {
-            Op::Send { room, id } => {
-                self.number("room", *room);
-                self.text("value", id);
-            }
-            Op::Read {
-                room,
-                after,
-                limit,
-                consistency,
-                replica,
-                min_index,
-            } => {
-                self.number("room", *room);
-                self.number("after", *after);
-                self.number("limit", (*limit).into());
-                self.text("consistency", consistency.name());
-                self.number("replica", *replica);
-                if *min_index > 0 {
-                    self.number("min_index", *min_index);
-                }
-            }
-            Op::Inbox {
-                user,
-                after,
-                limit,
-                consistency,
-                replica,
-            } => {
-                self.number("user", *user);
-                self.number("after", *after);
-                self.number("limit", (*limit).into());
-                self.text("consistency", consistency.name());
-                self.number("replica", *replica);
-            }
+        self.begin_operation(process, op, EventType::Invoke);
+        if let Op::Read {
+            after,
+            limit,
+            consistency,
+            replica,
+            ..
+        }
+        | Op::Inbox {
+            after,
+            limit,
+            consistency,
+            replica,
+            ..
+        } = op
+        {
+            self.field("after", after);
+            self.field("limit", limit);
+            self.field("consistency", consistency.name());
+            self.field("replica", replica);
+        }
+        if let Op::Read { min_index, .. } = op
+            && *min_index > 0
+        {
+            self.field("min_index", min_index);
         }
         self.end(time_ns)
     }
@@ -111,12 +99,12 @@ impl<W: Write> Writer<W> {
         completion: &Completion,
         (replica, detail): (u64, &str),
     ) -> io::Result<()> {
-        self.begin_outcome(process, op, completion.event_type());
+        self.begin_operation(process, op, completion.event_type());
         if replica > 0 {
-            self.number("replica", replica);
+            self.field("replica", replica);
         }
         if !detail.is_empty() {
-            self.text("detail", detail);
+            self.field("detail", detail);
         }
         match (op, completion) {
             (_, Completion::Fail | Completion::Unknown) => {}
@@ -128,9 +116,9 @@ impl<W: Write> Writer<W> {
                     term,
                 },
             ) => {
-                self.number("seq", *seq);
-                self.number("log_index", *log_index);
-                self.number("term", *term);
+                self.field("seq", seq);
+                self.field("log_index", log_index);
+                self.field("term", term);
             }
             (
                 Op::Read { .. },
@@ -139,13 +127,8 @@ impl<W: Write> Writer<W> {
                     applied_index,
                 },
             ) => {
-                self.key("values");
-                self.list(values, |line, (seq, id)| {
-                    put_number(line, *seq);
-                    line.push(b',');
-                    put_text(line, id);
-                });
-                self.number("applied_index", *applied_index);
+                self.field("values", values);
+                self.field("applied_index", applied_index);
             }
             (
                 Op::Inbox { .. },
@@ -155,16 +138,9 @@ impl<W: Write> Writer<W> {
                     cursor,
                 },
             ) => {
-                self.key("values");
-                self.list(values, |line, (room, seq, id)| {
-                    put_number(line, *room);
-                    line.push(b',');
-                    put_number(line, *seq);
-                    line.push(b',');
-                    put_text(line, id);
-                });
-                self.number("applied_index", *applied_index);
-                self.number("cursor", *cursor);
+                self.field("values", values);
+                self.field("applied_index", applied_index);
+                self.field("cursor", cursor);
             }
             (op, completion) => panic!("{completion:?} is no answer to {op:?}"),
         }
@@ -174,8 +150,8 @@ impl<W: Write> Writer<W> {
     /// Records that the read `op` was refused, because the messages up to the seq or cursor `through` are
     /// dropped.
     pub fn dropped(&mut self, time_ns: u64, process: u64, op: &Op, through: u64) -> io::Result<()> {
-        self.begin_outcome(process, op, EventType::Fail);
-        self.number("dropped_through", through);
+        self.begin_operation(process, op, EventType::Fail);
+        self.field("dropped_through", through);
         self.end(time_ns)
     }
 
@@ -187,15 +163,12 @@ impl<W: Write> Writer<W> {
         replica: Option<u64>,
         detail: &str,
     ) -> io::Result<()> {
-        self.begin();
-        self.text("process", "nemesis");
-        self.text("type", "info");
-        self.text("f", f);
+        self.begin("nemesis", EventType::Info, f);
         if let Some(replica) = replica {
-            self.number("replica", replica);
+            self.field("replica", replica);
         }
         if !detail.is_empty() {
-            self.text("detail", detail);
+            self.field("detail", detail);
         }
         self.end(time_ns)
     }
@@ -203,12 +176,9 @@ impl<W: Write> Writer<W> {
     /// Records that a user is a member of a room. This must come before the first read of the
     /// user's inbox.
     pub fn member(&mut self, time_ns: u64, room: u64, user: u64) -> io::Result<()> {
-        self.begin();
-        self.text("process", "setup");
-        self.text("type", "ok");
-        self.text("f", "member");
-        self.number("room", room);
-        self.number("user", user);
+        self.begin("setup", EventType::Ok, "member");
+        self.field("room", room);
+        self.field("user", user);
         self.end(time_ns)
     }
 
@@ -220,13 +190,10 @@ impl<W: Write> Writer<W> {
         log_index: u64,
         digest: &str,
     ) -> io::Result<()> {
-        self.begin();
-        self.text("process", "observer");
-        self.text("type", "ok");
-        self.text("f", "digest");
-        self.number("replica", replica);
-        self.number("log_index", log_index);
-        self.text("value", digest);
+        self.begin("observer", EventType::Ok, "digest");
+        self.field("replica", replica);
+        self.field("log_index", log_index);
+        self.field("value", digest);
         self.end(time_ns)
     }
 
@@ -246,61 +213,41 @@ impl<W: Write> Writer<W> {
         &self.out
     }
 
-    fn begin(&mut self) {
+    fn begin(&mut self, process: impl Serialize, kind: EventType, f: &str) {
         self.line.clear();
         self.line.extend_from_slice(b"{\"index\":");
-        put_number(&mut self.line, self.index);
+        put(&mut self.line, self.index);
+        self.field("process", process);
+        self.field("type", kind.name());
+        self.field("f", f);
     }
 
-    fn begin_outcome(&mut self, process: u64, op: &Op, outcome: EventType) {
-        self.begin();
-        self.number("process", process);
-        self.text("type", outcome.name());
-        self.text("f", op.kind().name());
+    /// Begins a line of an operation with the fields that its invocation and its outcome share.
+    fn begin_operation(&mut self, process: u64, op: &Op, kind: EventType) {
+        self.begin(process, kind, op.kind().name());
         match op {
             Op::Send { room, id } => {
-                self.number("room", *room);
-                self.text("value", id);
+                self.field("room", room);
+                self.field("value", id);
             }
-            Op::Read { room, .. } => self.number("room", *room),
-            Op::Inbox { user, .. } => self.number("user", *user),
+            Op::Read { room, .. } => self.field("room", room),
+            Op::Inbox { user, .. } => self.field("user", user),
         }
     }
 
-    fn key(&mut self, key: &str) {
+    /// Appends a field. The key must need no escapes.
+    fn field(&mut self, key: &str, value: impl Serialize) {
         self.line.extend_from_slice(b",\"");
         self.line.extend_from_slice(key.as_bytes());
         self.line.extend_from_slice(b"\":");
-    }
-
-    fn number(&mut self, key: &str, number: u64) {
-        self.key(key);
-        put_number(&mut self.line, number);
-    }
-
-    fn text(&mut self, key: &str, text: &str) {
-        self.key(key);
-        put_text(&mut self.line, text);
-    }
-
-    fn list<T>(&mut self, items: &[T], put: impl Fn(&mut Vec<u8>, &T)) {
-        self.line.push(b'[');
-        for (n, item) in items.iter().enumerate() {
-            if n > 0 {
-                self.line.push(b',');
-            }
-            self.line.push(b'[');
-            put(&mut self.line, item);
-            self.line.push(b']');
-        }
-        self.line.push(b']');
+        put(&mut self.line, value);
     }
 
     fn end(&mut self, time_ns: u64) -> io::Result<()> {
         if let Some(messages) = self.retain_messages.take() {
-            self.number("retain_messages", messages);
+            self.field("retain_messages", messages);
         }
-        self.number("time_ns", time_ns);
+        self.field("time_ns", time_ns);
         self.line.extend_from_slice(b"}\n");
         self.out.write_all(&self.line)?;
         self.index += 1;
@@ -308,29 +255,6 @@ impl<W: Write> Writer<W> {
     }
 }
 
-fn put_number(line: &mut Vec<u8>, mut number: u64) {
-    let mut digits = [0; 20];
-    let mut from = digits.len();
-    loop {
-        from -= 1;
-        // A digit is below 10.
-        digits[from] = b'0' + (number % 10) as u8;
-        number /= 10;
-        if number == 0 {
-            break;
-        }
-    }
-    line.extend_from_slice(&digits[from..]);
-}
-
-/// Appends a JSON string.
-fn put_text(line: &mut Vec<u8>, text: &str) {
-    let plain = |byte: u8| (0x20..0x80).contains(&byte) && byte != b'"' && byte != b'\\';
-    if text.bytes().all(plain) {
-        line.push(b'"');
-        line.extend_from_slice(text.as_bytes());
-        line.push(b'"');
-    } else {
-        serde_json::to_writer(line, text).expect("a string has a JSON form");
-    }
+fn put(line: &mut Vec<u8>, value: impl Serialize) {
+    serde_json::to_writer(line, &value).expect("numbers, strings and lists have a JSON form");
 }
