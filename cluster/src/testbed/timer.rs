@@ -56,12 +56,8 @@ impl Timer {
 
     /// Sets the timer to expire once, after `left`.
     fn arm(&self, left: Duration) -> io::Result<()> {
-        let none = Timespec {
-            tv_sec: 0,
-            tv_nsec: 0,
-        };
         let once = Itimerspec {
-            it_interval: none,
+            it_interval: Timespec::default(),
             it_value: Timespec {
                 tv_sec: i64::try_from(left.as_secs()).unwrap_or(i64::MAX),
                 tv_nsec: left.subsec_nanos().into(),

@@ -66,15 +66,8 @@ pub fn end_with_launcher() -> io::Result<()> {
 }
 
 fn wait_for_end_of_stdin() {
-    let mut stdin = io::stdin().lock();
-    let mut bytes = [0; 64];
-    loop {
-        match stdin.read(&mut bytes) {
-            Ok(1..) => {}
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Ok(0) | Err(_) => break,
-        }
-    }
+    // An error ends the input, too.
+    let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
     say!("telegraft: the launcher has ended, and so does this replica");
     // There is nobody to shut down cleanly for, and the log survives a kill.
     std::process::exit(1);

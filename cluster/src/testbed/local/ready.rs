@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 
 use super::probe::{self, Health, Progress};
 use super::usage::read_bytes;
-use super::{LocalCluster, LocalError, System};
+use super::{LocalCluster, LocalError, Replica, System};
 use crate::raft::NodeId;
 
 /// The interval between checks for a leader.
@@ -121,11 +121,7 @@ impl LocalCluster {
     async fn healths(&self) -> Vec<(NodeId, Health)> {
         let mut asked = JoinSet::new();
         for member in self.members.iter().filter(|member| member.is_running()) {
-            let (id, url, pid) = (
-                member.replica.id,
-                member.replica.url.clone(),
-                member.replica.pid,
-            );
+            let Replica { id, url, pid, .. } = member.replica.clone();
             let client = self.client.clone();
             let null = self.options.system == System::Null;
             asked.spawn(async move {

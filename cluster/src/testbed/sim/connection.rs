@@ -9,7 +9,6 @@ use rand::rngs::StdRng;
 use tokio::io::ReadBuf;
 use tokio::time::Instant;
 
-use super::draw::between;
 use super::faults::{Fate, LinkFaults};
 use super::pipe::{PIPE_BYTES, Pipe};
 use crate::raft::NodeId;
@@ -245,18 +244,6 @@ impl Connection {
     }
 }
 
-/// The time at which the far end sees a stream end that was closed at `sent`.
-pub(super) fn arrival_of_end(
-    sent: Instant,
-    latency: (Duration, Duration),
-    rng: &mut StdRng,
-) -> Instant {
-    sent + between(rng, latency)
-}
-
 fn earlier(one: Option<Instant>, other: Option<Instant>) -> Option<Instant> {
-    match (one, other) {
-        (Some(one), Some(other)) => Some(one.min(other)),
-        (one, other) => one.or(other),
-    }
+    one.into_iter().chain(other).min()
 }

@@ -150,10 +150,8 @@ impl State {
     }
 
     fn file_named(&self, path: &Path) -> io::Result<FileId> {
-        match self.names.get(path) {
-            Some(file) => Ok(*file),
-            None => Err(io::ErrorKind::NotFound.into()),
-        }
+        let file = self.names.get(path).copied();
+        file.ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 }
 
@@ -299,10 +297,7 @@ impl SimDisk {
         assert!(offset < contents.len, "the file has a byte at this offset");
         let (number, inside, _) = pieces(offset, 1).next().expect("one byte is in a sector");
         for sectors in [&mut contents.current, &mut contents.durable] {
-            let mut sector = match sectors.get(&number) {
-                Some(sector) => **sector,
-                None => [0; SECTOR_BYTES],
-            };
+            let mut sector = sectors.get(&number).map_or([0; SECTOR_BYTES], |it| **it);
             sector[inside] ^= 1 << bit;
             sectors.insert(number, Arc::new(sector));
         }

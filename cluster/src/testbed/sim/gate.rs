@@ -2,7 +2,7 @@
 
 use std::future::Future;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use super::node::SimNode;
 use crate::env::BoxFuture;
@@ -28,12 +28,6 @@ impl<'a, T> Gate<'a, T> {
     }
 }
 
-impl<T> Gate<'_, T> {
-    pub(super) fn key(&self) -> u64 {
-        self.key
-    }
-}
-
 impl SimNode {
     /// Waits until the process is not stopped.
     pub async fn wait_until_running(&self) {
@@ -46,7 +40,7 @@ impl SimNode {
         let incarnation = self.incarnation();
         let mut gate = Gate::new(self.clone(), Box::pin(future));
         std::future::poll_fn(|context| {
-            if !self.is_in(incarnation, gate.key(), context.waker()) {
+            if !self.is_in(incarnation, gate.key, context.waker()) {
                 return Poll::Ready(None);
             }
             Pin::new(&mut gate).poll(context).map(Some)
@@ -66,10 +60,7 @@ impl<T> Future for Gate<'_, T> {
             return Poll::Pending;
         }
         if this.output.is_none() {
-            match this.future.as_mut().poll(context) {
-                Poll::Ready(output) => this.output = Some(output),
-                Poll::Pending => return Poll::Pending,
-            }
+            this.output = Some(ready!(this.future.as_mut().poll(context)));
         }
         if this.node.park(this.key, context.waker()) {
             return Poll::Pending;

@@ -12,7 +12,7 @@ use tokio::io::ReadBuf;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::connection::{Connection, DIALER, LISTENER, Side, Step, Travel, arrival_of_end};
+use super::connection::{Connection, DIALER, LISTENER, Side, Step, Travel};
 use super::draw::between;
 use super::faults::{Cut, Fate, LinkFaults};
 use super::node::SimNode;
@@ -290,7 +290,7 @@ impl SimNetwork {
         let connection = network.connections.get_mut(&id);
         let connection = connection.expect("a connection is kept until both streams are dropped");
         let sent = departure(&network.nodes, connection.link(side).0, now);
-        let arrival = arrival_of_end(sent, network.latency, &mut network.rng);
+        let arrival = sent + between(&mut network.rng, network.latency);
         if leave {
             connection.leave(side, now, arrival);
         } else {

@@ -199,16 +199,12 @@ impl Pipe {
     /// Counts one frame that overtakes all held ones, and releases those that have been overtaken
     /// often enough.
     fn count_overtaker(&mut self) {
-        let mut position = 0;
-        while position < self.held.len() {
-            let held = &mut self.held[position];
+        let is_due = |held: &mut Held| {
             held.overtakers -= 1;
-            if held.overtakers == 0 {
-                let held = self.held.remove(position);
-                self.queue.push_back((self.last_arrival, held.frame));
-            } else {
-                position += 1;
-            }
+            held.overtakers == 0
+        };
+        for held in self.held.extract_if(.., is_due) {
+            self.queue.push_back((self.last_arrival, held.frame));
         }
     }
 
@@ -234,10 +230,7 @@ impl Pipe {
         }
         let queued = self.queue.front().map(|(arrival, _)| *arrival);
         let held = self.held.iter().map(|held| held.until).min();
-        let next = match (queued, held) {
-            (Some(queued), Some(held)) => Some(queued.min(held)),
-            (one, other) => one.or(other).or(self.end),
-        };
+        let next = queued.into_iter().chain(held).min().or(self.end);
         next.map(|next| next.max(self.not_before))
     }
 

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -95,10 +95,7 @@ impl AsyncRead for SimStream {
                 .read(this.id, this.side, buffer, context.waker())
             {
                 Step::Done(result) => return Poll::Ready(result.map(drop)),
-                Step::Wait(deadline) => match wait(&mut this.read_timer, deadline, context) {
-                    Poll::Ready(()) => {}
-                    Poll::Pending => return Poll::Pending,
-                },
+                Step::Wait(deadline) => ready!(wait(&mut this.read_timer, deadline, context)),
             }
         }
     }
@@ -117,10 +114,7 @@ impl AsyncWrite for SimStream {
                 .write(this.id, this.side, bytes, context.waker())
             {
                 Step::Done(result) => return Poll::Ready(result),
-                Step::Wait(deadline) => match wait(&mut this.write_timer, deadline, context) {
-                    Poll::Ready(()) => {}
-                    Poll::Pending => return Poll::Pending,
-                },
+                Step::Wait(deadline) => ready!(wait(&mut this.write_timer, deadline, context)),
             }
         }
     }

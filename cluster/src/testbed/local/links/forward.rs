@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -32,14 +32,9 @@ pub(super) struct Ways<'a> {
 
 /// Reads one complete frame of the handshake.
 pub(super) async fn read_handshake(
-    stream: &mut TcpStream,
+    read: &mut (impl AsyncRead + Unpin),
     input: &mut BytesMut,
 ) -> io::Result<BytesMut> {
-    let (mut read, _) = stream.split();
-    read_raw(&mut read, input).await
-}
-
-async fn read_raw(read: &mut ReadHalf<'_>, input: &mut BytesMut) -> io::Result<BytesMut> {
     loop {
         if let Some(frame) = wire::take_raw_frame(input, MAX_HANDSHAKE_BYTES).map_err(invalid)? {
             return Ok(frame);
@@ -70,7 +65,7 @@ pub(super) async fn shake_hands(
     let (mut replica_read, mut replica_write) = replica.split();
     let handshake = async {
         replica_write.write_all(hello).await?;
-        let welcome = read_raw(&mut replica_read, &mut BytesMut::new()).await?;
+        let welcome = read_handshake(&mut replica_read, &mut BytesMut::new()).await?;
         ways.back.pass().await;
         dialer_write.write_all(&welcome).await
     };

@@ -19,6 +19,8 @@ const CATCH_UP: Duration = Duration::from_millis(20);
 /// A piece whose own turn takes so long counts as throttled. A program that waits for each answer has no other waiting pieces.
 const LONG_TURN: Duration = Duration::from_millis(10);
 
+const NO_PANIC: &str = "no holder of this lock panics";
+
 /// The links by sender and receiver.
 pub(super) type LinkMap = BTreeMap<(NodeId, NodeId), Arc<Link>>;
 
@@ -105,10 +107,7 @@ impl Link {
 
     pub(super) fn set(&self, fault: LinkFault) {
         // Waiting pieces take new turns under the new fault.
-        let mut busy_until = self
-            .busy_until
-            .lock()
-            .expect("no holder of this lock panics");
+        let mut busy_until = self.busy_until.lock().expect(NO_PANIC);
         *busy_until = None;
         self.fault.send_replace(fault);
     }
@@ -123,10 +122,7 @@ impl Link {
 
     /// Takes the throttled link for a time of this `length`, from `ready` or after all earlier turns. Returns the turn's end.
     pub(super) fn take_turn(&self, ready: Instant, length: Duration) -> Instant {
-        let mut busy_until = self
-            .busy_until
-            .lock()
-            .expect("no holder of this lock panics");
+        let mut busy_until = self.busy_until.lock().expect(NO_PANIC);
         let free = busy_until.unwrap_or(ready);
         let is_held_up = free > ready || length >= LONG_TURN;
         count(&self.counters.throttled, usize::from(is_held_up));
@@ -142,7 +138,7 @@ impl Link {
     /// Draws the decisions about the next frame. Every frame draws the same number of random
     /// numbers, so the fate of the n-th frame does not depend on earlier faults.
     pub(super) fn draw(&self, fault: &LinkFault) -> Fate {
-        let mut rng = self.rng.lock().expect("no holder of this lock panics");
+        let mut rng = self.rng.lock().expect(NO_PANIC);
         let mut way = || Way {
             jitter: rng.random(),
             overtaken: rng.random::<f64>() < fault.reorder,

@@ -52,10 +52,10 @@ pub fn can_use_namespaces() -> Result<(), LocalError> {
         ));
     }
     let made = in_probe(|probe| {
-        ip(&["-n", probe, "link", "add", "bridge", "type", "bridge"])?;
-        ip(&[
-            "-n", probe, "link", "add", "one", "type", "veth", "peer", "name", "other",
-        ])
+        ip(&format!("-n {probe} link add bridge type bridge"))?;
+        ip(&format!(
+            "-n {probe} link add one type veth peer name other"
+        ))
     });
     made.map_err(LocalError::tool("make network namespaces"))
 }
@@ -74,9 +74,9 @@ pub fn can_count_cuts() -> Result<(), ToolError> {
 fn in_probe(work: impl FnOnce(&str) -> Result<(), ToolError>) -> Result<(), ToolError> {
     let number = MADE.fetch_add(1, Ordering::Relaxed);
     let probe = format!("{PREFIX}{}-{number}-probe", std::process::id());
-    let done = ip(&["netns", "add", &probe]).and_then(|()| work(&probe));
+    let done = ip(&format!("netns add {probe}")).and_then(|()| work(&probe));
     // The namespace may not exist.
-    let _ = ip(&["netns", "del", &probe]);
+    let _ = ip(&format!("netns del {probe}"));
     done
 }
 
@@ -242,28 +242,27 @@ impl Network {
     fn make(&self) -> Result<(), ToolError> {
         let (hub, host) = (self.hub(), self.host());
         let prefix = Subnet::PREFIX_BITS;
-        ip(&["netns", "add", &hub])?;
-        ip(&["-n", &hub, "link", "add", "bridge", "type", "bridge"])?;
-        ip(&["-n", &hub, "link", "set", "bridge", "up"])?;
-        ip(&[
-            "link", "add", &host, "type", "veth", "peer", "name", "host", "netns", &hub,
-        ])?;
-        ip(&["-n", &hub, "link", "set", "host", "master", "bridge", "up"])?;
+        ip(&format!("netns add {hub}"))?;
+        ip(&format!("-n {hub} link add bridge type bridge"))?;
+        ip(&format!("-n {hub} link set bridge up"))?;
+        ip(&format!(
+            "link add {host} type veth peer name host netns {hub}"
+        ))?;
+        ip(&format!("-n {hub} link set host master bridge up"))?;
         let address = format!("{}/{prefix}", self.subnet.launcher());
-        ip(&["address", "add", &address, "dev", &host])?;
-        ip(&["link", "set", &host, "up"])?;
+        ip(&format!("address add {address} dev {host}"))?;
+        ip(&format!("link set {host} up"))?;
         for id in &self.replicas {
             let (namespace, port) = (self.namespace(*id), format!("r{id}"));
-            ip(&["netns", "add", &namespace])?;
-            ip(&[
-                "-n", &hub, "link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns",
-                &namespace,
-            ])?;
-            ip(&["-n", &hub, "link", "set", &port, "master", "bridge", "up"])?;
+            ip(&format!("netns add {namespace}"))?;
+            ip(&format!(
+                "-n {hub} link add {port} type veth peer name eth0 netns {namespace}"
+            ))?;
+            ip(&format!("-n {hub} link set {port} master bridge up"))?;
             let address = format!("{}/{prefix}", self.subnet.replica(*id));
-            ip(&["-n", &namespace, "address", "add", &address, "dev", "eth0"])?;
-            ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
-            ip(&["-n", &namespace, "link", "set", "eth0", "up"])?;
+            ip(&format!("-n {namespace} address add {address} dev eth0"))?;
+            ip(&format!("-n {namespace} link set lo up"))?;
+            ip(&format!("-n {namespace} link set eth0 up"))?;
         }
         Ok(())
     }
@@ -285,11 +284,11 @@ impl Drop for Network {
     fn drop(&mut self) {
         // Deleting one end of a pair removes the other, and deleting a namespace removes its
         // contents. Errors are ignored: most likely the item was never created.
-        let _ = ip(&["link", "del", &self.host()]);
+        let _ = ip(&format!("link del {}", self.host()));
         for id in &self.replicas {
-            let _ = ip(&["netns", "del", &self.namespace(*id)]);
+            let _ = ip(&format!("netns del {}", self.namespace(*id)));
         }
-        let _ = ip(&["netns", "del", &self.hub()]);
+        let _ = ip(&format!("netns del {}", self.hub()));
     }
 }
 
@@ -304,7 +303,7 @@ fn addresses(subnet: &Subnet, id: NodeId) -> Addresses {
 
 /// Removes the namespaces and interfaces of launchers that have ended.
 fn remove_stale() {
-    let Ok(list) = tools::read(&["netns", "list"]) else {
+    let Ok(list) = tools::read("netns list") else {
         return;
     };
     let names = list.lines().filter_map(|line| line.split(' ').next());
@@ -315,8 +314,8 @@ fn remove_stale() {
         if process::is_gone(launcher) {
             // Deleting the hub removes this interface too, but with a delay in which its route is
             // in the way.
-            let _ = ip(&["link", "del", &host(launcher, number)]);
-            let _ = ip(&["netns", "del", name]);
+            let _ = ip(&format!("link del {}", host(launcher, number)));
+            let _ = ip(&format!("netns del {name}"));
         }
     }
 }

@@ -10,30 +10,12 @@ const UNUSED: &str = "02:00:00:00:00:00";
 
 /// Makes all packets from the namespace to this address vanish.
 pub(super) fn drop_packets(namespace: &str, to: Ipv4Addr) -> Result<(), ToolError> {
-    ip(&[
-        "-n",
-        namespace,
-        "neighbour",
-        "replace",
-        &to.to_string(),
-        "lladdr",
-        UNUSED,
-        "dev",
-        "eth0",
-        "nud",
-        "permanent",
-    ])
+    ip(&format!(
+        "-n {namespace} neighbour replace {to} lladdr {UNUSED} dev eth0 nud permanent"
+    ))
 }
 
 /// Lets packets to this address pass again. The kernel looks up its hardware address anew.
 pub(super) fn pass_packets(namespace: &str, to: Ipv4Addr) -> Result<(), ToolError> {
-    ip(&[
-        "-n",
-        namespace,
-        "neighbour",
-        "del",
-        &to.to_string(),
-        "dev",
-        "eth0",
-    ])
+    ip(&format!("-n {namespace} neighbour del {to} dev eth0"))
 }

@@ -116,7 +116,7 @@ fn overlaps(subnet: Ipv4Addr, (address, bits): (Ipv4Addr, u32)) -> bool {
 
 /// The destinations of this machine's routes.
 fn routes() -> Result<Vec<(Ipv4Addr, u32)>, LocalError> {
-    let text = tools::read(&["-4", "-oneline", "route", "show", "table", "all"])
+    let text = tools::read("-4 -oneline route show table all")
         .map_err(LocalError::tool("read the routes"))?;
     Ok(text.lines().filter_map(route).collect())
 }

@@ -51,14 +51,14 @@ pub enum ToolError {
     NoResets(Arc<ToolError>),
 }
 
-/// Runs `ip`.
-pub(super) fn ip(args: &[&str]) -> Result<(), ToolError> {
+/// Runs `ip`. Spaces separate the arguments, so no name in them may contain one.
+pub(super) fn ip(args: &str) -> Result<(), ToolError> {
     read(args).map(drop)
 }
 
 /// Runs `ip` and returns its output.
-pub(super) fn read(args: &[&str]) -> Result<String, ToolError> {
-    run(Command::new(IP).args(args), "")
+pub(super) fn read(args: &str) -> Result<String, ToolError> {
+    run(Command::new(IP).args(args.split(' ')), "")
 }
 
 /// Runs a command with `input` on its standard input, and returns its output.

@@ -89,10 +89,8 @@ impl Contents {
     pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
         for (number, inside, range) in pieces(offset, bytes.len()) {
             let piece = &bytes[range];
-            let mut sector = match self.current.get(&number) {
-                Some(sector) => **sector,
-                None => [0; SECTOR_BYTES],
-            };
+            let before = self.current.get(&number);
+            let mut sector = before.map_or([0; SECTOR_BYTES], |it| **it);
             sector[inside..inside + piece.len()].copy_from_slice(piece);
             let sector = Arc::new(sector);
             self.current.insert(number, Arc::clone(&sector));
