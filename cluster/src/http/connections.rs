@@ -214,17 +214,16 @@ impl Server {
         let options = &self.handler.options;
         let mut open = self.lock();
         let crowded = starved || open.len() * 8 >= self.max_connections * CROWDED_EIGHTHS;
-        let idle = if crowded {
-            options.crowded_idle_timeout.min(options.idle_timeout)
-        } else {
-            options.idle_timeout
+        let idle_timeout = |is_crowded| {
+            if is_crowded {
+                options.crowded_idle_timeout.min(options.idle_timeout)
+            } else {
+                options.idle_timeout
+            }
         };
+        let idle = idle_timeout(crowded);
         // Other sockets wait for the places of long pages that are not read.
-        let paging = if self.handler.sockets.are_long_pages_crowded() {
-            options.crowded_idle_timeout.min(options.idle_timeout)
-        } else {
-            options.idle_timeout
-        };
+        let paging = idle_timeout(self.handler.sockets.are_long_pages_crowded());
         let over = |limit: Duration, since: u64| {
             u128::from(now.saturating_sub(since)) >= limit.as_millis()
         };

@@ -78,12 +78,8 @@ impl Forwarder {
             .map_err(|_| unreachable(url, "its address is no URL"))?;
         let mut request = Request::new(Full::new(body));
         *request.method_mut() = head.method.clone();
-        *request.uri_mut() = hyper::Uri::from(
-            head.uri
-                .path_and_query()
-                .cloned()
-                .unwrap_or_else(|| hyper::http::uri::PathAndQuery::from_static("/")),
-        );
+        let path = head.uri.path_and_query().cloned();
+        *request.uri_mut() = path.map(hyper::Uri::from).unwrap_or_default();
         let headers = request.headers_mut();
         headers.insert(HOST, host);
         headers.insert(FORWARDED, HeaderValue::from_static("1"));

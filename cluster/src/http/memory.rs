@@ -19,10 +19,7 @@ pub(super) struct Memory {
 }
 
 /// A share of a [`Memory`]. Dropping it gives the bytes back.
-#[derive(Debug)]
-pub(super) struct Held(
-    #[expect(dead_code, reason = "it is there to be dropped")] OwnedSemaphorePermit,
-);
+pub(super) type Held = OwnedSemaphorePermit;
 
 impl Memory {
     pub(super) fn new(bytes: usize, refusal: &'static str) -> Self {
@@ -38,7 +35,6 @@ impl Memory {
         let bytes = u32::try_from(bytes.min(self.bytes)).unwrap_or(u32::MAX);
         Arc::clone(&self.free)
             .try_acquire_many_owned(bytes)
-            .map(Held)
             .map_err(|_| Refusal::Overloaded(self.refusal))
     }
 }

@@ -1,14 +1,14 @@
 //! `/metrics`: the server's counters, and the two text formats that Prometheus reads.
 
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use hyper::StatusCode;
 use hyper::header::{ACCEPT, HeaderMap, HeaderValue};
 
-use super::process;
 use super::reply::{self, Reply};
 use crate::tls::ReplicaCerts;
+use crate::usage::{anonymous_memory_bytes, cpu_seconds};
 
 /// The server's counters.
 #[derive(Debug, Default)]
@@ -52,23 +52,12 @@ impl Counters {
     }
 
     fn write(&self, text: &mut String) {
-        let mut family = |name: &str, kind: &str, help: &str, samples: &[(String, &AtomicU64)]| {
-            let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
-            for (labels, value) in samples {
-                let suffix = if kind == "counter" { "_total" } else { "" };
-                let value = value.load(Ordering::Relaxed);
-                let _ = writeln!(text, "{name}{suffix}{labels} {value}");
-            }
-        };
-        let answers: Vec<_> = (2..self.answers.len())
-            .map(|class| (format!("{{status=\"{class}xx\"}}"), &self.answers[class]))
-            .collect();
-        family(
-            "telegraft_http_answers",
-            "counter",
-            "Answers, by status.",
-            &answers,
-        );
+        let answers = "telegraft_http_answers";
+        describe(text, answers, "counter", "Answers, by status.");
+        for (class, count) in self.answers.iter().enumerate().skip(2) {
+            let count = count.load(Ordering::Relaxed);
+            let _ = writeln!(text, "{answers}_total{{status=\"{class}xx\"}} {count}");
+        }
         for (name, kind, help, value) in [
             (
                 "telegraft_http_connections",
@@ -101,8 +90,34 @@ impl Counters {
                 &self.subscriptions,
             ),
         ] {
-            family(name, kind, help, &[(String::new(), value)]);
+            write_metric(text, name, kind, help, value.load(Ordering::Relaxed));
         }
+    }
+}
+
+fn describe(text: &mut String, name: &str, kind: &str, help: &str) {
+    let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
+}
+
+/// Writes a metric that has one sample without labels.
+fn write_metric(text: &mut String, name: &str, kind: &str, help: &str, value: impl Display) {
+    describe(text, name, kind, help);
+    let suffix = if kind == "counter" { "_total" } else { "" };
+    let _ = writeln!(text, "{name}{suffix} {value}");
+}
+
+/// Writes the processor time and memory of this process, or nothing on a system without `/proc`. Does not wait for a disk.
+/// The metrics have the names that Prometheus's client libraries use, if there is one.
+fn write_process(text: &mut String) {
+    let own = std::process::id();
+    if let Ok(seconds) = cpu_seconds(own) {
+        let help = "Processor time used, user and system, in seconds.";
+        write_metric(text, "process_cpu_seconds", "counter", help, seconds);
+    }
+    if let Ok(bytes) = anonymous_memory_bytes(own) {
+        let name = "process_resident_anonymous_bytes";
+        let help = "Resident anonymous memory, in bytes.";
+        write_metric(text, name, "gauge", help, bytes);
     }
 }
 
@@ -123,13 +138,9 @@ pub(super) fn answer(
     if let Some(certs) = certs {
         let name = "telegraft_certificate_expiry_timestamp_seconds";
         let help = "When the certificate expires, or one that has signed it.";
-        let time = certs.expiry_unix_s();
-        let _ = writeln!(
-            text,
-            "# HELP {name} {help}\n# TYPE {name} gauge\n{name} {time}"
-        );
+        write_metric(&mut text, name, "gauge", help, certs.expiry_unix_s());
     }
-    text.push_str(&process::text());
+    write_process(&mut text);
     let content_type = if accepts_open_metrics(request) {
         text.push_str(END);
         "application/openmetrics-text; version=1.0.0; charset=utf-8"

@@ -59,7 +59,6 @@ mod pages;
 mod parameters;
 mod phase;
 mod problem;
-mod process;
 mod read_answer;
 mod refusal;
 mod reply;

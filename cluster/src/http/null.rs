@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -21,6 +21,7 @@ use crate::chat::{
     Action, Answer, ChatMessage, Digest, DigestAt, Outcome, Page, Query, QueryError, SessionKey,
     WriteError,
 };
+use crate::env::{Clock, SystemClock};
 use crate::raft::LogIndex;
 
 /// The id of the only replica.
@@ -248,7 +249,7 @@ impl Null {
             Page::Latest => ((last + 1).saturating_sub(many).max(1), last),
         };
         let text = room.text();
-        let sent_at_ms = now_ms();
+        let sent_at_ms = SystemClock.wall_ms();
         Ok(Answer::Messages(
             (first..=end)
                 .map(|seq| ChatMessage {
@@ -271,7 +272,7 @@ impl Null {
             .map(|(_, room)| room.messages.load(Ordering::Relaxed))
             .sum();
         let end = after.saturating_add(limit as u64).min(last);
-        let sent_at_ms = now_ms();
+        let sent_at_ms = SystemClock.wall_ms();
         let mut turns = rooms.iter().cycle();
         let messages = (after..end)
             .filter_map(|seq| {
@@ -290,14 +291,6 @@ impl Null {
             cursor: end.max(after),
         })
     }
-}
-
-fn now_ms() -> u64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .ok()
-        .and_then(|elapsed| u64::try_from(elapsed.as_millis()).ok())
-        .unwrap_or_default()
 }
 
 fn next(counter: &AtomicU64) -> u64 {

@@ -1,5 +1,6 @@
 //! The query parameters of a request.
 
+use percent_encoding::percent_decode_str;
 use strum::{Display, EnumString};
 
 use super::action::check_name;
@@ -180,23 +181,12 @@ fn unknown(name: &str, allowed: &[Parameter]) -> Failure {
 /// Decodes percent-encoded text. A `+` is a space, as in forms.
 fn text(what: &str, encoded: &str) -> Result<String, Failure> {
     let wrong = |why| Failure::bad_request(format!("{what} is {}: {why}", shown(encoded)));
-    let mut bytes = Vec::with_capacity(encoded.len());
-    let mut rest = encoded.as_bytes();
-    while let [byte, after @ ..] = rest {
-        rest = after;
-        bytes.push(match byte {
-            b'+' => b' ',
-            b'%' => {
-                let digit = |at: usize| char::from(*rest.get(at)?).to_digit(16);
-                let (Some(high), Some(low)) = (digit(0), digit(1)) else {
-                    return Err(wrong("two hexadecimal digits must follow each %"));
-                };
-                rest = &rest[2..];
-                u8::try_from(high << 4 | low).expect("two hexadecimal digits are a byte")
-            }
-            other => *other,
-        });
+    // `percent_decode_str` would accept a % without its two digits.
+    let has_digits = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    if !encoded.split('%').skip(1).all(has_digits) {
+        return Err(wrong("two hexadecimal digits must follow each %"));
     }
+    let bytes = percent_decode_str(&encoded.replace('+', " ")).collect();
     String::from_utf8(bytes).map_err(|_| wrong("decoded, it must be UTF-8"))
 }
 

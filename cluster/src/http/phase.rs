@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// What a connection does. [`Phase::stage`] relies on the order of the variants.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::FromRepr)]
+#[repr(u64)]
 pub(super) enum Stage {
     /// Waits for a request.
     Idle,
@@ -42,16 +43,13 @@ impl Phase {
     }
 
     fn stage(word: u64) -> Stage {
-        match word & ((1 << Phase::STAGE_BITS) - 1) {
-            0 => Stage::Idle,
-            1 => Stage::Head,
-            2 => Stage::Busy,
-            3 => Stage::Answering,
-            4 => Stage::Streaming,
-            5 => Stage::Resting,
-            6 => Stage::Paging,
-            _ => Stage::Closing,
-        }
+        Stage::from_repr(word & ((1 << Phase::STAGE_BITS) - 1)).unwrap_or(Stage::Closing)
+    }
+
+    /// Enters `stage`, unless the phase has changed since it was `word`. Returns whether it has entered it.
+    fn replace(&self, word: u64, stage: Stage, since_ms: u64) -> bool {
+        let (next, order) = (Phase::word(stage, since_ms), Ordering::Relaxed);
+        self.0.compare_exchange(word, next, order, order).is_ok()
     }
 
     /// Changes the stage from `from` to `to`. Does nothing if the connection is in another stage.
@@ -60,45 +58,23 @@ impl Phase {
         if Phase::stage(word) == from {
             // The exchange fails only if `close_if` has just changed the stage. The connection then stays
             // in `Closing`.
-            let _ = self.0.compare_exchange(
-                word,
-                Phase::word(to, now_ms),
-                Ordering::Relaxed,
-                Ordering::Relaxed,
-            );
+            self.replace(word, to, now_ms);
         }
     }
 
     /// Begins a stage. Returns false if the connection is being closed.
     pub(super) fn enter(&self, stage: Stage, now_ms: u64) -> bool {
         let word = self.0.load(Ordering::Relaxed);
-        Phase::stage(word) != Stage::Closing
-            && self
-                .0
-                .compare_exchange(
-                    word,
-                    Phase::word(stage, now_ms),
-                    Ordering::Relaxed,
-                    Ordering::Relaxed,
-                )
-                .is_ok()
+        Phase::stage(word) != Stage::Closing && self.replace(word, stage, now_ms)
     }
 
     /// Enters [`Stage::Closing`] if `condition` accepts the stage and the time at which it began. No request
     /// begins after that. Returns whether the stage has changed.
     pub(super) fn close_if(&self, condition: impl Fn(Stage, u64) -> bool) -> bool {
         let word = self.0.load(Ordering::Relaxed);
+        // `Closing` has no timeout, so its time does not matter.
         condition(Phase::stage(word), word >> Phase::STAGE_BITS)
-            && self
-                .0
-                .compare_exchange(
-                    word,
-                    // `Closing` has no timeout, so its time does not matter.
-                    Phase::word(Stage::Closing, 0),
-                    Ordering::Relaxed,
-                    Ordering::Relaxed,
-                )
-                .is_ok()
+            && self.replace(word, Stage::Closing, 0)
     }
 }
 

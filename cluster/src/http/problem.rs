@@ -254,24 +254,19 @@ impl Failure {
     pub(super) fn into_response(self) -> Reply {
         let (status, body) = self.document();
         let mut response = reply::with_body(status, reply::PROBLEM_JSON, body);
+        let headers = response.headers_mut();
         if status == 503 {
-            response
-                .headers_mut()
-                .insert(RETRY_AFTER, RETRY_AFTER_SECONDS);
+            headers.insert(RETRY_AFTER, RETRY_AFTER_SECONDS);
         }
         if status == 401 {
-            response
-                .headers_mut()
-                .insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+            headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
         if let Some(acceptable) = self.acceptable {
             let (name, value) = match acceptable {
                 Acceptable::Methods(methods) => (ALLOW, methods),
                 Acceptable::SocketVersion => (SEC_WEBSOCKET_VERSION, "13"),
             };
-            response
-                .headers_mut()
-                .insert(name, HeaderValue::from_static(value));
+            headers.insert(name, HeaderValue::from_static(value));
         }
         response
     }

@@ -23,6 +23,7 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::files::{read_whole, remove_if_there};
+use super::segment::{u32_at, u64_at};
 use super::{Durability, USE_LATER};
 use crate::env::{Disk, DiskFile};
 use crate::raft::{LogIndex, Term};
@@ -133,16 +134,6 @@ fn encode_header((index, term): (LogIndex, Term), received: bool) -> [u8; HEADER
 fn check_header(header: &[u8; HEADER_BYTES]) -> Option<&[u8; HEADER_BYTES]> {
     let whole = header[..8] == MAGIC[..] && u32_at(header, 8) == crc32c::crc32c(&header[12..]);
     whole.then_some(header)
-}
-
-fn u32_at(bytes: &[u8], at: usize) -> u32 {
-    let bytes = bytes[at..at + 4].try_into();
-    u32::from_le_bytes(bytes.expect("four bytes"))
-}
-
-fn u64_at(bytes: &[u8], at: usize) -> u64 {
-    let bytes = bytes[at..at + 8].try_into();
-    u64::from_le_bytes(bytes.expect("eight bytes"))
 }
 
 /// A checkpoint that is being written. It replaces the old one with [`NewCheckpoint::publish`].

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
-use super::files::{self, FieldsError};
+use super::files;
 use super::known_peers;
 use super::lease_note::LeaseNote;
 use super::segment::parse_file_name;
@@ -27,7 +29,7 @@ const LOG: &str = "log";
 const RECOVERED: &str = ".recovered-";
 
 /// The cluster and replica that a data directory belongs to (`identity.json`).
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {
     /// The cluster.
@@ -125,14 +127,6 @@ impl IdentityError {
             source,
         }
     }
-
-    pub(super) fn unreadable(path: &Path) -> impl FnOnce(FieldsError) -> IdentityError {
-        let path = path.to_owned();
-        move |error| IdentityError::Unreadable {
-            path,
-            source: Box::new(error),
-        }
-    }
 }
 
 /// Holds the exclusive lock on a data directory until it is dropped.
@@ -159,12 +153,7 @@ impl Identity {
         if !has_log(disk, dir)? {
             return Ok(None);
         }
-        let path = dir.join(IDENTITY);
-        let bytes = files::read_whole(disk, &path).map_err(IdentityError::io("read", &path))?;
-        let identity = bytes.map(|bytes| files::decode_fields(&bytes));
-        identity
-            .transpose()
-            .map_err(IdentityError::unreadable(&path))
+        load_file(disk, dir, IDENTITY)
     }
 
     /// The identity of this replica once it goes on alone. ⚠ The new cluster id locks out all old replicas, also those that
@@ -179,8 +168,7 @@ impl Identity {
 
     /// Writes the identity durably.
     pub(crate) fn store(&self, disk: &dyn Disk, dir: &Path) -> Result<(), IdentityError> {
-        files::replace(disk, dir, IDENTITY, &files::encode_fields(self))
-            .map_err(IdentityError::io("write", &dir.join(IDENTITY)))
+        store_file(disk, dir, IDENTITY, self)
     }
 
     /// Locks a data directory and reads its identity. With `bootstrap`, an empty or missing directory becomes the
@@ -211,9 +199,7 @@ impl Identity {
         let has_peers = files::read_whole(disk, &dir.join(known_peers::FILE))
             .map_err(IdentityError::io("read", &dir.join(known_peers::FILE)))?
             .is_some();
-        let path = dir.join(IDENTITY);
-        let bytes = files::read_whole(disk, &path).map_err(IdentityError::io("read", &path))?;
-        let Some(bytes) = bytes else {
+        let Some(identity) = load_file::<Identity>(disk, dir, IDENTITY)? else {
             if has_log || has_peers {
                 return Err(IdentityError::IdentityLost(dir.to_owned()));
             }
@@ -230,8 +216,7 @@ impl Identity {
             identity.store(disk, dir)?;
             return Ok((identity, lock));
         };
-        let identity: Identity =
-            files::decode_fields(&bytes).map_err(IdentityError::unreadable(&path))?;
+
         if !descends_from(&identity.cluster_id, cluster_id) {
             return Err(IdentityError::OtherCluster {
                 directory: dir.to_owned(),
@@ -257,6 +242,32 @@ impl Identity {
         disk.sync_dir(dir).map_err(IdentityError::io("sync", dir))?;
         Ok((identity, lock))
     }
+}
+
+/// Reads a small file of the data directory. Returns `None` if it does not exist.
+pub(super) fn load_file<T: DeserializeOwned>(
+    disk: &dyn Disk,
+    dir: &Path,
+    name: &str,
+) -> Result<Option<T>, IdentityError> {
+    let path = dir.join(name);
+    let bytes = files::read_whole(disk, &path).map_err(IdentityError::io("read", &path))?;
+    let fields = bytes.map(|bytes| files::decode_fields(&bytes)).transpose();
+    fields.map_err(|error| IdentityError::Unreadable {
+        path,
+        source: Box::new(error),
+    })
+}
+
+/// Replaces a small file of the data directory, atomically and durably.
+pub(super) fn store_file(
+    disk: &dyn Disk,
+    dir: &Path,
+    name: &str,
+    content: &impl Serialize,
+) -> Result<(), IdentityError> {
+    files::replace(disk, dir, name, &files::encode_fields(content))
+        .map_err(IdentityError::io("write", &dir.join(name)))
 }
 
 /// Whether the cluster with the id `cluster` is `origin`, or was recovered from it.

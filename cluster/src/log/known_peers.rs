@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::files;
-use super::identity::IdentityError;
+use super::identity::{IdentityError, load_file, store_file};
 use crate::env::Disk;
 use crate::raft::NodeId;
 
@@ -29,15 +28,7 @@ impl KnownPeers {
     /// # Errors
     /// The file cannot be read or understood.
     pub fn load(disk: Arc<dyn Disk>, dir: &Path) -> Result<Self, IdentityError> {
-        let path = dir.join(FILE);
-        let bytes =
-            files::read_whole(disk.as_ref(), &path).map_err(IdentityError::io("read", &path))?;
-        let directories = match bytes {
-            Some(bytes) => {
-                files::decode_fields(&bytes).map_err(IdentityError::unreadable(&path))?
-            }
-            None => BTreeMap::new(),
-        };
+        let directories = load_file(disk.as_ref(), dir, FILE)?.unwrap_or_default();
         Ok(KnownPeers {
             disk,
             dir: dir.to_owned(),
@@ -95,9 +86,7 @@ impl KnownPeers {
     }
 
     fn replace(&mut self, directories: BTreeMap<NodeId, String>) -> Result<(), IdentityError> {
-        let text = files::encode_fields(&directories);
-        files::replace(self.disk.as_ref(), &self.dir, FILE, &text)
-            .map_err(IdentityError::io("write", &self.dir.join(FILE)))?;
+        store_file(self.disk.as_ref(), &self.dir, FILE, &directories)?;
         self.directories = directories;
         Ok(())
     }

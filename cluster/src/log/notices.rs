@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::files;
-use super::identity::IdentityError;
+use super::identity::{IdentityError, load_file, store_file};
 use crate::env::Disk;
 use crate::raft::{LogIndex, Term};
 
@@ -17,16 +17,12 @@ pub(crate) trait Notice: Serialize + DeserializeOwned {
 
     /// Reads the file; none if it does not exist.
     fn load(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, IdentityError> {
-        let path = dir.join(Self::FILE);
-        let bytes = files::read_whole(disk, &path).map_err(IdentityError::io("read", &path))?;
-        let notice = bytes.map(|bytes| files::decode_fields(&bytes));
-        notice.transpose().map_err(IdentityError::unreadable(&path))
+        load_file(disk, dir, Self::FILE)
     }
 
     /// Writes the file durably.
     fn store(&self, disk: &dyn Disk, dir: &Path) -> Result<(), IdentityError> {
-        files::replace(disk, dir, Self::FILE, &files::encode_fields(self))
-            .map_err(IdentityError::io("write", &dir.join(Self::FILE)))
+        store_file(disk, dir, Self::FILE, self)
     }
 
     /// Removes the file, if it exists.

@@ -7,7 +7,7 @@ use super::run::{Extras, run_until};
 use super::settings::process::{MoreOptions, NodeOptions};
 use super::settings::{Retention, StartOptions};
 use crate::env::{BoxFuture, Env};
-use crate::http::{Access, Origin};
+use crate::http::Origin;
 use crate::tls::ReplicaCerts;
 
 /// Runs a replica with its HTTP server. It has all options besides those of [`NodeOptions`].
@@ -163,27 +163,6 @@ pub fn run_with_origins(
     origins: Vec<Origin>,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<(), NodeError>> {
-    let access = Access {
-        origins,
-        certs: None,
-    };
-    run_with_access(env, http, options, more, access, shutdown)
-}
-
-/// Like [`run_with`], and `access` says who may use the replica.
-///
-/// # Errors
-/// Those of [`run`].
-#[doc(hidden)]
-pub fn run_with_access(
-    env: Env,
-    http: Handle,
-    options: NodeOptions,
-    more: MoreOptions,
-    access: Access,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> BoxFuture<'static, Result<(), NodeError>> {
-    let Access { origins, certs } = access;
     RunBuilder::new(options)
         .env(env)
         .http_runtime(http)
@@ -191,7 +170,6 @@ pub fn run_with_access(
         .joins(more.joins)
         .start_options(StartOptions::default().leads_first(more.leads_first))
         .allow_origins(origins)
-        .certs(certs)
         .run(shutdown)
 }
 

@@ -66,7 +66,7 @@ mod start;
 mod status;
 mod storage;
 
-pub use builder::{RunBuilder, run, run_in, run_with, run_with_access, run_with_origins};
+pub use builder::{RunBuilder, run, run_in, run_with, run_with_origins};
 pub use error::{NodeError, OptionsError};
 pub use handle::Node;
 pub use run::http_threads;

@@ -1,18 +1,15 @@
 //! Runs a replica in a process of its own: the node, its HTTP server, and a clean stop.
 
 use std::collections::BTreeMap;
-use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::{Duration, Instant};
 
+use futures_util::future::select_all;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
-use tokio::task::{JoinError, JoinHandle};
 use tokio::time::timeout;
 
 use super::error::NodeError;
@@ -199,7 +196,8 @@ async fn run_once(
             }
             return Ok(End::StartsAgain);
         }
-        end = first_end(&mut actors) => {
+        // An actor that ends while the node runs has a bug, and has reported it on stderr.
+        (end, ..) = select_all(&mut actors) => {
             let reason = end.err().map_or_else(|| "it ended".to_owned(), |error| error.to_string());
             return Err(NodeError::Actor(reason));
         }
@@ -251,18 +249,4 @@ fn settings(options: NodeOptions, retention: Retention, listening: SocketAddr) -
             ..Limits::default()
         },
     }
-}
-
-/// Waits until an actor ends. While the node runs, that is a bug, and the actor has reported it on
-/// stderr.
-async fn first_end(actors: &mut [JoinHandle<()>]) -> Result<(), JoinError> {
-    poll_fn(|context| {
-        for actor in &mut *actors {
-            if let Poll::Ready(end) = Pin::new(actor).poll(context) {
-                return Poll::Ready(end);
-            }
-        }
-        Poll::Pending
-    })
-    .await
 }

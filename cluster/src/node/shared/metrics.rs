@@ -9,7 +9,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
-use prometheus_client::registry::{Registry, Unit};
+use prometheus_client::registry::{Metric, Registry, Unit};
 
 use crate::log::Written;
 
@@ -105,148 +105,95 @@ pub(crate) struct Metrics {
 
 impl Metrics {
     pub(crate) fn new(lasting: LastingCounters) -> Self {
-        let mut registry = Registry::with_prefix("telegraft");
-        let stages = Family::<Stage, Histogram>::new_with_constructor(durations);
+        let mut all = Registrar(Registry::with_prefix("telegraft"));
+        let stages = all.with_unit(
+            "stage",
+            "Where a write's time goes on this replica: queue, log write, replication, apply",
+            Unit::Seconds,
+            Family::<Stage, Histogram>::new_with_constructor(durations),
+        );
         let stage = |stage| stages.get_or_create(&Stage { stage }).clone();
-        let metrics = Metrics {
+        // The order of these fields is the order in `/metrics`.
+        Metrics {
             queue: stage("queue"),
             log_write: stage("log_write"),
             replication: stage("replication"),
             apply: stage("apply"),
-            mailbox_depth: counts(),
-            batch: counts(),
-            // A second has so few heartbeats that its p99 is only as exact as one bucket.
-            heartbeat: buckets(5e-4, 1.15, 60),
-            sync: durations(),
-            log_bytes: Counter::default(),
-            log_syncs: Counter::default(),
-            peer_rejects: Family::default(),
-            frames_dropped: Family::default(),
-            overloaded: Family::default(),
-            elections: Counter::default(),
-            leader_changes: Counter::default(),
-            lasting,
-            term: Gauge::default(),
-            commit_index: Gauge::default(),
-            applied_index: Gauge::default(),
-            last_index: Gauge::default(),
-            is_leader: Gauge::default(),
-            kept_messages: Gauge::default(),
-            kept_from_index: Gauge::default(),
-            checkpoint_index: Gauge::default(),
-            checkpoint_seconds: Gauge::default(),
-            registry: Registry::default(),
-        };
-        registry.register_with_unit(
-            "stage",
-            "Where a write's time goes on this replica: queue, log write, replication, apply",
-            Unit::Seconds,
-            stages,
-        );
-        registry.register_with_unit(
-            "log_sync",
-            "One write to the log and its fdatasync",
-            Unit::Seconds,
-            metrics.sync.clone(),
-        );
-        registry.register(
-            "mailbox_depth",
-            "Messages in the mailbox when the consensus actor wakes up",
-            metrics.mailbox_depth.clone(),
-        );
-        registry.register(
-            "mailbox_batch",
-            "Messages that the consensus actor takes at one wake-up",
-            metrics.batch.clone(),
-        );
-        registry.register_with_unit(
-            "heartbeat",
-            "From sending a heartbeat until the leader has handled the first answer",
-            Unit::Seconds,
-            metrics.heartbeat.clone(),
-        );
-        registry.register_with_unit(
-            "log_written",
-            "Written to the log",
-            Unit::Bytes,
-            metrics.log_bytes.clone(),
-        );
-        registry.register(
-            "log_syncs",
-            "fdatasyncs of the log",
-            metrics.log_syncs.clone(),
-        );
-        registry.register(
-            "peer_rejects",
-            "Connections and frames from peers that were refused",
-            metrics.peer_rejects.clone(),
-        );
-        registry.register(
-            "frames_dropped",
-            "Frames to or from peers dropped at a bound",
-            metrics.frames_dropped.clone(),
-        );
-        registry.register(
-            "overloaded",
-            "Client requests refused at a bound",
-            metrics.overloaded.clone(),
-        );
-        registry.register(
-            "elections",
-            "Elections that this replica began",
-            metrics.elections.clone(),
-        );
-        registry.register(
-            "leader_changes",
-            "Changes of leader that this replica has seen",
-            metrics.leader_changes.clone(),
-        );
-        registry.register(
-            "disk_fulls",
-            "How often the disk of the log has become full",
-            metrics.lasting.disk_fulls.clone(),
-        );
-        registry.register(
-            "checkpoints_received",
-            "Checkpoints that this replica has received from a leader",
-            metrics.lasting.checkpoints_received.clone(),
-        );
-        for (name, help, gauge) in [
-            ("term", "The current term", &metrics.term),
-            ("commit_index", "The commit index", &metrics.commit_index),
-            (
-                "applied_index",
-                "The last applied index",
-                &metrics.applied_index,
+            sync: all.with_unit(
+                "log_sync",
+                "One write to the log and its fdatasync",
+                Unit::Seconds,
+                durations(),
             ),
-            ("last_index", "The last index", &metrics.last_index),
-            ("is_leader", "1 on the leader, else 0", &metrics.is_leader),
-            (
-                "kept_messages",
-                "Chat messages in the index",
-                &metrics.kept_messages,
+            mailbox_depth: all.add(
+                "mailbox_depth",
+                "Messages in the mailbox when the consensus actor wakes up",
+                counts(),
             ),
-            (
+            batch: all.add(
+                "mailbox_batch",
+                "Messages that the consensus actor takes at one wake-up",
+                counts(),
+            ),
+            heartbeat: all.with_unit(
+                "heartbeat",
+                "From sending a heartbeat until the leader has handled the first answer",
+                Unit::Seconds,
+                // A second has so few heartbeats that its p99 is only as exact as one bucket.
+                buckets(5e-4, 1.15, 60),
+            ),
+            log_bytes: all.with_unit(
+                "log_written",
+                "Written to the log",
+                Unit::Bytes,
+                Counter::default(),
+            ),
+            log_syncs: all.empty("log_syncs", "fdatasyncs of the log"),
+            peer_rejects: all.empty(
+                "peer_rejects",
+                "Connections and frames from peers that were refused",
+            ),
+            frames_dropped: all.empty(
+                "frames_dropped",
+                "Frames to or from peers dropped at a bound",
+            ),
+            overloaded: all.empty("overloaded", "Client requests refused at a bound"),
+            elections: all.empty("elections", "Elections that this replica began"),
+            leader_changes: all.empty(
+                "leader_changes",
+                "Changes of leader that this replica has seen",
+            ),
+            lasting: LastingCounters {
+                disk_fulls: all.add(
+                    "disk_fulls",
+                    "How often the disk of the log has become full",
+                    lasting.disk_fulls,
+                ),
+                checkpoints_received: all.add(
+                    "checkpoints_received",
+                    "Checkpoints that this replica has received from a leader",
+                    lasting.checkpoints_received,
+                ),
+            },
+            term: all.empty("term", "The current term"),
+            commit_index: all.empty("commit_index", "The commit index"),
+            applied_index: all.empty("applied_index", "The last applied index"),
+            last_index: all.empty("last_index", "The last index"),
+            is_leader: all.empty("is_leader", "1 on the leader, else 0"),
+            kept_messages: all.empty("kept_messages", "Chat messages in the index"),
+            kept_from_index: all.empty(
                 "kept_from_index",
                 "Messages before this log index were dropped",
-                &metrics.kept_from_index,
             ),
-            (
+            checkpoint_index: all.empty(
                 "checkpoint_index",
                 "The last index in the newest checkpoint",
-                &metrics.checkpoint_index,
             ),
-        ] {
-            registry.register(name, help, gauge.clone());
-        }
-        registry.register(
-            "checkpoint_seconds",
-            "How long the newest checkpoint took to write",
-            metrics.checkpoint_seconds.clone(),
-        );
-        Metrics {
-            registry,
-            ..metrics
+            checkpoint_seconds: all.empty(
+                "checkpoint_seconds",
+                "How long the newest checkpoint took to write",
+            ),
+            registry: all.0,
         }
     }
 
@@ -283,6 +230,25 @@ impl Metrics {
         let mut text = String::new();
         encode(&mut text, &self.registry).expect("a string takes all that is written to it");
         text
+    }
+}
+
+/// Registers metrics, and returns a handle to each.
+struct Registrar(Registry);
+
+impl Registrar {
+    fn add<M: Metric + Clone>(&mut self, name: &str, help: &str, metric: M) -> M {
+        self.0.register(name, help, metric.clone());
+        metric
+    }
+
+    fn empty<M: Metric + Clone + Default>(&mut self, name: &str, help: &str) -> M {
+        self.add(name, help, M::default())
+    }
+
+    fn with_unit<M: Metric + Clone>(&mut self, name: &str, help: &str, unit: Unit, metric: M) -> M {
+        self.0.register_with_unit(name, help, unit, metric.clone());
+        metric
     }
 }
 

@@ -28,6 +28,7 @@ pub(crate) struct LogWriter {
 }
 
 /// The appends that one write and one sync make durable.
+#[derive(Default)]
 struct Gathered {
     appends: Vec<Append>,
     beginning: Option<Beginning>,
@@ -38,9 +39,7 @@ struct Gathered {
 impl LogWriter {
     /// Takes `first` and the appends that are waiting behind it, until it has a batch.
     fn gather(&mut self, first: Queued) -> Gathered {
-        let mut appends = Vec::new();
-        let mut times = Vec::new();
-        let mut begins = None;
+        let mut gathered = Gathered::default();
         let mut entries = 0;
         let mut next = Some(first);
         while let Some(Queued {
@@ -49,40 +48,31 @@ impl LogWriter {
             at,
         }) = next
         {
-            begins = beginning.or(begins);
+            gathered.beginning = beginning.or(gathered.beginning);
             if let Some(append) = append {
                 entries += append.entries.len();
-                appends.push(append);
-                times.push(at);
+                gathered.appends.push(append);
+                gathered.times.push(at);
             }
             next = (entries < self.batch)
                 .then(|| self.queue.try_recv().ok())
                 .flatten();
         }
-        Gathered {
-            appends,
-            beginning: begins,
-            times,
-        }
+        gathered
     }
 
     /// Writes and syncs a group of appends.
     fn write(&mut self, gathered: Gathered) -> Result<Completion, LogError> {
-        let Gathered {
-            appends,
-            beginning,
-            times,
-        } = gathered;
-        if let Some(beginning) = beginning {
+        if let Some(beginning) = gathered.beginning {
             self.log.begin_with(beginning);
         }
         let before = self.log.written();
         let started = self.context.now();
         if let Some(observer) = &self.context.env.observer {
-            observer.writing(&appends);
+            observer.writing(&gathered.appends);
         }
         self.context.shared.health.set_writing_since(Some(started));
-        let completion = self.log.append(appends)?;
+        let completion = self.log.append(gathered.appends)?;
         self.context.shared.health.set_writing_since(None);
         if let Some(observer) = &self.context.env.observer {
             observer.durable(&completion);
@@ -90,7 +80,7 @@ impl LogWriter {
         let done = self.context.now();
         let metrics = &self.context.metrics;
         metrics.log_synced(done.since(started), before, self.log.written());
-        for at in times {
+        for at in gathered.times {
             metrics.log_write.observe(done.since(at).as_secs_f64());
         }
         // ⚠ The leader must know the room before the completion lets it take further writes.
@@ -134,20 +124,13 @@ impl BlockingActor for LogWriter {
     fn run(mut self: Box<Self>) {
         while let Some(first) = self.queue.blocking_recv() {
             let gathered = self.gather(first);
-            match self.write(gathered) {
-                Ok(completion) => {
-                    let completed = Input::Completed(completion);
-                    if self
-                        .context
-                        .lanes
-                        .completions
-                        .blocking_send(completed)
-                        .is_err()
-                    {
-                        return;
-                    }
-                }
+            let completed = match self.write(gathered) {
+                Ok(completion) => Input::Completed(completion),
                 Err(error) => return self.give_up(&error),
+            };
+            let lane = &self.context.lanes.completions;
+            if lane.blocking_send(completed).is_err() {
+                return;
             }
         }
     }
@@ -161,21 +144,13 @@ impl BlockingActor for LogWriter {
                 // Appends that arrive during this write wait for the next one.
                 let gathered = self.gather(first);
                 tokio::time::sleep(latency()).await;
-                match self.write(gathered) {
-                    Ok(completion) => {
-                        let completed = Input::Completed(completion);
-                        if self
-                            .context
-                            .lanes
-                            .completions
-                            .send(completed)
-                            .await
-                            .is_err()
-                        {
-                            return;
-                        }
-                    }
+                let completed = match self.write(gathered) {
+                    Ok(completion) => Input::Completed(completion),
                     Err(error) => return self.give_up(&error),
+                };
+                let lane = &self.context.lanes.completions;
+                if lane.send(completed).await.is_err() {
+                    return;
                 }
             }
         })
