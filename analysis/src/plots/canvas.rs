@@ -17,13 +17,9 @@ pub(super) struct Canvas {
 }
 
 /// Converts pixels of the plot to tenths.
+#[allow(clippy::cast_possible_truncation, reason = "a canvas is small")]
 pub(super) fn tenths(pixels: f64) -> i32 {
-    #[allow(
-        clippy::cast_possible_truncation,
-        reason = "the range is that of a canvas, and the cast saturates"
-    )]
-    let tenths = (pixels.clamp(-1e5, 1e5) * TENTHS).round() as i32;
-    tenths
+    (pixels.clamp(-1e5, 1e5) * TENTHS).round() as i32
 }
 
 fn lengths(pixels: f64) -> u32 {

@@ -5,7 +5,7 @@ use super::legend::{Legend, MOST_SERIES, of_series};
 use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, Runs};
 use super::scale::Scale;
 use super::style::looks;
-use super::text::list;
+use super::text::{float, list};
 use super::{Colour, Heading, Plot};
 
 /// The height of the panel, in pixels.
@@ -54,8 +54,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
 
 /// Returns the corners of a series' line: it rises by one step for each election.
 fn steps(series: &Series) -> Vec<(f64, f64)> {
-    #[allow(clippy::cast_precision_loss, reason = "elections are few")]
-    let percent = |ended: usize| 100.0 * ended as f64 / series.count as f64;
+    let percent = |ended: usize| 100.0 * float(ended) / float(series.count);
     let step = |(nth, ms): (usize, &f64)| [(*ms, percent(nth)), (*ms, percent(nth + 1))];
     let mut points: Vec<_> = series.ended_ms.iter().enumerate().flat_map(step).collect();
     if series.ended_ms.len() < series.count {

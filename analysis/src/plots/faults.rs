@@ -9,7 +9,7 @@ use super::scale::Scale;
 use super::stack::{SECONDS, Stack};
 use super::style::{Marker, Paint, Role, looks};
 use super::text::{SIZE, fit, float, list, sane, three_digits, width};
-use super::time::{COARSE, FINE, extent, greatest, mean, rate};
+use super::time::{COARSE, FINE, describe_rates, extent, rate};
 use super::{Colour, Heading, Plot};
 use crate::number::plain;
 
@@ -114,13 +114,8 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     if lanes.iter().any(|(_, bands)| !bands.is_empty())
         || replicas.iter().any(|it| !it.faults.is_empty())
     {
-        entries.push((
-            Symbol::Area {
-                fill: band.faint(0.3),
-                outline: band,
-            },
-            "fault".to_owned(),
-        ));
+        let (fill, outline) = (band.faint(0.3), band);
+        entries.push((Symbol::Area { fill, outline }, "fault".to_owned()));
     }
     let mut sides = Frame::beside(&[&ops], 0.0, 0.0);
     sides.left = sides.left.max(widest + 12.0);
@@ -255,18 +250,9 @@ fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> 
             _ => &series.tenths,
         };
         let ok = points.iter().filter_map(|point| sane(point.1));
-        let ok: Vec<f64> = ok.collect();
-        if ok.is_empty() {
-            return format!("{}: no throughput known", series.label);
-        }
-        let least = ok.iter().copied().fold(f64::INFINITY, f64::min);
-        format!(
-            "{}: {} to {} operations per second, mean {}",
-            series.label,
-            three_digits(least),
-            three_digits(greatest(&ok)),
-            three_digits(mean(&ok))
-        )
+        let rates = describe_rates(&ok.collect::<Vec<f64>>());
+        let rates = rates.as_deref().unwrap_or("no throughput known");
+        format!("{}: {rates}", series.label)
     };
     let described: Vec<String> = shown.iter().map(describe).collect();
     let described = if described.is_empty() {

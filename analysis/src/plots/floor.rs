@@ -3,9 +3,9 @@
 use super::canvas::{Canvas, WIDTH};
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
 use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, runs};
-use super::scale::Scale;
+use super::scale::{Scale, extent};
 use super::style::{Look, Paint, REFERENCE_DASH, Role, looks};
-use super::text::{list, sane, three_digits};
+use super::text::{list, not_drawn, sane, three_digits};
 use super::{Colour, Heading, Plot};
 
 /// The height of the panels, in pixels.
@@ -70,11 +70,7 @@ pub(crate) fn draw(input: &Floor) -> Plot {
         0.0,
         "median response time (ms)",
     );
-    let ends = floors().fold(None, |ends: Option<(f64, f64)>, at| {
-        let (low, high) = ends.unwrap_or((at, at));
-        Some((low.min(at), high.max(at)))
-    });
-    if let Some((low, high)) = ends {
+    if let Some((low, high)) = extent(floors()) {
         times.curve(&[vec![(low, low), (high, high)]], floor, 1.6);
     }
     let rates = points().filter_map(|point| point.ok_per_s.and_then(sane));
@@ -94,10 +90,8 @@ pub(crate) fn draw(input: &Floor) -> Plot {
 
 fn draw_series(panel: &Panel, series: &Series, look: Look, value: fn(&Point) -> Option<f64>) {
     let points = series.points.iter();
-    let runs = runs(
-        points.map(|point| (point.floor_ms, value(point))),
-        f64::INFINITY,
-    );
+    let points = points.map(|point| (point.floor_ms, value(point)));
+    let runs = runs(points, f64::INFINITY);
     panel.curve(&runs, look.line, 2.2);
     for (x, y) in runs.into_iter().flatten() {
         let at = panel.at(x, y);
@@ -123,10 +117,7 @@ fn alt(shown: &[Series], more: usize) -> String {
         )
     };
     let described: Vec<String> = shown.iter().map(describe).collect();
-    let left_out = match more {
-        0 => String::new(),
-        more => format!(" {more} more are not drawn."),
-    };
+    let left_out = not_drawn(more);
     format!(
         "Median response time by what network and disk alone take. {}.{left_out}",
         list(&described, 6)

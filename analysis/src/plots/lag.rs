@@ -2,11 +2,11 @@
 //! committed entries that they have not applied.
 
 use super::legend::{Legend, MOST_SERIES, of_series};
-use super::panel::{Frame, HEAD, Runs, runs, values};
+use super::panel::{Frame, HEAD, Runs, runs, values, widest};
 use super::scale::Scale;
 use super::stack::Stack;
 use super::style::looks;
-use super::text::{SIZE, list, sane, three_digits, width};
+use super::text::{list, not_drawn, sane, three_digits};
 use super::time::{Marks, extent, greatest, in_buckets, mean};
 use super::{Colour, Heading, Mark, Plot};
 use crate::number::plain;
@@ -49,14 +49,9 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let (length, end_s) = extent(seconds.map(|second| second.at_s));
     let lines = |of: fn(&Second) -> Option<f64>| -> Vec<Runs> {
         let line = |replica: &Replica| {
-            let points = replica
-                .seconds
-                .iter()
-                .map(|second| (second.at_s, of(second)));
-            runs(
-                in_buckets(points, length, greatest).into_iter(),
-                length * 1.5,
-            )
+            let points = replica.seconds.iter().map(|it| (it.at_s, of(it)));
+            let worst = in_buckets(points, length, greatest);
+            runs(worst.into_iter(), length * 1.5)
         };
         shown.iter().map(line).collect()
     };
@@ -79,11 +74,7 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let labels = input.replicas.iter().map(|replica| &*replica.label);
     let legend = Legend::new(of_series(labels, &looks));
     let mut frame = Frame::beside(&[&scales[0], &scales[1]], 0.0, 0.0);
-    let labels = right
-        .iter()
-        .flatten()
-        .filter_map(|tick| tick.label.as_deref());
-    let widest = labels.map(|label| width(label, SIZE)).fold(0.0, f64::max);
+    let widest = widest(right.iter().flatten());
     frame.right = frame.right.min(super::canvas::WIDTH - widest - 12.0);
     let stack = Stack::new(&legend, frame, [150.0, HEAD, 150.0], end_s, &input.marks);
     let name = |what: &str, at: usize| format!("{what} (entries{})", scales[at].manner());
@@ -141,12 +132,8 @@ fn alt(shown: &[Replica], all: usize, rate: Option<f64>, marks: &Marks) -> Strin
     };
     let describe = |replica: &Replica| {
         let of = |value: fn(&Second) -> Option<f64>| {
-            replica
-                .seconds
-                .iter()
-                .filter_map(value)
-                .filter_map(sane)
-                .collect::<Vec<f64>>()
+            let values = replica.seconds.iter().filter_map(value);
+            values.filter_map(sane).collect::<Vec<f64>>()
         };
         format!(
             "{}: {}, {}",
@@ -162,10 +149,7 @@ fn alt(shown: &[Replica], all: usize, rate: Option<f64>, marks: &Marks) -> Strin
             marks.alt()
         );
     }
-    let left_out = match all - shown.len() {
-        0 => String::new(),
-        more => format!(" {more} more are not drawn."),
-    };
+    let left_out = not_drawn(all - shown.len());
     format!(
         "Replication lag and staleness over the seconds of a run. {}.{}{left_out}",
         list(&described, 6),

@@ -6,7 +6,7 @@ use super::legend::{Legend, MOST_SERIES, Symbol, and_more};
 use super::panel::{End, Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
 use super::style::{DOTTED, Look, Marker, Paint, REFERENCE_DASH, Role, looks};
-use super::text::{SIZE, fit, list, sane, three_digits, width};
+use super::text::{SIZE, fit, float, list, not_drawn, sane, three_digits, width};
 use super::{Colour, Heading, Latency, Plot};
 
 /// The input.
@@ -100,9 +100,9 @@ pub(crate) fn draw(input: &Offered) -> Plot {
         .filter(|knee| knee.seen)
         .count()
         .min(3);
-    let rows = f64::from(u32::try_from(rows).unwrap_or(0));
+
     let head = legend.height + HEAD + 4.0;
-    let top = head + 19.0 * rows + 4.0;
+    let top = head + 19.0 * float(rows) + 4.0;
     let bottom = top + 270.0;
     let canvas = Canvas::new(bottom + NAMED_FOOT);
     legend.draw(&canvas, 2.0);
@@ -287,10 +287,7 @@ fn alt(shown: &[Series], knees: &[Option<Knee>], more: usize) -> String {
     if described.is_empty() {
         return "Response time against offered load: no data.".to_owned();
     }
-    let left_out = match more {
-        0 => String::new(),
-        more => format!(" {more} more are not drawn."),
-    };
+    let left_out = not_drawn(more);
     format!(
         "Response time against offered load. {}.{left_out}",
         list(&described, 6)

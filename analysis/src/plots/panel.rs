@@ -4,7 +4,7 @@ use super::canvas::{Canvas, WIDTH, line, tenths};
 use super::drawing::{Anchor, Ink, TENTHS};
 use super::scale::{Scale, Tick};
 use super::style::{Look, Marker, Paint, Role};
-use super::text::{FontStyle, SIZE, fit, width};
+use super::text::{FontStyle, SIZE, fit, float, width};
 
 /// The height of the name above a panel's vertical axis.
 pub(super) const HEAD: f64 = 30.0;
@@ -44,7 +44,7 @@ impl Frame {
     }
 }
 
-fn widest<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
+pub(super) fn widest<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
     ticks
         .filter_map(|tick| tick.label.as_deref())
         .map(|label| width(label, SIZE))
@@ -72,8 +72,8 @@ fn grid(tick: &Tick) -> Ink {
 pub(super) struct Panel<'a> {
     pub(super) canvas: &'a Canvas,
     pub(super) frame: Frame,
-    x: Scale,
-    y: Scale,
+    pub(super) x: Scale,
+    pub(super) y: Scale,
 }
 
 impl<'a> Panel<'a> {
@@ -99,14 +99,6 @@ impl<'a> Panel<'a> {
         )
     }
 
-    pub(super) fn x(&self) -> &Scale {
-        &self.x
-    }
-
-    pub(super) fn y(&self) -> &Scale {
-        &self.y
-    }
-
     /// Draws the grid, ticks and labels. The name of the vertical axis is above it, so that it need
     /// not be rotated; that of the horizontal axis is below.
     pub(super) fn axes(&self, x_name: Option<&str>, y_name: &str) {
@@ -119,12 +111,12 @@ impl<'a> Panel<'a> {
         let Frame {
             edge, left, right, ..
         } = self.frame;
-        for tick in &self.y().ticks {
+        for tick in &self.y.ticks {
             let y = self.at(0.0, tick.at).1;
             self.canvas.path(&[(left, y), (right, y)], grid(tick));
         }
         let mut free = f64::INFINITY;
-        for tick in self.y().ticks.iter().filter(|tick| tick.label.is_some()) {
+        for tick in self.y.ticks.iter().filter(|tick| tick.label.is_some()) {
             let y = self.at(0.0, tick.at).1;
             if free - y >= SIZE * 0.95 {
                 self.tick_label((left - 7.0, y), tick, Anchor::Left);
@@ -132,13 +124,9 @@ impl<'a> Panel<'a> {
             }
         }
         self.x_axis(x_name);
-        self.canvas.styled(
-            (edge + 2.0, head - 19.0),
-            &fit(y_name, SIZE, right + 22.0 - edge),
-            Anchor::Right,
-            Role::Ink,
-            FontStyle::Normal,
-        );
+        let name = fit(y_name, SIZE, right + 22.0 - edge);
+        let at = (edge + 2.0, head - 19.0);
+        self.canvas.text(at, &name, Anchor::Right);
     }
 
     /// Draws only the horizontal axis.
@@ -152,7 +140,7 @@ impl<'a> Panel<'a> {
         } = self.frame;
         let axis = line(Role::Axis.into(), 1.2);
         let mut free = f64::NEG_INFINITY;
-        for tick in &self.x().ticks {
+        for tick in &self.x.ticks {
             let x = self.at(tick.at, 0.0).0;
             self.canvas.path(&[(x, top), (x, bottom)], grid(tick));
             self.canvas.path(&[(x, bottom), (x, bottom + 5.0)], axis);
@@ -228,8 +216,7 @@ impl<'a> Panel<'a> {
         (nth, of): (usize, usize),
     ) {
         let spacing = (self.frame.right - self.frame.left) / 5.0;
-        #[allow(clippy::cast_precision_loss, reason = "there are ten series at most")]
-        let shift = spacing * (nth as f64 + 0.5) / of.max(1) as f64;
+        let shift = spacing * (float(nth) + 0.5) / float(of.max(1));
         let mut next = self.frame.left + shift;
         for (x, y) in runs.iter().flatten() {
             let at = self.at(*x, *y);
@@ -271,15 +258,9 @@ impl<'a> Panel<'a> {
 
     /// Writes that there is no data.
     pub(super) fn empty(&self) {
-        let Frame {
-            left,
-            right,
-            top,
-            bottom,
-            ..
-        } = self.frame;
-        let middle = (f64::midpoint(left, right), f64::midpoint(top, bottom));
-        self.canvas.text(middle, "no data", Anchor::Middle);
+        let x = f64::midpoint(self.frame.left, self.frame.right);
+        let y = f64::midpoint(self.frame.top, self.frame.bottom);
+        self.canvas.text((x, y), "no data", Anchor::Middle);
     }
 }
 

@@ -91,13 +91,9 @@ pub(super) fn pdf(drawing: &[Element], height: f64, title: &str, alt: &str) -> V
     pdf.finish()
 }
 
+#[allow(clippy::cast_possible_truncation, reason = "coordinates are small")]
 fn short(value: f64) -> f32 {
-    #[allow(
-        clippy::cast_possible_truncation,
-        reason = "coordinates have four digits"
-    )]
-    let short = value as f32;
-    short
+    value as f32
 }
 
 /// Returns red, green and blue from 0 to 1, mixed with the paper.

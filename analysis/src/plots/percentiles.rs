@@ -94,7 +94,7 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
     for ((line, look), series) in lines.iter().zip(looks_of(series)).zip(series) {
         panel.curve(&[thin(line, panel)], look.line, 2.2);
         for quantile in MARKED {
-            if let Some(ms) = value_at(line, quantile, panel.x()) {
+            if let Some(ms) = value_at(line, quantile, &panel.x) {
                 let at_point = panel.at(quantile, ms);
                 panel
                     .canvas

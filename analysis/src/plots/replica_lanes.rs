@@ -67,13 +67,8 @@ pub(super) fn most(replicas: &[Replica]) -> [f64; 2] {
 /// Returns the entries of the legend.
 pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
     let area = |fill, label: String| {
-        (
-            Symbol::Area {
-                fill,
-                outline: fill,
-            },
-            label,
-        )
+        let outline = fill;
+        (Symbol::Area { fill, outline }, label)
     };
     let [lag, unapplied] = most(replicas).map(three_digits);
     match replicas {

@@ -21,6 +21,13 @@ pub(super) struct Tick {
     pub(super) label: Option<String>,
 }
 
+impl Tick {
+    fn labelled(at: f64, label: String) -> Tick {
+        let label = Some(label);
+        Tick { at, label }
+    }
+}
+
 /// An axis. Its ends always differ.
 #[derive(Clone, Debug)]
 pub(super) struct Scale {
@@ -31,7 +38,7 @@ pub(super) struct Scale {
 }
 
 /// Returns the smallest and the largest of the values that can be drawn.
-fn extent(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
+pub(super) fn extent(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     values.filter_map(sane).fold(None, |extent, value| {
         let (low, high) = extent.unwrap_or((value, value));
         Some((low.min(value), high.max(value)))
@@ -48,17 +55,11 @@ fn nice_step(least: f64) -> f64 {
     steps.into_iter().find(fits).unwrap_or(10.0 * power)
 }
 
+#[allow(clippy::cast_possible_truncation, reason = "it is from 0 to 9")]
 fn decimals(step: f64) -> usize {
     // A step of 0.02 needs two decimals. The tolerance compensates for rounding errors.
     let exponent = (step.log10() + 1e-9).floor();
-    if exponent < 0.0 {
-        [1, 2, 3, 4, 5, 6, 7, 8, 9]
-            .into_iter()
-            .find(|decimals| f64::from(*decimals) >= -exponent)
-            .map_or(9, |decimals| usize::try_from(decimals).unwrap_or(9))
-    } else {
-        0
-    }
+    (-exponent).clamp(0.0, 9.0) as usize
 }
 
 /// Returns ticks at the multiples of `step` from `low` to `high`.
@@ -70,10 +71,7 @@ fn multiples(low: f64, high: f64, step: f64) -> Vec<Tick> {
         if at > high + step * 1e-9 {
             break;
         }
-        ticks.push(Tick {
-            at,
-            label: Some(decimal(at, decimals(step))),
-        });
+        ticks.push(Tick::labelled(at, decimal(at, decimals(step))));
     }
     ticks
 }
@@ -127,10 +125,7 @@ impl Scale {
                 .iter()
                 .all(|tick| (tick.at - at).abs() > (high - low) / 20.0)
             {
-                ticks.push(Tick {
-                    at,
-                    label: Some(decimal(at, 0)),
-                });
+                ticks.push(Tick::labelled(at, decimal(at, 0)));
             }
         }
         Scale {
@@ -143,10 +138,8 @@ impl Scale {
 
     /// Creates a scale with a label at each of the values 0, 1, 2 and so on.
     pub(super) fn named(labels: &[String]) -> Scale {
-        let tick = |(at, label): (usize, &String)| Tick {
-            at: float(at),
-            label: Some(fit(label, SIZE, 200.0)),
-        };
+        let tick =
+            |(at, label): (usize, &String)| Tick::labelled(float(at), fit(label, SIZE, 200.0));
         Scale {
             kind: Spacing::Linear,
             low: -0.5,
@@ -221,13 +214,10 @@ impl Scale {
         }
         let decades: Vec<f64> = (0..=12).map(power).collect();
         let above = decades.iter().position(|at| *at >= greatest).unwrap_or(12);
-        let labelled = |at: f64| Tick {
-            at,
-            label: Some(log_label(at)),
-        };
-        let mut ticks = vec![labelled(0.0)];
+
+        let mut ticks = vec![log_tick(0.0)];
         let every = above / (usize::try_from(most.max(2)).unwrap_or(5)) + 1;
-        ticks.extend((0..=above).step_by(every).map(|at| labelled(decades[at])));
+        ticks.extend((0..=above).step_by(every).map(|at| log_tick(decades[at])));
         Scale {
             kind: Spacing::LogFromZero,
             low: 0.0,
@@ -277,13 +267,7 @@ impl Scale {
                 let decades = (-6..=12).map(power).filter(|at| *at <= highest);
                 // Below one entry the axis is linear, and powers of ten would overlap.
                 let shown = decades.filter(|at| *at / factor >= 0.9);
-                std::iter::once(0.0)
-                    .chain(shown)
-                    .map(|at| Tick {
-                        at,
-                        label: Some(log_label(at)),
-                    })
-                    .collect()
+                std::iter::once(0.0).chain(shown).map(log_tick).collect()
             }
             _ => multiples(0.0, highest, nice_step(highest / 4.0)),
         };
@@ -333,6 +317,10 @@ impl Scale {
 fn power(decade: i32) -> f64 {
     // Parsing gives the closest number to each power of ten.
     format!("1e{decade}").parse().unwrap_or(1.0)
+}
+
+fn log_tick(at: f64) -> Tick {
+    Tick::labelled(at, log_label(at))
 }
 
 fn log_label(value: f64) -> String {

@@ -145,13 +145,7 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     );
     let top = top + configuration.height() - LANE;
     let row = top + 17.0;
-    canvas.styled(
-        (WIDTH - 8.0, row),
-        &numbers,
-        Anchor::Left,
-        Role::Ink,
-        FontStyle::Normal,
-    );
+    canvas.text((WIDTH - 8.0, row), &numbers, Anchor::Left);
     let bar = |from: f64, to: f64, top: f64, height: f64, nth: usize| {
         let (_, fill, rim) = fills()[nth];
         let (one, other) = (

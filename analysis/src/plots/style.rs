@@ -7,6 +7,8 @@
 
 use std::fmt::Write as _;
 
+use strum::VariantArray;
+
 /// What a series stands for, which decides its colour. Equal things have the same colour in all
 /// plots of a report.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -206,7 +208,7 @@ impl Paint {
 }
 
 /// The shapes of markers, which distinguish series without colour.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Eq, PartialEq, VariantArray)]
 pub(super) enum Marker {
     Circle,
     Square,
@@ -216,14 +218,7 @@ pub(super) enum Marker {
     Cross,
 }
 
-const SHAPES: [Marker; 6] = [
-    Marker::Circle,
-    Marker::Square,
-    Marker::Up,
-    Marker::Diamond,
-    Marker::Down,
-    Marker::Cross,
-];
+const SHAPES: &[Marker] = Marker::VARIANTS;
 
 /// Returns the style sheet of a plot. All rules are limited to the class `telegraft-plot`, because
 /// a page may contain several plots. Pages can override colours with the variables `--plot-ink`,

@@ -105,7 +105,7 @@ pub(crate) struct Ceiling {
 
 impl DrawnEstimate {
     /// Returns the value and its interval, if they can be drawn. The bounds are in order.
-    fn sane(self) -> Option<DrawnEstimate> {
+    pub(super) fn sane(self) -> Option<DrawnEstimate> {
         let interval = self.interval.and_then(|(low, high)| {
             let (low, high) = (sane(low)?, sane(high)?);
             Some((low.min(high), low.max(high)))
@@ -394,7 +394,7 @@ impl SeriesLayout<'_> {
     }
 
     fn draw_point(&self, point: &Point) {
-        let (canvas, y) = (self.panel.canvas, self.panel.y());
+        let (canvas, y) = (self.panel.canvas, &self.panel.y);
         let solid = self.look.line.dashed(0);
         if point.beyond_timeout() {
             let place = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);

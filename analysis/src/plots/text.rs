@@ -161,6 +161,14 @@ pub(super) fn list(items: &[String], most: usize) -> String {
     text
 }
 
+/// Returns a sentence about the series that a plot leaves out, with a space before it. It is empty if there are none.
+pub(super) fn not_drawn(more: usize) -> String {
+    match more {
+        0 => String::new(),
+        more => format!(" {more} more are not drawn."),
+    }
+}
+
 /// Converts a name to a file name of lower-case ASCII letters, digits, `_` and dashes. If that
 /// changes or shortens the name, a hash of the whole name is appended.
 pub(super) fn slug(name: &str) -> String {

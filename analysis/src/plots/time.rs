@@ -4,7 +4,7 @@ use super::canvas::{Canvas, WIDTH, line};
 use super::drawing::Anchor;
 use super::panel::{Panel, Runs, runs};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{SIZE, fit, sane, width};
+use super::text::{SIZE, fit, float, sane, three_digits, width};
 use super::{Mark, MarkKind};
 
 /// The maximum number of points of a line, which leaves two pixels for each.
@@ -81,14 +81,22 @@ pub(super) const COARSE: &str = "Throughput counts operations in the second in w
      succeeded: an outage that is made up for within it does not show.";
 
 /// The mean of one or more values.
-#[allow(clippy::cast_precision_loss, reason = "few values")]
 pub(super) fn mean(values: &[f64]) -> f64 {
-    values.iter().sum::<f64>() / values.len().max(1) as f64
+    values.iter().sum::<f64>() / float(values.len().max(1))
 }
 
 /// The largest of one or more values.
 pub(super) fn greatest(values: &[f64]) -> f64 {
     values.iter().copied().fold(f64::NEG_INFINITY, f64::max)
+}
+
+/// Describes the range and the mean of throughputs. Returns `None` if there are none.
+pub(super) fn describe_rates(rates: &[f64]) -> Option<String> {
+    let least = rates.iter().copied().reduce(f64::min)?;
+    let [least, most, mean] = [least, greatest(rates), mean(rates)].map(three_digits);
+    Some(format!(
+        "{least} to {most} operations per second, mean {mean}"
+    ))
 }
 
 /// Marks with labels in rows above the first panel.
@@ -126,7 +134,7 @@ impl<'a> Marks<'a> {
                 .position(|free| begins.min(x - 8.0) >= *free + 6.0);
             labels.push(row.map(|row| {
                 free[row] = (begins + wide).max(x + 8.0);
-                (f64::from(u32::try_from(row).unwrap_or(0)), begins, label)
+                (float(row), begins, label)
             }));
         }
         let rows = labels.iter().flatten().map(|label| label.0 + 1.0);

@@ -5,8 +5,8 @@ use super::panel::{Frame, HEAD, Panel, Runs, runs, values};
 use super::scale::Scale;
 use super::stack::Stack;
 use super::style::{Marker, Paint, looks};
-use super::text::{list, sane, three_digits};
-use super::time::{COARSE, FINE, Marks, extent, greatest, in_buckets, mean, rate};
+use super::text::{float, list, not_drawn, sane, three_digits};
+use super::time::{COARSE, FINE, Marks, describe_rates, extent, greatest, in_buckets, rate};
 use super::{Colour, Heading, Latency, Mark, Plot};
 use crate::number::plain;
 
@@ -95,7 +95,7 @@ fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, taken: &mu
         let overlapping = |other: &&f64| (**other - x).abs() < 9.0;
         let row = taken.iter().filter(overlapping).count();
         own.push(x);
-        let down = f64::from(u32::try_from(row.min(9)).unwrap_or(9)) * 12.0;
+        let down = float(row.min(9)) * 12.0;
         let place = (x, panel.frame.top + 7.0 + down);
         panel.canvas.marker(place, Marker::Up, paint, true, 5.0);
     }
@@ -155,13 +155,8 @@ fn p99(series: &Series, length: f64) -> (Runs, Vec<f64>) {
         .filter_map(|(at_s, any)| any.map(|_| at_s))
         .collect();
     // In a bucket with a timeout, the largest known value is not the worst one.
-    let p99 = p99.into_iter().map(|(at_s, ms)| {
-        if beyond_s.contains(&at_s) {
-            (at_s, None)
-        } else {
-            (at_s, ms)
-        }
-    });
+    let p99 = p99.into_iter();
+    let p99 = p99.map(|(at_s, ms)| (at_s, ms.filter(|_| !beyond_s.contains(&at_s))));
     (runs(p99, length * 1.5), beyond_s)
 }
 
@@ -175,33 +170,20 @@ fn alt(shown: &[Series], all: usize, marks: &Marks) -> String {
             _ => tenths.collect(),
         };
         let p99 = series.seconds.iter().filter_map(|second| second.p99.ms());
-        let worst = p99.fold(None, |worst: Option<f64>, ms| {
-            Some(worst.map_or(ms, |w| w.max(ms)))
-        });
-        if ops.is_empty() {
+        let Some(rates) = describe_rates(&ops) else {
             return format!("{}: no throughput known", series.label);
-        }
-        let least = ops.iter().copied().fold(f64::INFINITY, f64::min);
-        let worst = match worst {
+        };
+        let worst = match p99.reduce(f64::max) {
             Some(ms) => format!("worst p99 of a second {} ms", three_digits(ms)),
             None => "no p99 known".to_owned(),
         };
-        format!(
-            "{}: {} to {} operations per second, mean {}, {worst}",
-            series.label,
-            three_digits(least),
-            three_digits(greatest(&ops)),
-            three_digits(mean(&ops)),
-        )
+        format!("{}: {rates}, {worst}", series.label)
     };
     let described: Vec<String> = shown.iter().map(describe).collect();
     if described.is_empty() {
         return format!("Throughput and p99 over time: no data.{}", marks.alt());
     }
-    let left_out = match all - shown.len() {
-        0 => String::new(),
-        more => format!(" {more} more are not drawn."),
-    };
+    let left_out = not_drawn(all - shown.len());
     format!(
         "Throughput and p99 over the seconds of a run. {}.{}{left_out}",
         list(&described, 6),

@@ -6,7 +6,7 @@ use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
 use super::style::{Colour, Look, looks};
 use super::sweep::DrawnEstimate;
-use super::text::{SIZE, float, list, sane, three_digits, width};
+use super::text::{SIZE, float, list, not_drawn, three_digits, width};
 use super::{Heading, MOST_LINES, Plot};
 
 /// The input.
@@ -76,7 +76,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
     }
     let scale = |(_, of): &(_, Changes)| {
         let ends = points(shown, *of).flat_map(|point| {
-            let (low, high) = interval(point).unwrap_or((point.value, point.value));
+            let (low, high) = point.interval.unwrap_or((point.value, point.value));
             [low, point.value, high]
         });
         Scale::linear(ends, 5)
@@ -109,13 +109,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
             let top = part_top + legend.height + HEAD + 4.0 + float(nth / columns) * row_height;
             let [edge, end] =
                 [0, 1].map(|side| float(nth % columns + side) * WIDTH / float(columns));
-            let frame = Frame::column(
-                &scales.iter().collect::<Vec<_>>(),
-                top,
-                top + high,
-                edge,
-                end,
-            );
+            let frame = Frame::column(&Vec::from_iter(&scales), top, top + high, edge, end);
             let x = across(&input.measurements, frame.right - frame.left);
             let panel = Panel::new(&canvas, frame, x, y.clone());
             let x_name = (nth / columns + 1 == rows).then_some(if is_small {
@@ -136,7 +130,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
     let any =
         |is: fn(DrawnEstimate) -> bool| PANELS.iter().any(|(_, of)| points(shown, *of).any(is));
     let mut caption = vec!["Changes are relative to the first measurement.".to_owned()];
-    if any(|point| interval(point).is_some()) {
+    if any(|point| point.interval.is_some()) {
         caption.push("Bars are 95 % intervals.".to_owned());
     }
     if input.series.len() > MOST_SERIES {
@@ -150,24 +144,16 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
 
 /// Returns the horizontal axis, with names if all of them fit, or else with letters.
 fn across(measurements: &[Measurement], pixels: f64) -> Scale {
-    let places = (0..u32::try_from(measurements.len()).unwrap_or(u32::MAX)).map(f64::from);
-    let places: Vec<f64> = places.collect();
+    let places: Vec<f64> = (0..measurements.len()).map(float).collect();
     let mut scale = Scale::places(&places);
-    #[allow(clippy::cast_precision_loss, reason = "there are few measurements")]
-    let room = pixels / measurements.len().max(1) as f64 - 8.0;
+    let room = pixels / float(measurements.len().max(1)) - 8.0;
     let fit = measurements
         .iter()
         .all(|one| width(&one.name, SIZE) <= room);
     for tick in &mut scale.ticks {
         let at = places.iter().position(|place| *place >= tick.at);
         let measurement = at.and_then(|at| measurements.get(at));
-        tick.label = measurement.map(|one| {
-            if fit {
-                one.name.clone()
-            } else {
-                one.letter.clone()
-            }
-        });
+        tick.label = measurement.map(|one| if fit { &one.name } else { &one.letter }.clone());
     }
     scale
 }
@@ -175,22 +161,7 @@ fn across(measurements: &[Measurement], pixels: f64) -> Scale {
 /// Returns all changes that can be drawn.
 fn points(series: &[Series], of: Changes) -> impl Iterator<Item = DrawnEstimate> {
     let changes = series.iter().flat_map(of);
-    changes.filter_map(|change| drawable(*change))
-}
-
-fn drawable(change: Option<DrawnEstimate>) -> Option<DrawnEstimate> {
-    let change = change?;
-    Some(DrawnEstimate {
-        value: sane(change.value)?,
-        ..change
-    })
-}
-
-/// Returns the interval with its bounds in order.
-fn interval(change: DrawnEstimate) -> Option<(f64, f64)> {
-    let (low, high) = change.interval?;
-    let (low, high) = (sane(low)?, sane(high)?);
-    Some((low.min(high), low.max(high)))
+    changes.filter_map(|change| (*change)?.sane())
 }
 
 fn draw_series(
@@ -200,11 +171,10 @@ fn draw_series(
     (nth, of): (usize, usize),
 ) {
     let paint = look.line;
-    let places = (0..u32::try_from(changes.len()).unwrap_or(u32::MAX)).map(f64::from);
-    let changes = places.zip(changes.iter().map(|change| drawable(*change)));
+    let places = (0..changes.len()).map(float);
+    let changes = places.zip(changes.iter().map(|change| (*change)?.sane()));
     // Series are drawn next to each other, so that equal intervals do not overlap.
-    #[allow(clippy::cast_precision_loss, reason = "a panel has few series")]
-    let aside = (nth as f64 - (of as f64 - 1.0) / 2.0) * 3.0;
+    let aside = (float(nth) - (float(of) - 1.0) / 2.0) * 3.0;
     let at = |x: f64, y: f64| {
         let (x, y) = panel.at(x, y);
         (x + aside, y)
@@ -217,7 +187,7 @@ fn draw_series(
     }
     for (x, change) in changes {
         let Some(change) = change else { continue };
-        if let Some((low, high)) = interval(change) {
+        if let Some((low, high)) = change.interval {
             let thin = line(paint.dashed(0), 1.4);
             panel.canvas.path(&[at(x, low), at(x, high)], thin);
         }
@@ -229,7 +199,7 @@ fn draw_series(
 
 fn alt(input: &TrendPlot, shown: &[Series]) -> String {
     let last = |changes: &[Option<DrawnEstimate>], name: &str| {
-        let last = drawable(*changes.last()?)?;
+        let last = (*changes.last()?)?.sane()?;
         let sign = if last.value > 0.0 { "+" } else { "" };
         Some(format!("{name} {sign}{} %", three_digits(last.value)))
     };
@@ -249,10 +219,7 @@ fn alt(input: &TrendPlot, shown: &[Series]) -> String {
     let (Some(first), Some(last)) = (input.measurements.first(), input.measurements.last()) else {
         return "Changes over several measurements: no data.".to_owned();
     };
-    let left_out = match input.series.len() - shown.len() {
-        0 => String::new(),
-        more => format!(" {more} more are not drawn."),
-    };
+    let left_out = not_drawn(input.series.len() - shown.len());
     format!(
         "Changes from {} to {}, over {} measurements. {}.{left_out}",
         first.name,
