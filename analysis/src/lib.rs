@@ -34,13 +34,15 @@ pub mod compare;
 pub mod export;
 mod groups;
 mod input;
+mod lists;
 mod number;
 mod plots;
 pub mod report;
 pub mod stats;
 pub mod write_up;
 
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{Problem, ResultsError};
 
@@ -80,4 +82,13 @@ pub enum AnalysisError {
         /// The first bad line in parentheses, or empty.
         reason: String,
     },
+}
+
+/// Returns a function that adds the action and the path to an error of the operating system.
+fn io_failure(action: &'static str, path: &Path) -> impl Fn(io::Error) -> ResultsError {
+    move |source| ResultsError::Io {
+        action,
+        path: path.to_owned(),
+        source,
+    }
 }

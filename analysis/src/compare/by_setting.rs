@@ -6,11 +6,12 @@ use telegraft_formats::results::{NOTHING, RunLine};
 use telegraft_formats::settings::{Setting, Topic};
 
 use super::pairs::{
-    Configuration, Names, Pair, RowWithSettings, arrow, distinction, system, with_settings,
+    Configuration, Names, Pair, RowWithSettings, arrow, distinction, with_settings,
 };
 use crate::groups::group::as_planned;
 use crate::input::data::Data;
-use crate::input::system::{asked_for_same_reads, is_baseline};
+use crate::input::system::{asked_for_same_reads, is_baseline, with_replicas};
+use crate::lists::distinct;
 use crate::number::plain;
 use crate::report::english;
 
@@ -55,20 +56,14 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     let all = with_settings(configurations.iter().filter_map(|one| one.row.as_ref()));
     let pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all);
     let alone = (0..configurations.len()).filter(|at| !found.as_flattened().contains(at));
-    let mut baselines = Vec::new();
-    for row in found
+    let rows = found
         .iter()
-        .filter_map(|[base, _]| configurations[*base].row.as_ref())
-    {
-        let value = match setting {
-            // Their units say what they are.
-            _ if setting.is_load() => setting.value(row),
-            _ => format!("{} {}", setting.name(), setting.value(row)),
-        };
-        if !baselines.contains(&value) {
-            baselines.push(value);
-        }
-    }
+        .filter_map(|[base, _]| configurations[*base].row.as_ref());
+    let baselines = distinct(rows.map(|row| match setting {
+        // Their units say what they are.
+        _ if setting.is_load() => setting.value(row),
+        _ => format!("{} {}", setting.name(), setting.value(row)),
+    }));
     Matches {
         pairs: found.iter().filter_map(pair).collect(),
         baselines,
@@ -95,11 +90,11 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
         .iter()
         .filter(|pair| pair.iter().all(|at| value(*at).is_some()));
     let compared: BTreeSet<usize> = compared.flatten().copied().collect();
+    let other = setting.name();
     let gap = |at: usize| {
         format!(
-            "{}: the other {} has no runs",
-            configurations[at].name(),
-            setting.name()
+            "{}: the other {other} has no runs",
+            configurations[at].name()
         )
     };
     clusters
@@ -127,11 +122,11 @@ fn pair(
 ) -> Option<Pair> {
     let (from, to) = (base.row.as_ref()?, one.row.as_ref()?);
     let system = match setting {
-        Setting::System => arrow(&system(from), &system(to)),
-        Setting::Replicas => format!("{} → ×{}", system(from), to.replicas),
+        Setting::System => arrow(&with_replicas(from), &with_replicas(to)),
+        Setting::Replicas => format!("{} → ×{}", with_replicas(from), to.replicas),
         _ => {
             let values = arrow(&setting.value(from), &setting.value(to));
-            format!("{}, {values}", system(from))
+            format!("{}, {values}", with_replicas(from))
         }
     };
     // One configuration of a system may be the partner of several of another system.
@@ -160,13 +155,13 @@ fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &str) -> N
     let system_of_both = match setting {
         Setting::System => {
             return Names {
-                subject: system(to),
+                subject: with_replicas(to),
                 condition: String::new(),
-                other: system(from) + &distinction,
+                other: with_replicas(from) + &distinction,
             };
         }
         Setting::Replicas => from.system.to_string(),
-        _ => system(from),
+        _ => with_replicas(from),
     };
     let value = setting.value(to);
     let as_given = format!("with {}", setting.value(from));

@@ -3,6 +3,7 @@
 use telegraft_formats::results::{Problem, RunLine, RunVerdict};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
+use serde::Serialize;
 
 use super::judgement::Regressions;
 use super::pairs::{Pair, Selection};
@@ -13,7 +14,7 @@ use super::trend_rows::Trend;
 use crate::groups::causes::summarise;
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
-use crate::report::lists::distinct;
+use crate::lists::distinct;
 use crate::report::precision::shortfalls;
 
 /// What the two sides of a comparison are.
@@ -79,7 +80,7 @@ pub struct Comparison {
 }
 
 /// A configuration without a counterpart.
-#[derive(Debug)]
+#[derive(Debug, Serialize)]
 pub(super) struct Unpaired {
     /// The letter of its side. Comparisons within one directory have all on the first side.
     pub(super) side: &'static str,
@@ -87,13 +88,14 @@ pub(super) struct Unpaired {
 }
 
 /// A run that does not count.
-#[derive(Debug)]
+#[derive(Debug, Serialize)]
 pub(super) struct Invalid {
     /// The letter of its side, as in [`Unpaired`].
     pub(super) side: &'static str,
     pub(super) run: String,
     pub(super) why: String,
     /// Whether the system may be at fault, and not only the measurement.
+    #[serde(skip)]
     pub(super) has_failed: bool,
 }
 

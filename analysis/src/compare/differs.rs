@@ -44,8 +44,7 @@ pub(super) struct BothSides<'a> {
 impl BothSides<'_> {
     /// Returns the facts that may invalidate the comparison of two sides.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        warnings.extend(self.twice());
+        let mut warnings = Vec::from_iter(self.twice());
         warnings.extend(self.drift());
         warnings.extend(self.machines());
         for (data, letter) in self.data.into_iter().zip(self.letters) {
@@ -57,8 +56,7 @@ impl BothSides<'_> {
     /// Returns the facts that may invalidate a step of a trend. Its sides are never measured by
     /// turns.
     pub(super) fn warnings_of_step(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        warnings.extend(self.twice());
+        let mut warnings = Vec::from_iter(self.twice());
         warnings.extend(self.machines());
         warnings
     }

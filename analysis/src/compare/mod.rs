@@ -132,19 +132,14 @@ pub fn by(
     let mut comparison = Comparison::new(Compared::Setting(setting), sides, noise);
     let configurations =
         pairs::configurations_by_machine_and_build(&data, setting == Setting::Part);
-    let by_setting::Matches {
-        pairs,
-        baselines,
-        unpaired,
-        gaps,
-    } = by_setting::pairs(&configurations, setting, &data);
-    comparison.baseline = baselines.join(" or ");
-    if pairs.iter().any(|pair| pair.directories_differ) {
+    let found = by_setting::pairs(&configurations, setting, &data);
+    comparison.baseline = found.baselines.join(" or ");
+    if found.pairs.iter().any(|pair| pair.directories_differ) {
         comparison.warnings.push(differs::DIRECTORIES.to_owned());
     }
-    let mut delays = pairs.iter().filter_map(|pair| pair.delay_warning.clone());
+    let mut delays = found.pairs.iter().filter_map(|it| it.delay_warning.clone());
     comparison.warnings.extend(delays.next());
-    comparison.gaps.extend(gaps);
+    comparison.gaps.extend(found.gaps);
     let mut versions = data.runs.iter().filter_map(Run::baseline_version);
     if let Some(first) = versions.next()
         && let Some(other) = versions.find(|it| *it != first)
@@ -160,8 +155,8 @@ pub fn by(
     if setting == Setting::Build && versions.any(|it| it.ends_with(SAME_BUILD)) {
         comparison.warnings.push(differs::SAME_PROGRAM.to_owned());
     }
-    comparison.take_pairs(pairs);
-    comparison.take_unpaired(A_AND_B[0], unpaired);
+    comparison.take_pairs(found.pairs);
+    comparison.take_unpaired(A_AND_B[0], found.unpaired);
     comparison.take_notes([(A_AND_B[0], Side::Results(data))]);
     Ok(comparison)
 }

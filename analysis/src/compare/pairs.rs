@@ -9,7 +9,8 @@ use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline};
+use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline, with_replicas};
+use crate::lists::{distinct, grouped_by};
 use crate::number::{plain, spread};
 
 /// A configuration and its trials. Without any that count, it remains, so that the comparison can name it.
@@ -168,7 +169,7 @@ impl Configuration {
         other.hash() == self.hash()
             && other.delay_by() == self.delay_by()
             && other.workload == self.workload
-            && other.row.as_ref().map(system) == self.row.as_ref().map(system)
+            && other.row.as_deref().map(with_replicas) == self.row.as_deref().map(with_replicas)
     }
 
     /// Pairs the configuration with the same one from another directory.
@@ -209,13 +210,8 @@ impl Configuration {
     fn other_connections(&self, other: &Configuration) -> Option<[String; 2]> {
         let rows = [self.row.as_ref()?, other.row.as_ref()?];
         let differ = rows[0].arrival != CLOSED && rows[0].connections != rows[1].connections;
-        differ.then(|| {
-            rows.map(|row| {
-                Aspect::Connections
-                    .value(row)
-                    .replace(NOTHING, "as many as needed")
-            })
-        })
+        let values = rows.map(|row| Aspect::Connections.value(row));
+        differ.then(|| values.map(|value| value.replace(NOTHING, "as many as needed")))
     }
 
     /// Whether `runs.csv` shows no difference but the length of the trials, the mechanism of delays, the table of the same
@@ -233,7 +229,7 @@ impl Configuration {
                 || (matches!(other.0, Aspect::Connections | Aspect::Of(Setting::Clients))
                     && other_connections)
         };
-        (&a.workload, system(a)) == (&b.workload, system(b))
+        (&a.workload, with_replicas(a)) == (&b.workload, with_replicas(b))
             && (self.length() != other.length()
                 || delays_differ(a, b)
                 || other_table
@@ -285,16 +281,9 @@ pub(super) fn twin_warnings<'a>(
                  ({b}); a changed file of a workload goes unnoticed then"
             )
         });
-        for warning in [lengths, one.delay_warning(other), tables, connections]
-            .into_iter()
-            .flatten()
-        {
-            if !warnings.contains(&warning) {
-                warnings.push(warning);
-            }
-        }
+        warnings.extend([lengths, one.delay_warning(other), tables, connections]);
     }
-    warnings
+    distinct(warnings.into_iter().flatten())
 }
 
 /// Returns the name of a configuration, for example `chat: telegraft ×3`. Other tools have no workloads, so
@@ -331,53 +320,36 @@ fn grouped(
     machine_and_build: impl Fn(&Run) -> usize,
     by_part: bool,
 ) -> Vec<Configuration> {
-    let mut found: Vec<Configuration> = Vec::new();
-    for run in as_planned(data) {
+    let groups = grouped_by(as_planned(data), |&run| {
         let row = run.any();
-        let same = |one: &&mut Configuration| {
-            one.machine_and_build == machine_and_build(run)
-                && one.row.as_ref().is_some_and(|other| {
-                    other.config_hash == row.config_hash
-                        && other.workload == row.workload
-                        && other.system == row.system
-                        && other.replicas == row.replicas
-                        && delay_by(other) == delay_by(row)
-                        && (!by_part || other.configuration_name() == row.configuration_name())
-                })
-        };
-        let configuration = match found.iter_mut().find(same) {
-            Some(one) => one,
-            None => {
-                found.push(Configuration {
-                    row: Some(row.clone()),
-                    workload: row.workload.clone(),
-                    system: String::new(),
-                    trials: Vec::new(),
-                    machine_and_build: machine_and_build(run),
-                });
-                found.last_mut().expect("it was just added")
-            }
-        };
-        configuration.trials.push(trial::of_run(run, data));
-    }
+        let system = (&row.system, row.replicas, delay_by(row));
+        let part = by_part.then(|| row.configuration_name());
+        (
+            &row.config_hash,
+            &row.workload,
+            system,
+            part,
+            machine_and_build(run),
+        )
+    });
+    let configuration = |runs: Vec<&Run>| Configuration {
+        row: Some(runs[0].any().clone()),
+        workload: runs[0].any().workload.clone(),
+        system: String::new(),
+        trials: runs.iter().map(|run| trial::of_run(run, data)).collect(),
+        machine_and_build: machine_and_build(runs[0]),
+    };
+    let mut found: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = found.iter().filter_map(|one| one.row.clone()).collect();
     let all = with_settings(&rows);
-    let places: Vec<(String, usize)> = found
-        .iter()
-        .map(|one| {
-            (
-                one.hash().unwrap_or_default().to_owned(),
-                one.machine_and_build,
-            )
-        })
-        .collect();
+    let places: Vec<usize> = found.iter().map(|one| one.machine_and_build).collect();
     for one in &mut found {
         if let Some(row) = &one.row {
-            one.system = format!("{}{}", system(row), distinction(row, &all, None));
-            let elsewhere = |(hash, machine_and_build): &(String, usize)| {
-                *hash == row.config_hash && *machine_and_build != one.machine_and_build
+            one.system = format!("{}{}", with_replicas(row), distinction(row, &all, None));
+            let elsewhere = |(other, place): (&RunLine, &usize)| {
+                other.config_hash == row.config_hash && *place != one.machine_and_build
             };
-            if places.iter().any(elsewhere) {
+            if rows.iter().zip(&places).any(elsewhere) {
                 one.system += &format!(", in {}", data.sources[one.machine_and_build].name);
             }
         }
@@ -390,14 +362,6 @@ fn grouped(
         (workload, system)
     });
     found
-}
-
-/// For example `telegraft ×3`.
-pub(super) fn system(row: &RunLine) -> String {
-    match row.replicas {
-        0 => row.system.to_string(),
-        n => format!("{} ×{n}", row.system),
-    }
 }
 
 /// A row of a configuration with its [`settings`].
@@ -467,8 +431,8 @@ fn difference_from_similar(one: &Configuration, of: &[Configuration]) -> String 
         return String::new();
     };
     let mut similar = of.iter().filter_map(|other| other.row.as_ref());
-    let Some(other) =
-        similar.find(|other| other.workload == row.workload && system(other) == system(row))
+    let Some(other) = similar
+        .find(|other| other.workload == row.workload && with_replicas(other) == with_replicas(row))
     else {
         return String::new();
     };

@@ -13,7 +13,7 @@ use super::rows::{MetricRow, Sample, Untestable};
 use super::stalls::Stalls;
 use super::trial::Measure;
 use super::write::described;
-use crate::report::lists::distinct;
+use crate::lists::distinct;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {

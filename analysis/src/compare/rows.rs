@@ -6,6 +6,7 @@ use crate::groups::metric::Figure;
 use crate::groups::pairing::{Difference, Shared, resolution};
 use crate::input::op::{ALL, is_apart};
 use crate::input::run::Turn;
+use crate::lists::distinct;
 use crate::number::sig3;
 use crate::stats::{Estimate, Verdict};
 
@@ -89,13 +90,8 @@ pub(super) fn correct_together(rows: &mut [MetricRow]) {
 /// Returns each operation and measure that any of the trials has, with all operations together after
 /// the single ones, and deliveries and elections last.
 pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Measure)> {
-    let mut keys: Vec<(&str, Measure)> = Vec::new();
-    for reading in trials.flat_map(|trial| &trial.readings) {
-        let key = (reading.op.as_str(), reading.measure);
-        if !keys.contains(&key) {
-            keys.push(key);
-        }
-    }
+    let readings = trials.flat_map(|trial| &trial.readings);
+    let mut keys = distinct(readings.map(|it| (it.op.as_str(), it.measure)));
     keys.sort_by_key(|(op, _)| (is_apart(op), *op == ALL.as_str()));
     keys
 }

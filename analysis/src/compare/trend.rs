@@ -132,10 +132,7 @@ fn drop_measurements(data: &mut Data) {
 /// Fills in the rows of the comparison and its trend.
 fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let last = measured.len() - 1;
-    let (several, alone): (
-        Vec<ConfigurationOverTime<'_>>,
-        Vec<ConfigurationOverTime<'_>>,
-    ) = series(measured)
+    let (several, alone): (Vec<_>, Vec<_>) = series(measured)
         .into_iter()
         .partition(|one| one.count() > 1);
     for one in alone {

@@ -1,5 +1,6 @@
 //! The measurements of one trial.
 
+use strum::VariantArray;
 use telegraft_formats::workload::SEEN;
 
 use crate::groups::metric::Metric;
@@ -11,7 +12,7 @@ use crate::input::run::{Run, Turn, missed};
 use crate::stats::Better;
 
 /// What a row compares.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray)]
 pub(super) enum Measure {
     OkPerS,
     P50,
@@ -127,12 +128,7 @@ pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
     operations.extend(all.filter(|op| is_apart(op.as_str())));
     let mut readings = Vec::new();
     for op in operations {
-        for measure in [
-            Measure::OkPerS,
-            Measure::P50,
-            Measure::P99,
-            Measure::Arrived,
-        ] {
+        for &measure in Measure::VARIANTS {
             readings.extend(measure.of(run, op).map(|value| Reading {
                 op: op.to_string(),
                 measure,
@@ -156,12 +152,8 @@ pub(super) fn make_alike(sides: &mut [Vec<Trial>]) {
     let lacks_histogram = |reading: &Reading| {
         reading.measure.is_percentile() && !matches!(reading.value, TrialValue::Histogram(..))
     };
-    if !sides
-        .iter()
-        .flatten()
-        .flat_map(|it| &it.readings)
-        .any(lacks_histogram)
-    {
+    let mut readings = sides.iter().flatten().flat_map(|it| &it.readings);
+    if !readings.any(lacks_histogram) {
         return;
     }
     for trial in sides.iter_mut().flatten() {

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_formats::results::{Hlog, Latencies, ResultsError, SERVICE_SUFFIX};
+use telegraft_formats::results::{Hlog, Latencies, SERVICE_SUFFIX};
 
 use super::distribution::Distribution;
-use crate::AnalysisError;
 use crate::groups::group::{Group, groups};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{Run, missed};
+use crate::{AnalysisError, io_failure};
 
 /// Latencies are written in milliseconds: the number of microseconds in one.
 const UNIT: f64 = 1000.0;
@@ -109,22 +109,14 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     }
     for group in groups(&data) {
         for tag in tags(&group) {
-            let mut runs = Vec::new();
-            let mut sum: Option<Distribution> = None;
-            for run in group.counted.iter().copied() {
-                let Some(latencies) = run.latencies.get(tag) else {
-                    continue;
-                };
-                runs.push(run);
-                match &mut sum {
-                    None => sum = Some(distribution(latencies)),
-                    Some(sum) => sum.merge(&distribution(latencies)),
-                }
+            let mut runs = group.counted.clone();
+            runs.retain(|run| run.latencies.contains_key(tag));
+            let mut sum = Distribution::default();
+            for run in &runs {
+                sum.merge(&distribution(&run.latencies[tag]));
             }
-            if let Some(sum) = sum {
-                let name = format!("{}-{}", group.any().workload, group.system());
-                writer.write("pooled", &name, tag, &sum, missing(&runs, tag))?;
-            }
+            let name = format!("{}-{}", group.any().workload, group.system());
+            writer.write("pooled", &name, tag, &sum, missing(&runs, tag))?;
         }
     }
     Ok(Exported {
@@ -142,9 +134,7 @@ pub fn hdr_percentiles_of_log(path: &Path) -> Result<LogDistributions, AnalysisE
     let mut tags: BTreeMap<String, Distribution> = BTreeMap::new();
     let log = Hlog::for_each(path, |interval| {
         let one = Distribution::of(&interval.histogram);
-        tags.entry(interval.tag)
-            .and_modify(|sum| sum.merge(&one))
-            .or_insert(one);
+        tags.entry(interval.tag).or_default().merge(&one);
     })?;
     let problems: Vec<String> = log.problems.iter().map(ToString::to_string).collect();
     if tags.is_empty() {
@@ -208,16 +198,9 @@ impl Writer<'_> {
         let stem = format!("{}.{}", plain(name), plain(tag));
         let name = self.names.add(format!("{directory}/{stem}"));
         let path = self.out.join(name);
-        let failed = |action| {
-            let path = path.clone();
-            move |source| ResultsError::Io {
-                action,
-                path,
-                source,
-            }
-        };
-        fs::create_dir_all(self.out.join(directory)).map_err(failed("make"))?;
-        fs::write(&path, distribution.text(UNIT, missing)).map_err(failed("write"))?;
+
+        fs::create_dir_all(self.out.join(directory)).map_err(io_failure("make", &path))?;
+        fs::write(&path, distribution.text(UNIT, missing)).map_err(io_failure("write", &path))?;
         self.files.push(path);
         Ok(())
     }

@@ -3,19 +3,19 @@
 //! The figures of a group come from the trials that count. The report lists the others separately.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::rc::Rc;
 
-use telegraft_formats::results::{Latencies, LatencyUs, OrOther, RunLine, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::results::{Latencies, LatencyUs, RunLine};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::systems::System;
 
 use super::metric::{Figure, Metric};
 use super::settings::{CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{ConfigurationKey, Run, missed};
-use crate::input::system::{delay_label, is_baseline};
+use crate::input::run::{Run, missed};
+use crate::input::system::{delay_label, is_baseline, with_replicas};
+use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate};
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
@@ -88,24 +88,13 @@ impl<'a> Group<'a> {
 
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
     pub(crate) fn system(&self) -> String {
-        let row = self.any();
-        let replicas = match row.replicas {
-            0 => String::new(),
-            n => format!(" ×{n}"),
-        };
-        format!("{}{replicas}{}", row.system, self.label)
+        with_replicas(self.any()) + &self.label
     }
 
     /// Returns the operations. If there are several, [`ALL`] comes last.
     pub(crate) fn operations(&self) -> Vec<&'a Op> {
-        let mut operations: Vec<&Op> = Vec::new();
-        for run in &self.runs {
-            for row in run.operations() {
-                if !operations.contains(&&row.op) {
-                    operations.push(&row.op);
-                }
-            }
-        }
+        let rows = self.runs.iter().copied().flat_map(Run::operations);
+        let mut operations = distinct(rows.map(|row| &row.op));
         if operations.len() > 1 {
             operations.retain(|op| *op != ALL);
             operations.push(ALL);
@@ -150,12 +139,9 @@ impl<'a> Group<'a> {
     /// meaningless.
     pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<Pooled>> {
         let key = (op.clone(), suffix.to_owned());
-        if let Some(known) = self.known.pooled.borrow().get(&key) {
-            return known.clone();
-        }
-        let found = pooled(&self.counted, op, suffix).map(Rc::new);
-        self.known.pooled.borrow_mut().insert(key, found.clone());
-        found
+        let mut known = self.known.pooled.borrow_mut();
+        let pool = || pooled(&self.counted, op, suffix).map(Rc::new);
+        known.entry(key).or_insert_with(pool).clone()
     }
 }
 
@@ -192,25 +178,17 @@ fn recorded(runs: &[&Run], op: &Op) -> Option<Pooled> {
         left_out: 1,
         recorded: Some(Recorded {
             ok: row.ok,
-            percentiles: PER_MILLE.map(|per_mille| recorded_at(row, "", per_mille)),
+            // In the order of `PER_MILLE`.
+            percentiles: [
+                row.response_p50_us,
+                row.response_p90_us,
+                row.response_p95_us,
+                row.response_p99_us,
+                row.response_p999_us,
+                row.response_max_us,
+            ],
         }),
     })
-}
-
-/// Returns a percentile from a row; `None` if the row does not have it.
-fn recorded_at(row: &RunRow, suffix: &str, per_mille: u64) -> LatencyUs {
-    match (suffix, per_mille) {
-        ("", 500) => row.response_p50_us,
-        ("", 900) => row.response_p90_us,
-        ("", 950) => row.response_p95_us,
-        ("", 990) => row.response_p99_us,
-        ("", 999) => row.response_p999_us,
-        ("", 1000) => row.response_max_us,
-        (SERVICE_SUFFIX, 500) => row.service_p50_us,
-        (SERVICE_SUFFIX, 990) => row.service_p99_us,
-        (SERVICE_SUFFIX, 999) => row.service_p999_us,
-        _ => LatencyUs::None,
-    }
 }
 
 /// The pooled latencies of several trials.
@@ -265,16 +243,7 @@ pub(crate) fn as_planned(data: &Data) -> Vec<&Run> {
 /// Groups all runs by configuration. The workloads keep their order. Within a workload, the systems
 /// are sorted by name and replicas, with the baseline last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
-    let mut configurations: Vec<Vec<&Run>> = Vec::new();
-    let mut places: HashMap<ConfigurationKey<'_>, usize> = HashMap::new();
-    for run in as_planned(data) {
-        let next = configurations.len();
-        let place = *places.entry(run.configuration()).or_insert(next);
-        match configurations.get_mut(place) {
-            Some(runs) => runs.push(run),
-            None => configurations.push(vec![run]),
-        }
-    }
+    let configurations = grouped_by(as_planned(data), |&run| run.configuration());
     let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::of).collect();
     label_groups(&mut groups, data);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
@@ -294,13 +263,11 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
 /// that differ from the first group, which is the suite's own configuration. It also has the rate
 /// and each added setting if any of their values differ, and the directory if machine or build differ.
 fn label_groups(groups: &mut [Group<'_>], data: &Data) {
-    let mut similar: BTreeMap<(&str, &OrOther<System>, usize), Vec<usize>> = BTreeMap::new();
-    for (at, group) in groups.iter().enumerate() {
-        let row = group.any();
-        let key = (row.workload.as_str(), &row.system, row.replicas);
-        similar.entry(key).or_default().push(at);
-    }
-    for similar in similar.into_values().filter(|similar| similar.len() > 1) {
+    let similar = grouped_by(0..groups.len(), |at| {
+        let row = groups[*at].any();
+        (&row.workload, &row.system, row.replicas)
+    });
+    for similar in similar.into_iter().filter(|similar| similar.len() > 1) {
         let all: Vec<_> = similar
             .iter()
             .map(|at| groups[*at].settings.clone())

@@ -104,14 +104,9 @@ impl OverSeconds {
     /// Returns the median by nearest rank, and the maximum; none without seconds.
     fn of(mut seconds: Vec<u64>) -> Option<OverSeconds> {
         seconds.sort_unstable();
-        let at = |per_cent: usize| {
-            let rank = (seconds.len() * per_cent).div_ceil(100).max(1);
-            seconds.get(rank - 1).copied()
-        };
-        Some(OverSeconds {
-            median: at(50)?,
-            max: at(100)?,
-        })
+        let max = *seconds.last()?;
+        let median = seconds[(seconds.len() - 1) / 2];
+        Some(OverSeconds { median, max })
     }
 }
 

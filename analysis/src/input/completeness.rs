@@ -42,10 +42,8 @@ pub(crate) fn lacking(runs: &[&Run]) -> Vec<Vec<Op>> {
 /// Returns the missing rows of a run as a problem; none if no row is missing.
 pub(crate) fn problem(run: &Run) -> Option<Problem> {
     let (run_id, missing) = (&run.any().run_id, run.missing_rows()?);
-    Some(Problem::of_file(
-        RunRow::FILE,
-        format!("{run_id}: {missing}: it does not count"),
-    ))
+    let reason = format!("{run_id}: {missing}: it does not count");
+    Some(Problem::of_file(RunRow::FILE, reason))
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use crate::input::run::Run;
 use crate::input::stress::Stress;
 
 /// The content of one result directory or several.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Data {
     /// The directories, in the user's order.
     pub(crate) sources: Vec<Source>,

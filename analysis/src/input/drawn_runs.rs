@@ -1,8 +1,9 @@
 //! Chooses the runs that are drawn over time. Only their single seconds are kept in memory.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use crate::input::run::Run;
+use crate::lists::grouped_by;
 
 /// The most runs whose seconds are kept. No reader looks at more plots, and they need at most a few MiB.
 const MAX_RUNS: usize = 24;
@@ -34,45 +35,23 @@ pub(crate) fn choose(runs: &[&Run]) -> HashSet<usize> {
 
 /// Returns the trial of each configuration that is drawn, as the indexes of its shares.
 fn first_trials(runs: &[&Run]) -> Vec<Vec<usize>> {
-    let mut configurations: Vec<Vec<usize>> = Vec::new();
-    let mut known: HashMap<_, usize> = HashMap::new();
-    // By configuration and shard, the chosen run and its index in the configuration.
-    let mut first: HashMap<_, (usize, usize)> = HashMap::new();
-    for (at, run) in runs.iter().enumerate() {
-        let configuration = *known.entry(run.configuration()).or_insert_with(|| {
-            configurations.push(Vec::new());
-            configurations.len() - 1
-        });
-        let shard = &run.any().shard;
-        match first.get(&(configuration, shard)) {
-            Some((before, _)) if runs[*before].valid() || !run.valid() => {}
-            Some((_, place)) => {
-                let place = *place;
-                configurations[configuration][place] = at;
-                first.insert((configuration, shard), (at, place));
-            }
-            None => {
-                let place = configurations[configuration].len();
-                configurations[configuration].push(at);
-                first.insert((configuration, shard), (at, place));
-            }
-        }
-    }
-    configurations
+    let first = |trials: Vec<usize>| {
+        let valid = trials.iter().find(|at| runs[**at].valid());
+        *valid.unwrap_or(&trials[0])
+    };
+    let of_shards = |all: Vec<usize>| {
+        let shards = grouped_by(all, |at| &runs[*at].any().shard);
+        shards.into_iter().map(first).collect()
+    };
+    let configurations = grouped_by(0..runs.len(), |at| runs[*at].configuration());
+    configurations.into_iter().map(of_shards).collect()
 }
 
 /// Returns each run with faults as the indexes of its shares.
 fn runs_with_faults(runs: &[&Run]) -> Vec<Vec<usize>> {
-    let mut faults: Vec<Vec<usize>> = Vec::new();
-    let mut known: HashMap<_, usize> = HashMap::new();
-    for (at, run) in runs.iter().enumerate().filter(|(_, run)| run.has_faults()) {
-        let id = (run.configuration(), run.any().run_id.as_str());
-        let place = *known.entry(id).or_insert_with(|| {
-            faults.push(Vec::new());
-            faults.len() - 1
-        });
-        faults[place].push(at);
-    }
+    let with_faults = (0..runs.len()).filter(|at| runs[*at].has_faults());
+    let id = |at: &usize| (runs[*at].configuration(), &runs[*at].any().run_id);
+    let mut faults = grouped_by(with_faults, id);
     faults.sort_by_key(|shares| !runs[shares[0]].is_stress());
     faults
 }

@@ -20,11 +20,8 @@ impl Data {
     pub(crate) fn read(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
         let (directories, problems) = directories(paths)?;
         let mut data = Data {
-            sources: Vec::new(),
-            runs: Vec::new(),
-            stress: Vec::new(),
             problems,
-            unreadable: None,
+            ..Data::default()
         };
         let mut opened = Vec::new();
         for (path, name) in directories.iter().zip(names(&directories)) {

@@ -20,6 +20,7 @@ use telegraft_formats::suite::{Overrides, Suite};
 use crate::input::machine_and_build;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
+use crate::io_failure;
 
 /// The largest `suite.toml` and `environment.json` that are read, in bytes.
 const MAX_TEXT_BYTES: u64 = 4 << 20;
@@ -83,11 +84,7 @@ const MADE: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
 /// # Errors
 /// The directory does not exist, or has no results.
 pub(crate) fn directories(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), ResultsError> {
-    let entries = fs::read_dir(path).map_err(|source| ResultsError::Io {
-        action: "read",
-        path: path.to_owned(),
-        source,
-    })?;
+    let entries = fs::read_dir(path).map_err(io_failure("read", path))?;
     let is_one = |path: &Path| exists(path, RunRow::FILE);
     let mut inside: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     inside.retain(|path| path.is_dir() && !path.file_name().is_some_and(is_mac_companion));
@@ -153,26 +150,10 @@ impl Directory {
         data.read_runs();
         data.stress = verdicts::read(&mut data);
         data.probes = data.rows().into_iter().map(|(_, row)| row).collect();
-        for (line, row) in data.rows::<StageRow>() {
-            if let Some(run) = data.run_of(&row.run_id, StageRow::FILE, line) {
-                run.stages.push(row);
-            }
-        }
-        for (line, row) in data.rows::<RefusalRow>() {
-            if let Some(run) = data.run_of(&row.run_id, RefusalRow::FILE, line) {
-                run.refusals.push(row);
-            }
-        }
-        for (line, row) in data.rows::<EventRow>() {
-            if let Some(run) = data.run_of(&row.run_id, EventRow::FILE, line) {
-                run.events.push(row);
-            }
-        }
-        for (line, row) in data.rows::<ElectionRow>() {
-            if let Some(run) = data.run_of(&row.run_id, ElectionRow::FILE, line) {
-                run.elections.push(row);
-            }
-        }
+        data.add_to_runs(|row: &StageRow| &row.run_id, |run| &mut run.stages);
+        data.add_to_runs(|row: &RefusalRow| &row.run_id, |run| &mut run.refusals);
+        data.add_to_runs(|row: &EventRow| &row.run_id, |run| &mut run.events);
+        data.add_to_runs(|row: &ElectionRow| &row.run_id, |run| &mut run.elections);
         data
     }
 
@@ -230,10 +211,8 @@ impl Directory {
                          them with the others: {}",
                     runs.join(", ")
                 );
-                self.problems.push(Problem::of_file(
-                    format!("environment-{}.json", at + 2),
-                    reason,
-                ));
+                let file = format!("environment-{}.json", at + 2);
+                self.problems.push(Problem::of_file(file, reason));
             }
         }
     }
@@ -338,16 +317,14 @@ impl Directory {
         }
     }
 
-    /// Returns the run of a row in another file. If there is none, the run is noted as unrecorded.
-    fn run_of(&mut self, run_id: &str, file: &str, line: u64) -> Option<&mut Run> {
-        match self.by_id.get(run_id) {
-            Some(at) => self.runs.get_mut(*at),
-            None => {
-                if self.unrecorded.len() < MAX_UNRECORDED {
-                    let place = self.unrecorded.entry(run_id.to_owned());
-                    place.or_insert_with(|| format!("{file}:{line}"));
-                }
-                None
+    /// Reads the file of `T`, and adds each row to the `list` of its run. Notes the runs that `runs.csv` lacks.
+    fn add_to_runs<T: Row>(&mut self, run_id: fn(&T) -> &str, list: fn(&mut Run) -> &mut Vec<T>) {
+        for (line, row) in self.rows::<T>() {
+            if let Some(at) = self.by_id.get(run_id(&row)) {
+                list(&mut self.runs[*at]).push(row);
+            } else if self.unrecorded.len() < MAX_UNRECORDED {
+                let place = self.unrecorded.entry(run_id(&row).to_owned());
+                place.or_insert_with(|| format!("{}:{line}", T::FILE));
             }
         }
     }
@@ -417,10 +394,8 @@ impl SkippedRows {
 
     fn finish(mut self) -> Vec<Problem> {
         if self.more > 0 {
-            self.listed.push(Problem::of_file(
-                self.file,
-                format!("{} more lines like these", self.more),
-            ));
+            let reason = format!("{} more lines like these", self.more);
+            self.listed.push(Problem::of_file(self.file, reason));
         }
         self.listed
     }
@@ -429,6 +404,10 @@ impl SkippedRows {
 /// Shortens a list of problems. Of many problems in one file, or of equal problems in many
 /// histogram logs, only the first ones and the number of the others remain.
 pub(crate) fn shorten(problems: Vec<Problem>) -> Vec<Problem> {
+    let most_listed = |reason: &str| match reason {
+        "" => MAX_OF_FILE,
+        _ => MAX_PROBLEMS,
+    };
     let mut counts: BTreeMap<(String, String), usize> = BTreeMap::new();
     let mut kept = Vec::new();
     for problem in problems {
@@ -437,10 +416,7 @@ pub(crate) fn shorten(problems: Vec<Problem>) -> Vec<Problem> {
             Some(_) => ("latency".to_owned(), problem.reason.to_string()),
             None => (problem.file.clone(), String::new()),
         };
-        let (most, kind) = match kind {
-            (file, reason) if reason.is_empty() => (MAX_OF_FILE, (file, reason)),
-            kind => (MAX_PROBLEMS, kind),
-        };
+        let most = most_listed(&kind.1);
         let count = counts.entry(kind).or_default();
         *count += 1;
         if *count <= most {
@@ -448,10 +424,7 @@ pub(crate) fn shorten(problems: Vec<Problem>) -> Vec<Problem> {
         }
     }
     for ((file, reason), count) in counts {
-        let more = match reason.as_str() {
-            "" => count.saturating_sub(MAX_OF_FILE),
-            _ => count.saturating_sub(MAX_PROBLEMS),
-        };
+        let more = count.saturating_sub(most_listed(&reason));
         let reason = match reason.as_str() {
             _ if more == 0 => continue,
             "" => format!("{more} more like these"),

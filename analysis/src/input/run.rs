@@ -15,6 +15,7 @@ use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op, is_apart};
 use crate::input::system::{delay_by, is_baseline, is_default};
 use crate::input::timeline::Timeline;
+use crate::lists::distinct;
 use crate::stats::Responses;
 
 /// Precedes the missing rows and shards in a verdict.
@@ -35,7 +36,7 @@ pub(crate) struct Outage {
 }
 
 /// A run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Run {
     /// The run's name. If several directories have a run of this name, it starts with the directory.
     pub(crate) name: String,
@@ -90,19 +91,7 @@ impl Run {
         Run {
             name: rows[0].run_id.clone(),
             rows,
-            latencies: BTreeMap::new(),
-            cluster: None,
-            timeline: None,
-            stages: Vec::new(),
-            refusals: Vec::new(),
-            events: Vec::new(),
-            elections: Vec::new(),
-            start: None,
-            source: 0,
-            machine_and_build: 0,
-            shares: None,
-            write_path: None,
-            lacking: Vec::new(),
+            ..Run::default()
         }
     }
 
@@ -373,12 +362,7 @@ pub(crate) fn sum(counts: impl Iterator<Item = u64>) -> u64 {
 
 /// Lists the different values except `usual`, or returns `usual` if there are no others.
 pub(crate) fn unusual_values<'a>(values: impl Iterator<Item = &'a str>, usual: &str) -> String {
-    let mut found: Vec<&str> = Vec::new();
-    for value in values {
-        if value != usual && !found.contains(&value) {
-            found.push(value);
-        }
-    }
+    let found = distinct(values.filter(|value| *value != usual));
     if found.is_empty() {
         return usual.to_owned();
     }

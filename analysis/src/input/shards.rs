@@ -9,22 +9,16 @@ use telegraft_formats::results::{
     ArrivalModel, AuditResult, Latencies, LatencyUs, OrOther, Problem, Row as _, RunRow,
     RunVerdict, SERVICE_SUFFIX, SloResult, Word,
 };
-use telegraft_formats::workload::Share;
 
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{self, Apart, Run, Shares, missed, unusual_values};
 use crate::input::timeline::Timeline;
+use crate::lists::distinct;
 
 /// If the time from the first start to the last end is more than this times the longest share, the
 /// generators' clocks differ, or the shares did not run at the same time.
 const APART: f64 = 1.05;
-
-/// A run with its share of the load; none if the file names no valid share.
-struct ShareRun {
-    run: Run,
-    share: Option<Share>,
-}
 
 /// Replaces the shares of each run by one merged run, in the place of the first share.
 pub(crate) fn merge(data: &mut Data) {
@@ -100,29 +94,18 @@ fn add_problem(data: &mut Data, run: &Run, reason: String) {
 
 /// Merges at least one share into one run. Unusable shares become problems.
 fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
-    let parts: Vec<ShareRun> = shares
-        .into_iter()
-        .map(|run| ShareRun {
-            share: run.any().shard.share(),
-            run,
-        })
-        .collect();
+    let share = |run: &Run| run.any().shard.share();
     // The number of generators that most shares name. Of equal candidates, the first one counts.
-    let count = |of: u32| {
-        parts
-            .iter()
-            .filter(|p| p.share.is_some_and(|s| s.of == of))
-            .count()
-    };
-    let divisions = parts.iter().filter_map(|part| part.share.map(|s| s.of));
-    let of = divisions.rev().max_by_key(|of| count(*of)).unwrap_or(0);
+    let divisions = || shares.iter().filter_map(share).map(|share| share.of);
+    let count = |of: &u32| divisions().filter(|other| other == of).count();
+    let of = divisions().rev().max_by_key(count).unwrap_or(0);
 
     let mut found: BTreeMap<u32, Run> = BTreeMap::new();
     let mut wrong = Vec::new();
     let mut unused = Vec::new();
-    for ShareRun { run, share } in parts {
+    for run in shares {
         let shard = run.any().shard.as_str();
-        let reason = match share {
+        let reason = match share(&run) {
             Some(share) if share.of != of => format!("shard {shard} is of another division"),
             Some(share) if found.contains_key(&(share.nth + 1)) => {
                 format!("shard {shard} is there twice")
@@ -170,12 +153,8 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
 /// Adds up at least one share. Rates are per second of `window_s`.
 fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
     let latencies = latencies(runs);
-    let mut ops: Vec<&Op> = Vec::new();
-    for row in runs.iter().flat_map(Run::operations) {
-        if row.op != *ALL && !ops.contains(&&row.op) {
-            ops.push(&row.op);
-        }
-    }
+    let ops = runs.iter().flat_map(Run::operations).map(|row| &row.op);
+    let mut ops = distinct(ops.filter(|op| *op != ALL));
     // If a share lacks this row, the sum would be too low.
     if runs.iter().all(|run| run.row(ALL).is_some()) {
         ops.push(ALL);
@@ -189,7 +168,7 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
         stages: first_filled(runs, |run| &run.stages),
         refusals: first_filled(runs, |run| &run.refusals),
         events: first_filled(runs, |run| &run.events),
-        lacking: lacking(runs),
+        lacking: distinct(runs.iter().flat_map(|run| run.lacking.clone())),
         shares: Some(shares),
         ..runs[0].clone()
     };
@@ -210,17 +189,6 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
         run.rows = rows;
     }
     run
-}
-
-/// Returns the operations whose rows any share lacks.
-fn lacking(runs: &[Run]) -> Vec<Op> {
-    let mut lacking: Vec<Op> = Vec::new();
-    for op in runs.iter().flat_map(|run| &run.lacking) {
-        if !lacking.contains(op) {
-            lacking.push(op.clone());
-        }
-    }
-    lacking
 }
 
 /// Returns the rows of the first share that has any.

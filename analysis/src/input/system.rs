@@ -13,6 +13,14 @@ pub(crate) fn is_default(row: &RunRow) -> bool {
     row.system == System::default()
 }
 
+/// Names the system of a row with its number of replicas, as in `telegraft ×3`.
+pub(crate) fn with_replicas(row: &RunRow) -> String {
+    match row.replicas {
+        0 => row.system.to_string(),
+        n => format!("{} ×{n}", row.system),
+    }
+}
+
 /// Whether a system file described the system. Only those number their messages without having Telegraft's metrics.
 pub(crate) fn has_system_file(row: &RunRow) -> bool {
     row.promises().has(Promise::Numbers) && !row.promises().has(Promise::Metrics)

@@ -81,12 +81,8 @@ impl Timeline {
             let of_op = self.tenths.entry(row.op.clone()).or_default();
             of_op.insert(row.second, tenths);
         }
-        match self.operations.get_mut(&row.op) {
-            Some(seconds) => seconds.push(second),
-            None => {
-                self.operations.insert(row.op.clone(), vec![second]);
-            }
-        }
+        let seconds = self.operations.entry(row.op.clone()).or_default();
+        seconds.push(second);
     }
 
     /// Returns the rate of successes in each tenth of a second, with the tenth's start. None if the

@@ -1,46 +1,17 @@
 //! Finds the markers of a Markdown file.
 
-use std::str::FromStr;
+use strum::{EnumString, VariantNames};
 
 use super::error::{LineError, Problem};
 
 /// What a marker asks for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
+#[strum(serialize_all = "lowercase")]
 pub(super) enum MarkerKind {
     Table,
     Figure,
     Findings,
     Value,
-}
-
-impl MarkerKind {
-    const ALL: [MarkerKind; 4] = [
-        MarkerKind::Table,
-        MarkerKind::Figure,
-        MarkerKind::Findings,
-        MarkerKind::Value,
-    ];
-
-    fn name(self) -> &'static str {
-        match self {
-            MarkerKind::Table => "table",
-            MarkerKind::Figure => "figure",
-            MarkerKind::Findings => "findings",
-            MarkerKind::Value => "value",
-        }
-    }
-}
-
-impl FromStr for MarkerKind {
-    type Err = Problem;
-
-    fn from_str(text: &str) -> Result<MarkerKind, Problem> {
-        let found = MarkerKind::ALL.into_iter().find(|kind| kind.name() == text);
-        found.ok_or_else(|| Problem::UnknownKind {
-            kind: text.to_owned(),
-            known: MarkerKind::ALL.map(MarkerKind::name).join(", "),
-        })
-    }
 }
 
 const OPEN: &str = "<!--";
@@ -139,7 +110,10 @@ impl<'a> Comment<'a> {
             Some((name, from)) => (name, Some(from.trim())),
             None => (name, None),
         };
-        let kind = kind.parse()?;
+        let kind = kind.parse().map_err(|_| Problem::UnknownKind {
+            kind: kind.to_owned(),
+            known: MarkerKind::VARIANTS.join(", "),
+        })?;
         match name.trim() {
             "" => Err(Problem::NoName {
                 marker: self.inside.to_owned(),

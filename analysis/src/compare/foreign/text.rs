@@ -7,7 +7,7 @@ use std::path::Path;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use telegraft_formats::results::{Problem, ResultsError};
 
-use crate::AnalysisError;
+use crate::{AnalysisError, io_failure};
 
 /// The maximum size of a file. A run prints a summary and a few lines per second, so this is years
 /// of output.
@@ -16,16 +16,12 @@ const MAX_BYTES: u64 = 64 << 20;
 /// Reads a file in UTF-8, or in the encoding of its byte-order mark, converts line ends to line
 /// feeds, and removes colours.
 pub(super) fn read(path: &Path) -> Result<String, AnalysisError> {
-    let failed = |source| ResultsError::Io {
-        action: "read",
-        path: path.to_owned(),
-        source,
-    };
-    let file = File::open(path).map_err(failed)?;
+    let failed = io_failure("read", path);
+    let file = File::open(path).map_err(&failed)?;
     let decoder = DecodeReaderBytesBuilder::new().strip_bom(true).build(file);
     let mut bytes = Vec::new();
     let mut decoded = decoder.take(MAX_BYTES + 1);
-    decoded.read_to_end(&mut bytes).map_err(failed)?;
+    decoded.read_to_end(&mut bytes).map_err(&failed)?;
     if bytes.len() as u64 > MAX_BYTES {
         let reason = format!("it has more than {} MiB: it is no summary", MAX_BYTES >> 20);
         return Err(unreadable(path, None, &reason));

@@ -23,14 +23,7 @@ impl Comparison {
             Compared::Setting(setting) => ("setting", Some(setting.name())),
             Compared::Halves => ("halves", None),
         };
-        let unpaired = self
-            .unpaired
-            .iter()
-            .map(|one| json!({"side": one.side, "configuration": one.configuration}));
-        let invalid = self
-            .invalid
-            .iter()
-            .map(|one| json!({"side": one.side, "run": one.run, "why": one.why}));
+
         let regressions = self.regressions.as_ref();
         let problems = self.problems.iter().map(|(side, problem)| {
             json!({
@@ -63,8 +56,8 @@ impl Comparison {
             "trend": self.trend.as_ref().map(trend),
             "warnings": self.all_warnings(),
             "differs": self.differs,
-            "unpaired": unpaired.collect::<Vec<Value>>(),
-            "invalid": invalid.collect::<Vec<Value>>(),
+            "unpaired": self.unpaired,
+            "invalid": self.invalid,
             "problems": problems.collect::<Vec<Value>>(),
         })
         .to_string()

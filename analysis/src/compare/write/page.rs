@@ -1,13 +1,11 @@
 //! Writes comparisons as Markdown pages.
 
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use telegraft_formats::results::ResultsError;
 
 use super::lines::{Line, trials};
-use crate::AnalysisError;
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::MetricRow;
 use crate::number::{Number, plain, signed_percent};
@@ -17,6 +15,7 @@ use crate::report::own_files::is_plot;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::Text;
 use crate::stats::{ALPHA, MIN_TRIALS};
+use crate::{AnalysisError, io_failure};
 
 /// The characters that a link cannot contain.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
@@ -45,7 +44,7 @@ impl Comparison {
             if beside.exists() && !is_plot(&beside) {
                 return Err(AnalysisError::Foreign { path: beside });
             }
-            fs::write(&beside, &plot.svg).map_err(failed(&beside))?;
+            fs::write(&beside, &plot.svg).map_err(io_failure("write", &beside))?;
             let name = beside.file_stem().unwrap_or_default().to_string_lossy();
             figure = Some(Figure {
                 name: utf8_percent_encode(&name, ESCAPED).to_string(),
@@ -54,7 +53,7 @@ impl Comparison {
             });
             written.push(beside);
         }
-        fs::write(path, self.page(figure)).map_err(failed(path))?;
+        fs::write(path, self.page(figure)).map_err(io_failure("write", path))?;
         Ok(written)
     }
 
@@ -140,21 +139,15 @@ impl Comparison {
         ];
         let mut cells = names.map(Cell::text).to_vec();
         cells.extend((0..line.values.len()).map(|side| line.value(side)));
-        let (found, letters) = (
-            line.change.and_then(|row| row.difference),
-            self.all_letters(),
-        );
+        let found = line.change.and_then(|row| row.difference);
+        let letters = self.all_letters();
         let verdict = |row: &MetricRow| {
             row.why(self.letters)
                 .or(row.verdict().map(|it| it.to_string()))
         };
-        let steps = line.steps.iter();
-        let steps = steps.map(|it| {
-            format!(
-                "{} % at {}",
-                signed_percent(it.change.ratio.value),
-                letters[it.at]
-            )
+        let steps = line.steps.iter().map(|it| {
+            let change = signed_percent(it.change.ratio.value);
+            format!("{change} % at {}", letters[it.at])
         });
         let results = [
             found.map(|it| signed_percent(it.ratio.value)),
@@ -185,13 +178,5 @@ fn beside(page: &Path) -> PathBuf {
         page.with_extension("plot.svg")
     } else {
         plot
-    }
-}
-
-fn failed(path: &Path) -> impl Fn(io::Error) -> ResultsError + '_ {
-    move |source| ResultsError::Io {
-        action: "write",
-        path: path.to_owned(),
-        source,
     }
 }

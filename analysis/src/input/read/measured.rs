@@ -276,10 +276,7 @@ impl Decoded {
         let mut found: BTreeMap<String, Latencies> = BTreeMap::new();
         let keep = |interval: HlogInterval| {
             let latencies = Latencies::of(&interval.histogram);
-            match found.get_mut(&interval.tag) {
-                Some(sum) => sum.merge(&latencies),
-                None => drop(found.insert(interval.tag, latencies)),
-            }
+            found.entry(interval.tag).or_default().merge(&latencies);
         };
         let run_id = &run.any().run_id;
         let log = check_file(dir.path(), &file, MAX_HLOG_BYTES)

@@ -10,6 +10,7 @@ use telegraft_formats::results::{Problem, ResultsError, SCHEMA_VERSION, is_mac_c
 
 use super::{Directory, check_file};
 use crate::input::stress::{Stress, ViolationPicture};
+use crate::lists::distinct;
 
 /// The directory of these files.
 const PLACE: &str = "verdict";
@@ -27,13 +28,7 @@ const MAX_FILES: usize = 10_000;
 pub(super) fn read(data: &mut Directory) -> Vec<Stress> {
     let names = names(data);
     let stressed = data.runs.iter().filter(|run| run.is_stress());
-    let mut ids: Vec<String> = Vec::new();
-    for run in stressed {
-        let id = &run.any().run_id;
-        if !ids.contains(id) {
-            ids.push(id.clone());
-        }
-    }
+    let mut ids = distinct(stressed.map(|run| run.any().run_id.clone()));
     for id in names.iter().filter_map(|name| name.strip_suffix(".json")) {
         if !ids.iter().any(|known| known == id) {
             ids.push(id.to_owned());
@@ -79,15 +74,11 @@ fn names(data: &mut Directory) -> Vec<String> {
 
 fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
     let file = format!("{PLACE}/{run_id}.json");
-    let wrong = |line: Option<u64>, reason: String| Problem {
-        file: file.clone(),
-        line,
-        reason: reason.into(),
-    };
+
     let text = text(directory, &file, MAX_BYTES)?;
-    let bad = |error: serde_json::Error| {
-        let line = u64::try_from(error.line()).ok().filter(|line| *line > 0);
-        wrong(line, error.to_string())
+    let bad = |error: serde_json::Error| Problem {
+        line: u64::try_from(error.line()).ok().filter(|line| *line > 0),
+        ..Problem::of_file(&file, error.to_string())
     };
     let json: serde_json::Value = serde_json::from_str(&text).map_err(bad)?;
     let version = json
@@ -107,10 +98,8 @@ fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
     if verdict.run_id == run_id {
         Ok(verdict)
     } else {
-        Err(wrong(
-            None,
-            format!("it is the verdict of another run, {:?}", verdict.run_id),
-        ))
+        let reason = format!("it is the verdict of another run, {:?}", verdict.run_id);
+        Err(Problem::of_file(file, reason))
     }
 }
 
@@ -144,13 +133,9 @@ fn pictures(data: &mut Directory, run_id: &str, names: &[String]) -> Vec<Violati
 
 fn text(directory: &Path, file: &str, max_bytes: u64) -> Result<String, Problem> {
     check_file(directory, file, max_bytes)?;
-    fs::read_to_string(directory.join(file)).map_err(|error| Problem {
-        file: file.to_owned(),
-        line: None,
-        reason: match error.kind() {
-            ErrorKind::NotFound => "there is no such file".into(),
-            ErrorKind::InvalidData => "it is no text in UTF-8".into(),
-            _ => format!("cannot read it: {error}").into(),
-        },
+    fs::read_to_string(directory.join(file)).map_err(|error| match error.kind() {
+        ErrorKind::NotFound => Problem::of_file(file, "there is no such file"),
+        ErrorKind::InvalidData => Problem::of_file(file, "it is no text in UTF-8"),
+        _ => Problem::of_file(file, format!("cannot read it: {error}")),
     })
 }

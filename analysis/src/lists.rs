@@ -1,0 +1,32 @@
+//! Removes repetitions from lists and groups their items, without changing their order.
+
+use std::collections::HashMap;
+use std::hash::Hash;
+
+/// Returns the items without repetitions, in the order of their first appearance.
+pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut found = Vec::new();
+    for item in items {
+        if !found.contains(&item) {
+            found.push(item);
+        }
+    }
+    found
+}
+
+/// Groups the items that have equal keys. The groups are in the order of their first items, and none is empty.
+pub(crate) fn grouped_by<T, K: Eq + Hash>(
+    items: impl IntoIterator<Item = T>,
+    key: impl Fn(&T) -> K,
+) -> Vec<Vec<T>> {
+    let mut groups: Vec<Vec<T>> = Vec::new();
+    let mut indexes = HashMap::new();
+    for item in items {
+        let index = *indexes.entry(key(&item)).or_insert(groups.len());
+        match groups.get_mut(index) {
+            Some(group) => group.push(item),
+            None => groups.push(vec![item]),
+        }
+    }
+    groups
+}
