@@ -1,9 +1,9 @@
 //! The result of a comparison.
 
+use serde::Serialize;
 use telegraft_formats::results::{Problem, RunLine, RunVerdict};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
-use serde::Serialize;
 
 use super::judgement::Regressions;
 use super::pairs::{Pair, Selection};

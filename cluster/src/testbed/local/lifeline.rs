@@ -7,7 +7,7 @@
 //! replica does not read.
 
 use std::fs;
-use std::io::{self, Read};
+use std::io;
 use std::process::{Child, Command};
 use std::sync::{Mutex, PoisonError, mpsc};
 
