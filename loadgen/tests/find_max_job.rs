@@ -340,7 +340,7 @@ async fn an_interrupted_search_keeps_its_probes() {
     assert!(outcome.interrupted && outcome.found.is_none());
     assert!(!outcome.probes.is_empty());
     assert_recorded(&outcome);
-    assert!(outcome.text().contains("the search ended before"));
+    assert!(outcome.text().contains("the search stopped before"));
     let json: serde_json::Value = serde_json::from_str(&outcome.json()).unwrap();
     assert_eq!(json["interrupted"], true);
     assert!(json["max_rate_per_s"].is_null());
@@ -425,7 +425,7 @@ async fn impossible_searches_are_refused_with_a_reason() {
                 max_per_s: Some(0.5),
                 ..bounded
             },
-            "does not end at 0.5",
+            "--max-rate is 0.5",
         ),
     ];
     for (job, why) in cases {

@@ -316,7 +316,7 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
         ),
         (
             "ts,user,room,text\n1772366401,ada,,hi\n",
-            "one more room takes 1 row without a room, first in line 2",
+            "an extra room was added for 1 row without a room, first in line 2",
         ),
         (
             "date,user,room,text\n2026-03-01 12:00,ada,a,hi\n",

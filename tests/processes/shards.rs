@@ -297,7 +297,9 @@ async fn a_shard_without_the_others_reports_the_reason() {
         .await
         .exits_with(1);
     assert!(
-        output.stderr.contains("another shard was to create it"),
+        output
+            .stderr
+            .contains("another shard should have created it"),
         "{}",
         output.stderr
     );

@@ -159,7 +159,7 @@ fn malformed_lines_are_skipped_one_by_one() {
         |file, lines| {
             let problem = |line: usize, reason: &str| format!("{file}:{}: {reason}", lines + line);
             vec![
-                problem(1, "it has 2 fields, and the head of the file has "),
+                problem(1, "it has 2 fields, but the header has "),
                 problem(2, "it has a NUL byte or another control character"),
                 problem(3, "it is longer than 1024 KiB"),
                 problem(4, "a quotation mark in it is not closed"),
@@ -259,17 +259,17 @@ fn numbers_out_of_range() {
         (
             ",10.0,send,",
             ",-1,send,",
-            "duration_s -1 is no measurement",
+            "duration_s -1 is negative or not finite",
         ),
         (
             ",10.0,send,",
             ",NaN,send,",
-            "duration_s NaN is no measurement",
+            "duration_s NaN is negative or not finite",
         ),
         (
             ",10.0,send,",
             ",1e400,send,",
-            "duration_s inf is no measurement",
+            "duration_s inf is negative or not finite",
         ),
         (
             ",10.0,send,549",

@@ -38,7 +38,7 @@ pub const SIGNIFICANT: f64 = 0.01;
 pub const LARGE: f64 = 0.10;
 /// The smallest significant difference between the two parts, in standard deviations of the
 /// difference. It is larger than for a fixed change point, because the test searches for the
-/// largest difference. The value comes from simulations; `tests/steady.rs` has the error rates.
+/// largest difference. The value comes from simulations; `tests/loadgen/steady.rs` has the error rates.
 const CLEAR: f64 = 4.0;
 /// The fewest values of a part. A single low second is a stall and not a part.
 const LEAST_PART: usize = 2;

@@ -33,11 +33,11 @@ pub enum FaultError {
     Links(#[source] LocalError),
     /// The fault that was due at this time needs to know the leader.
     #[error(
-        "no replica led from {0:?} until the end, so the fault at that time had none to hit: take a longer --duration"
+        "no replica led from {0:?} until the end, so the fault at that time could not choose its target: take a longer --duration"
     )]
     NoLeader(Duration),
     /// A fault is for a follower.
-    #[error("a fault is due for a follower, and none runs")]
+    #[error("a fault should hit a follower, but no follower is running")]
     NoFollower,
 }
 

@@ -349,6 +349,6 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
         .find(|ip| is_local || !ip.is_loopback())
         .or(first);
     found.ok_or_else(|| {
-        text("its name has no address that belongs to it: give its address in a hosts file")
+        text("its name resolves to none of its own addresses: give its address in a hosts file")
     })
 }

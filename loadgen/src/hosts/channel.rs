@@ -101,7 +101,7 @@ impl Channel {
                         .stack_size(STACK_BYTES)
                         .spawn(answering)
                     {
-                        break format!("no thread can answer it: {error}");
+                        break format!("cannot start a thread to answer it: {error}");
                     }
                 }
                 Ok(Err(error)) => break format!("its messages cannot be read: {error}"),
@@ -179,9 +179,8 @@ fn read(mut input: impl BufRead, received: &SyncSender<io::Result<Message>>) {
         {
             Ok(length) if !line.ends_with(b"\n") && (length as u64) < MAX_LINE_BYTES => return,
             // The parser's own text could quote a secret.
-            Ok(_) => {
-                serde_json::from_slice(&line).map_err(|_| io::Error::other("a line is no message"))
-            }
+            Ok(_) => serde_json::from_slice(&line)
+                .map_err(|_| io::Error::other("a line is not a valid message")),
             Err(error) => Err(error),
         };
         if received.send(message).is_err() {

@@ -352,7 +352,9 @@ fn problem(told: &str, data_dir: &str) -> String {
             )
         }
         ("run", why) => {
-            format!("this build of telegraft does not run there, perhaps for its C library: {why}")
+            format!(
+                "this build of telegraft does not run there, perhaps because the C library differs: {why}"
+            )
         }
         _ => format!("unexpected answer: {told}"),
     }

@@ -37,19 +37,19 @@ pub enum JobError {
     Scenario(#[from] ScenarioError),
     /// A recording is longer than a run may be.
     #[error(
-        "the recording takes {:.2} hours, and a run counts for one at most: replay its busiest \
+        "the recording takes {:.2} hours, but a run measures one hour at most: replay its busiest \
          stretch with --busiest 10m, its start with --duration, or all of it with a higher --speed",
         .0.as_secs_f64() / 3600.0
     )]
     LongRecording(Duration),
     /// The named workload has faults, and the job does not start the cluster itself.
     #[error(
-        "workload {0} has faults: only `telegraft bench`, which starts its own clusters, has the means"
+        "workload {0} has faults: only `telegraft bench` can inject them, because it starts its own clusters"
     )]
     Faults(String),
     /// The user wants one recording of several runs.
     #[error(
-        "one run can be recorded, and these are {runs}: ask for one system, workload, replica count and trial"
+        "--record takes one run, but {runs} are planned: ask for one system, workload, replica count and trial"
     )]
     Record {
         /// The number of runs.
@@ -170,7 +170,7 @@ fn listed(problems: &[Problem]) -> String {
 pub enum SearchError {
     /// The highest rate is out of bounds.
     #[error(
-        "a search does not end at {max_per_s} operations a second, but at {lowest} to {highest}"
+        "--max-rate is {max_per_s}, but must be from {lowest} to {highest} operations a second"
     )]
     MaxRate {
         /// The highest rate that was asked for.
@@ -182,7 +182,7 @@ pub enum SearchError {
     },
     /// The first rate is out of bounds.
     #[error(
-        "a search does not begin at {start_per_s} operations a second, but at {lowest} to {highest}"
+        "--start-rate is {start_per_s}, but must be from {lowest} to {highest} operations a second"
     )]
     StartRate {
         /// The first rate that was asked for.
@@ -196,7 +196,7 @@ pub enum SearchError {
     #[error("the precision is {0}, and must be from 0.005 to 0.5")]
     Precision(f64),
     /// The number of estimates is out of bounds.
-    #[error("there are {repeats} repeats, and must be 1 to {highest}")]
+    #[error("--repeats is {repeats}, but must be from 1 to {highest}")]
     Repeats {
         /// The number that was asked for.
         repeats: usize,
@@ -207,7 +207,7 @@ pub enum SearchError {
     #[error("workload {0} is a recording, which has its own times: name one that has rates")]
     Recording(String),
     /// The workload has faults.
-    #[error("workload {0} has faults: a rate that meets an SLO is searched without any")]
+    #[error("workload {0} has faults: find-max needs a workload without faults")]
     Faults(String),
     /// The workload has no SLO, or only one that bounds the rate.
     #[error(

@@ -197,7 +197,7 @@ impl Configuration<'_> {
         let misses = every.misses(&deciding);
         let note = |miss| {
             format!(
-                "{name}: SLO not judged, because runs do not count. With them it would be missed: {miss}"
+                "{name}: SLO not judged, because some runs are invalid. With them it would be missed: {miss}"
             )
         };
         notes.extend(misses.iter().map(note));

@@ -273,9 +273,9 @@ fn options_have_bounds() {
     let usual = Options::new(1_000.0);
     assert_eq!(usual.check(), Ok(()));
     for (wrong, part) in [
-        (Options::new(0.0), "does not begin at 0 "),
-        (Options::new(f64::NAN), "does not begin at NaN"),
-        (Options::new(1e9), "but at 1 to 10000000"),
+        (Options::new(0.0), "--start-rate is 0,"),
+        (Options::new(f64::NAN), "--start-rate is NaN"),
+        (Options::new(1e9), "must be from 1 to 10000000"),
         (
             Options {
                 precision: 0.0,
@@ -288,7 +288,7 @@ fn options_have_bounds() {
                 repeats: 0,
                 ..usual
             },
-            "must be 1 to 10",
+            "must be from 1 to 10",
         ),
     ] {
         let error = wrong.check().unwrap_err().to_string();

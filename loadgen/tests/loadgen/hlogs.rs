@@ -178,8 +178,8 @@ fn a_repeated_or_late_time_is_a_problem() {
     assert_eq!(
         problems(&log),
         [
-            "other.hlog:3: a second StartTime: the first one counts",
-            "other.hlog:5: a BaseTime behind an interval counts for none",
+            "other.hlog:3: a second StartTime is ignored",
+            "other.hlog:5: a BaseTime after the first interval is ignored",
             "other.hlog:6: its StartTime \"soon\" is no number of seconds",
         ]
     );
@@ -300,7 +300,7 @@ fn a_histogram_that_needs_too_much_memory_is_refused() {
     };
     assert!(
         problem.starts_with("other.hlog:1: the histogram has room for 4")
-            && problem.ends_with("MiB of counts, and 32 MiB are read at most"),
+            && problem.ends_with("MiB of counts, and 32 MiB is the limit"),
         "{problem}"
     );
     assert_eq!(log.intervals.len(), 1);

@@ -382,10 +382,18 @@ fn set(path: &Path, line: usize, column: &str, value: &str) {
 fn bad_rows_are_left_out_with_file_line_and_reason() {
     for (column, value, reason) in [
         ("ok", "many", "column ok: \"many\" is no number"),
-        ("ok", "-1", "column ok: \"-1\" is no whole number from 0 on"),
-        ("ok_per_s", "NaN", "ok_per_s NaN is no measurement"),
-        ("ok_per_s", "inf", "ok_per_s inf is no measurement"),
-        ("duration_s", "-3", "duration_s -3 is no measurement"),
+        (
+            "ok",
+            "-1",
+            "column ok: \"-1\" is not a whole number of 0 or more",
+        ),
+        ("ok_per_s", "NaN", "ok_per_s NaN is negative or not finite"),
+        ("ok_per_s", "inf", "ok_per_s inf is negative or not finite"),
+        (
+            "duration_s",
+            "-3",
+            "duration_s -3 is negative or not finite",
+        ),
         (
             "response_p50_us",
             "12ms",
@@ -405,7 +413,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
             // Empty fields at the end of a row would not count.
             "listen_overflows",
             "2,1,2,3",
-            "it has 92 fields, and the head of the file has 89",
+            "it has 92 fields, but the header has 89",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
@@ -434,7 +442,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
     assert_eq!(
         problems,
         [format!(
-            "runs.csv:4: it has 2 fields, and the head of the file has {}",
+            "runs.csv:4: it has 2 fields, but the header has {}",
             RunLine::columns().len()
         )]
     );
@@ -474,10 +482,10 @@ fn stages_and_events_with_impossible_values_are_left_out() {
     assert_eq!(
         message,
         [
-            "stages.csv:3: count is 0, and there are times",
-            "stages.csv:4: count is 0, and there are times",
+            "stages.csv:3: count is 0, but the row has times",
+            "stages.csv:4: count is 0, but the row has times",
             "stages.csv:5: percentiles [3, 2, 5] do not ascend",
-            "stages.csv:6: mean_us -1 is no measurement",
+            "stages.csv:6: mean_us -1 is negative or not finite",
             "stages.csv:7: stage \"../queue\" has characters other than letters, digits, '.', '_' \
              and '-'",
             "stages.csv:9: column replica: \"second\" is no number",

@@ -195,15 +195,15 @@ fn errors_name_the_line_and_the_column() {
             "0,a,send,r,61441\n",
             "2: column size: 61441 is out of range: a send has bytes from 0 to 61440",
         ),
-        ("0,a,send,r,-1\n", "column size: \"-1\" is no whole number"),
+        (
+            "0,a,send,r,-1\n",
+            "column size: \"-1\" is not a whole number",
+        ),
         ("0,a,send,r,1KiB\n", "column size: \"1KiB\" is no number"),
         ("0,a,read,r,0\n", "a page has messages from 1 to 1000, or"),
         ("0,a,inbox,,1001\n", "column size: 1001 is out of range"),
-        (
-            "0,a,send,r\n",
-            "2: it has 4 fields, and the head of the file has 5",
-        ),
-        ("", "1: there are no lines below the head of the file"),
+        ("0,a,send,r\n", "2: it has 4 fields, but the header has 5"),
+        ("", "1: there are no lines below the header"),
         (
             "0,a,send,r,40\n0,a,send,r",
             "3: the last line is half-written, or lacks the line break at its end",

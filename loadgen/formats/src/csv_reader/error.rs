@@ -30,7 +30,7 @@ pub(crate) enum Cause {
     #[error("there is no column {0}")]
     NoColumn(&'static str),
     /// None of the first lines has any column name.
-    #[error("there is no column {0}: the first line names the columns, which are {1}")]
+    #[error("there is no column {0}: the first line must name the columns {1}")]
     NoHead(&'static str, String),
     /// Two columns have the same name.
     #[error("there are two columns {0}")]
@@ -59,7 +59,7 @@ pub(crate) enum Cause {
     )]
     StrayQuote,
     /// The row has fewer or more fields than there are column names.
-    #[error("it has {found} fields, and the head of the file has {named}")]
+    #[error("it has {found} fields, but the header has {named}")]
     Fields {
         /// The number of fields.
         found: usize,
@@ -76,7 +76,7 @@ pub(crate) enum Cause {
     #[error("{0:?} is no number")]
     NoNumber(String),
     /// The value is negative or has a fraction.
-    #[error("{0:?} is no whole number from 0 on")]
+    #[error("{0:?} is not a whole number of 0 or more")]
     NotWhole(String),
     /// The number does not fit.
     #[error("{0:?} is too large")]

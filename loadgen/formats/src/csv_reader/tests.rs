@@ -181,8 +181,7 @@ fn columns_are_found_by_name_in_any_order() {
         ("\n\n", "1: it is empty"),
         (
             "a,b\n1,2\n",
-            "1: there is no column name: the first line names the columns, which are \
-          name, count, share, note",
+            "1: there is no column name: the first line must name the columns name, count, share, note",
         ),
         ("title\nname,count\n", "2: there is no column share"),
         ("name,count,share,Name\n", "1: there are two columns name"),
@@ -203,7 +202,7 @@ fn empty_rows_and_columns_of_a_spreadsheet_are_ignored() {
     let wide = "name,count,share,note,,\nada,120,0.5,,,\nbob,7,12.25,\"a, b\"\n";
     assert_eq!(rows(wide), sample());
     for (row, found) in [("ada,120,0.5,,x", 5), ("ada,120,0.5", 3)] {
-        let message = format!("2: it has {found} fields, and the head of the file has 4");
+        let message = format!("2: it has {found} fields, but the header has 4");
         assert_eq!(wrong(&format!("name,count,share,note\n{row}\n")), message);
     }
 }
@@ -308,12 +307,12 @@ fn numbers_of_programs_and_spreadsheets_are_read() {
     }
     for (text, message) in [
         ("", "it is empty"),
-        ("120.5", "is no whole number"),
-        ("-1", "is no whole number"),
-        ("NaN", "is no whole number"),
+        ("120.5", "is not a whole number"),
+        ("-1", "is not a whole number"),
+        ("NaN", "is not a whole number"),
         ("18446744073709551616", "is too large"),
         ("1.23457E+15", "may be rounded"),
-        ("78,78", "is no whole number"),
+        ("78,78", "is not a whole number"),
         ("many", "is no number"),
     ] {
         let found = count(text).expect_err(text);

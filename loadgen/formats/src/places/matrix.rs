@@ -39,7 +39,7 @@ pub enum MatrixError {
     Width(String, usize, usize),
     /// The words that may name a unit, and a number without one.
     #[error(
-        "the first cell or the caption perhaps names the unit {0}, but {1} could count another one: write (ms), (µs) or (seconds) there instead"
+        "the unit of {1} is unclear, because the first cell or the caption may mean {0}: write (ms), (µs) or (seconds) there instead"
     )]
     Unit(String, String),
     /// The two sites of a cell, and its text.

@@ -33,7 +33,7 @@ pub enum ResultsError {
     #[error("{0}")]
     Unreadable(Problem),
     /// A run's name has characters that must not be in a file's name.
-    #[error("{0:?} is no name for a run: letters, digits, '.', '_' and '-' are")]
+    #[error("{0:?} is not a valid run name: use only letters, digits, '.', '_' and '-'")]
     Name(String),
 }
 

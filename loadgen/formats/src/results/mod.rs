@@ -14,7 +14,7 @@
 //! | `ceiling.rs`, `companion.rs` | the damage that spreadsheets do, and the files that Macs add |
 //! | `hlog/` | the histogram logs |
 //! | `latencies.rs` | histograms in little memory |
-//! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs` | the machine and the build |
+//! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs`, `hosts.rs` | the machines and the build |
 //! | `resume.rs` | an interrupted suite's directory |
 //! | `lock.rs` | one writer per directory |
 //! | `error.rs` | errors |

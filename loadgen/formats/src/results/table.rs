@@ -55,7 +55,7 @@ pub enum BadValue {
         name: String,
     },
     /// The number is negative, infinite or NaN.
-    #[error("{column} {value} is no measurement")]
+    #[error("{column} {value} is negative or not finite")]
     Number {
         /// The column.
         column: &'static str,
@@ -63,7 +63,7 @@ pub enum BadValue {
         value: f64,
     },
     /// Nothing was counted, but there are times.
-    #[error("count is 0, and there are times")]
+    #[error("count is 0, but the row has times")]
     TimesOfNothing,
     /// A higher percentile is less than a lower one.
     #[error("percentiles {0:?} do not ascend")]
@@ -205,7 +205,8 @@ fn why_not_ours(
     let mut last = [0];
     file.seek(SeekFrom::Start(length - 1))?;
     file.read_exact(&mut last)?;
-    let reason = "the last line lacks the line break at its end: end it, or take it out";
+    let reason =
+        "the last line lacks the line break at its end: add the line break, or remove the line";
     Ok((last != [b'\n']).then_some((None, reason)))
 }
 

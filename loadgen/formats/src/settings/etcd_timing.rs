@@ -22,13 +22,11 @@ const ROUNDING_PARTS: u32 = 50;
 /// Why etcd cannot have an election timeout or a heartbeat.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum UnfitTiming {
-    #[error(
-        "etcd draws its election timeout from one time to twice as much, so it cannot have {0}"
-    )]
+    #[error("etcd's longest election timeout is always twice its shortest, so it cannot have {0}")]
     NotDouble(ElectionTimeout),
-    #[error("etcd allows an election timeout from {MAX_ELECTION_TIMEOUT:?} at most, not {0:?}")]
+    #[error("etcd's shortest election timeout can be {MAX_ELECTION_TIMEOUT:?} at most, not {0:?}")]
     TooLong(Duration),
-    #[error("etcd counts in whole milliseconds from 1, so it cannot have {0:?}")]
+    #[error("etcd takes only whole milliseconds above 0, so it cannot have {0:?}")]
     Fraction(Duration),
     #[error(
         "etcd wants {FEWEST_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
@@ -165,7 +163,7 @@ mod tests {
             ("20ms", "default", "timeout=20 --heartbeat-interval=2 "),
             ("3s", "510ms", "would have 2.55s instead of 3s"),
             ("default", "200ms", "timeout=1000 --heartbeat-interval=200"),
-            ("150ms-155ms", "default", "twice as much"),
+            ("150ms-155ms", "default", "twice its shortest"),
             ("150ms", "75ms", "5 heartbeats"),
             ("150ms", "1500us", "whole milliseconds"),
             ("51s", "default", "at most"),

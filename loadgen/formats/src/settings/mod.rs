@@ -144,7 +144,7 @@ impl Setting {
             && system.promises().has(Promise::Stores)
             && !(row.reaches)(system);
         is_refused.then(|| {
-            format!("--{name} {value} cannot reach {system}: leave {system} out, or --{name}")
+            format!("--{name} {value} cannot reach {system}: leave out {system} or --{name}")
         })
     }
 

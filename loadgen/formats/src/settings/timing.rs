@@ -131,7 +131,7 @@ impl Added {
     pub fn timing_refusal(&self, system: System, replicas: usize) -> Option<String> {
         match self.elections() {
             1.. if system != System::Telegraft && system.file().is_none() => Some(format!(
-                "the elections of {system} cannot be timed: leave {system} out, or --elections"
+                "the elections of {system} cannot be timed: leave out {system} or --elections"
             )),
             1.. if replicas < FEWEST_VOTERS => Some(format!(
                 "--elections kills the leader: fewer than {FEWEST_VOTERS} replicas could not elect another"

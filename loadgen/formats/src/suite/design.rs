@@ -324,12 +324,12 @@ impl Product<'_> {
         let can_pretend = system.promises().has(Promise::Conditions);
         if replicas > 0 && !can_pretend && !conditions.cluster.sync_time.is_zero() {
             return Err(SuiteError::Override(format!(
-                "{system} cannot have a slower disk than the machine: leave {system} out, or --sync-time"
+                "{system} cannot have a slower disk than the machine: leave out {system} or --sync-time"
             )));
         }
         if let Some(most) = system.max_replicas().filter(|most| replicas > *most) {
             return Err(SuiteError::Override(format!(
-                "{system} allows {most} replicas at most: leave {system} out, or {replicas} replicas"
+                "{system} allows {most} replicas at most: leave out {system} or the size of {replicas} replicas"
             )));
         }
         let added = changes.sweep.added();
@@ -357,7 +357,7 @@ impl Product<'_> {
                 .is_some_and(|it| it.on == ListenOn::Followers)
         {
             return Err(SuiteError::Override(format!(
-                "the users of workload {} listen at followers, and one replica has none",
+                "the users of workload {} listen at followers, but a cluster of one replica has none",
                 workload.name
             )));
         }

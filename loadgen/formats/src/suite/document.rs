@@ -251,7 +251,10 @@ impl<'a> Item<'a> {
         let mut items = table.items();
         match (items.next(), items.next()) {
             (Some(item), None) => Ok(item),
-            _ => Err(self.invalid(format!("{} takes one thing: {expected}", self.path))),
+            _ => Err(self.invalid(format!(
+                "{} takes exactly one of these: {expected}",
+                self.path
+            ))),
         }
     }
 

@@ -123,17 +123,17 @@ impl Explanation {
         }
         match population.popularity {
             _ if rooms == 1 => {}
-            Popularity::Uniform => self.line("  All rooms are as busy."),
+            Popularity::Uniform => self.line("  All rooms are equally busy."),
             Popularity::Zipf(exponent) => {
                 let all: f64 = (1..=rooms).map(|rank| (rank as f64).powf(-exponent)).sum();
                 self.line(format_args!(
-                    "  Some rooms are busier: {} of all happens in the first (Zipf, exponent {}).",
+                    "  Some rooms are busier: {} of all operations go to the first (Zipf, exponent {}).",
                     percent(1.0 / all),
                     number(exponent)
                 ));
             }
             Popularity::Hot { rooms, share } => self.line(format_args!(
-                "  {} of all happens in {}.",
+                "  {} of all operations go to {}.",
                 percent(share),
                 if rooms == 1 {
                     "one room".to_owned()
@@ -142,7 +142,7 @@ impl Explanation {
                 }
             )),
             Popularity::Latest(exponent) => self.line(format_args!(
-                "  Where something happened last, the next thing happens (Zipf by how long ago, \
+                "  Recently used rooms are busier (Zipf by order of last use, \
                  exponent {}).",
                 number(exponent)
             )),
@@ -223,7 +223,7 @@ impl Explanation {
                 let planned: Duration = planned.sum();
                 if planned > duration {
                     self.line(format_args!(
-                        "  The stages take {}: the run is over before they are.",
+                        "  The stages take {}: the run ends before the last one does.",
                         duration_text(planned)
                     ));
                 }
@@ -255,7 +255,7 @@ impl Explanation {
                 duration_text(polling.every)
             ));
             if polling.catch_up {
-                self.line("  Each goes on until a page is short.");
+                self.line("  Each user reads on until a page is not full.");
             }
         }
         if let Some(listening) = workload.listening {
@@ -344,12 +344,11 @@ impl Explanation {
             Think::Uniform(from, to) => (*from + *to) / 2,
         };
         if pause.is_zero() {
-            return self.line("  How many a second is what a run finds out.");
+            return self.line("  The run measures the rate.");
         }
         let most = *clients as f64 / pause.as_secs_f64();
         self.line(format_args!(
-            "  How many a second is what a run finds out: below {}, {} in all, for even with \
-             immediate answers clients pause.",
+            "  The run measures the rate. The clients' pauses keep it below {} a second, or {} in all.",
             number(most),
             number((most * duration.as_secs_f64()).round())
         ));
@@ -375,7 +374,7 @@ impl Explanation {
         let how = match workload.consistency {
             Consistency::Linearizable => "linearizable",
             Consistency::Lease => "linearizable by the leader's lease",
-            Consistency::Local => "local: as old as the replica is behind",
+            Consistency::Local => "local, so a replica that lags returns old data",
         };
         self.line(format_args!(
             "  Reads are {how}; targets: {}.",

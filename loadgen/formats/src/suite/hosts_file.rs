@@ -110,7 +110,7 @@ impl HostList {
             offset += line.len();
         }
         if self.hosts.is_empty() {
-            let why = "--hosts has found a file of this name, and it names no host";
+            let why = "--hosts reads the hosts from this file, but it lists none";
             return Err(source.error_at(0, why.to_owned()));
         }
         Ok(())
@@ -211,7 +211,7 @@ fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
         .any(|word| placeholders(word).any(|name| name == "host"))
     {
         return Err(item.invalid(format!(
-            "no argument of the launcher has {{host}}. Each is a text of its own, as in {LAUNCHER}"
+            "no argument of the launcher has {{host}}. Write each argument as a separate string, as in {LAUNCHER}"
         )));
     }
     Ok(words.into_iter().map(String::from).collect())
@@ -293,7 +293,7 @@ mod tests {
             "[[host]]\nname = 'g'\ngenerator = true\n",
         );
         for (text, error) in [
-            (String::new(), "1: --hosts has found a file of this name"),
+            (String::new(), "1: --hosts reads the hosts from this file"),
             ("a\nb slots=4".to_owned(), "2: \"b slots=4\" is no name"),
             ("h[1-3]".to_owned(), "1: \"h[1-3]\" is no name"),
             (format!("{one}adress = 'x'"), "3: unknown key \"adress\""),

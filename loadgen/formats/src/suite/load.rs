@@ -186,7 +186,7 @@ pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, Suit
     overrides::check(overrides)?;
     let mut lists = overrides.sweep.lists();
     if lists.any(|(setting, list)| list.len() > 1 || !setting.is_added()) {
-        let message = "one workload is wanted here: only a suite can sweep a setting";
+        let message = "this command takes one value for each setting: only `telegraft bench` can sweep a setting";
         return Err(SuiteError::Override(message.to_owned()));
     }
     let mut workload = match &overrides.trace {
@@ -233,7 +233,7 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
             .map(|workload| workload.name.as_str());
         let offset = table.get("workloads").map_or(0, |item| item.offset);
         let message = format!(
-            "this is a suite of {} workloads, and one is wanted: {}",
+            "this is a suite of {} workloads, but only one can be used here: {}",
             suite.workloads.len(),
             names.collect::<Vec<_>>().join(", ")
         );
@@ -301,7 +301,7 @@ fn workload_as_suite(
     let workload = workload(source, table)?;
     if overrides.workloads.is_some() {
         return Err(SuiteError::Override(format!(
-            "{} is a workload already: name a suite to run --workload with, or none",
+            "{} is a workload already: use --workload with a suite, or leave one of them out",
             workload.name
         )));
     }
@@ -388,7 +388,9 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         }
     };
     // The nonce of an earlier run is only checked. Every run gets a new one.
-    table.read("nonce", |item| item.text("text: a run notes its own in it"))?;
+    table.read("nonce", |item| {
+        item.text("a string (Telegraft writes this key itself)")
+    })?;
     let description = table.read("description", |item| {
         item.text("text, as \"What it is for\"")
     })?;
@@ -465,7 +467,7 @@ fn check_workload_faults(
     };
     if last >= duration {
         return Err(SuiteError::Override(format!(
-            "workload {name} has a fault at {last:?}, and its run counts for {duration:?} only"
+            "workload {name} has a fault at {last:?}, but its run measures only {duration:?}"
         )));
     }
     let has_cluster = systems
@@ -473,7 +475,7 @@ fn check_workload_faults(
         .any(|system| system.promises().missing_for(workload).is_none());
     if has_cluster && replicas.iter().any(|replicas| *replicas < THREE) {
         return Err(SuiteError::Override(format!(
-            "workload {name} stops a replica: fewer than {THREE} could not go on without it"
+            "workload {name} stops a replica: a cluster needs at least {THREE} replicas to go on without it"
         )));
     }
     Ok(())

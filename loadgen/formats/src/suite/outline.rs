@@ -32,7 +32,7 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     for ([one, other], time) in pairs {
         text += &format!("  {one} – {other}: {} ms\n", time.as_nanos() as f64 / 1e6);
     }
-    text += "\nIn turn, trial by trial\n";
+    text += "\nConfigurations, which take turns in each trial\n";
     let widths = configurations.iter().map(|each| each.name.len());
     let width = widths.max().unwrap_or(0);
     // The number of runs with each warm-up and duration.

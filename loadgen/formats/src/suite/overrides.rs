@@ -65,7 +65,7 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
 }
 
 const TRACE_HAS_NO_RATE: &str =
-    "a trace has its own times: its speed (--speed) makes it faster or slower, not a rate";
+    "a trace has its own times, so it takes no rate: use --speed to make it faster or slower";
 
 /// Checks that a list has at least one value and no duplicates.
 fn distinct<T: PartialEq>(what: &str, values: Option<&[T]>) -> Result<(), SuiteError> {
@@ -191,7 +191,7 @@ fn check_replay_options<'a>(
     ];
     match options.into_iter().find(|(_, is_given)| *is_given) {
         Some((option, _)) if !workloads.any(is_trace) => Err(SuiteError::Override(format!(
-            "{option} is for a recording, and no workload is one: say --replay FILE"
+            "{option} is for a recording, but no workload replays one: add --replay FILE"
         ))),
         _ => Ok(()),
     }
@@ -257,7 +257,7 @@ fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     };
     if workload.operations == Operations::default() {
         return Err(SuiteError::Override(format!(
-            "workload {name} does nothing but poll, so a rate has nothing to do more often"
+            "workload {name} does nothing but poll, so it has no operations that a rate could apply to"
         )));
     }
     workload.arrival = Arrival::Open {
@@ -280,7 +280,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
     let path = path::absolute(file).map_err(|error| refused(error.to_string()))?;
     if path.to_str().is_none() {
         return Err(refused(
-            "the path is not UTF-8, so that no file could name it".to_owned(),
+            "the path is not UTF-8, so it cannot be written to suite.toml".to_owned(),
         ));
     }
     Ok(Workload {

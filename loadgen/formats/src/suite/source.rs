@@ -100,8 +100,9 @@ impl Source {
             .read_to_end(&mut bytes)
             .map_err(|error| unreadable(&error))?;
         if bytes.len() as u64 > MAX_FILE_BYTES {
-            let message =
-                format!("it is longer than {MAX_FILE_BYTES} bytes, so it is no file of settings");
+            let message = format!(
+                "it is longer than {MAX_FILE_BYTES} bytes, which is too long for a file of settings"
+            );
             return Err(unreadable(&message));
         }
         let origin = path.display().to_string();

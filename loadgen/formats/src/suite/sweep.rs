@@ -122,7 +122,7 @@ impl Sweep {
             if network.as_text() == Some(WORLD) {
                 if let Some(own) = table.get(Setting::RoundTrips.key()) {
                     return Err(own.invalid(
-                        "network names the built-in sites: leave it out, or round_trips",
+                        "network names the built-in sites: leave out network or round_trips",
                     ));
                 }
                 sweep

@@ -75,7 +75,7 @@ fn command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
     }
     if program.contains(' ') && !directory.join(program).is_file() {
         return Err(item.invalid(format!(
-            "there is no program {program:?}. No shell splits the command, so each argument is a text of its own, as in {COMMAND}"
+            "there is no program {program:?}. No shell splits the command, so write each argument as a separate string, as in {COMMAND}"
         )));
     }
     let listens = |word: &String| placeholders(word).any(|name| name == "listen");

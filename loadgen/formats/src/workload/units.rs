@@ -64,7 +64,7 @@ pub struct ValueError {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 enum ValueDefect {
-    #[error("has a comma, which marks a fraction for some and thousands for others")]
+    #[error("has a comma, which could mark a fraction or thousands")]
     Comma,
     #[error("is not a number with a unit")]
     NotANumber,

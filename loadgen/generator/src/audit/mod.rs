@@ -91,7 +91,7 @@ enum AuditError {
         replicas: String,
     },
     /// The log grows in every round.
-    #[error("the replicas go on applying entries though nobody writes")]
+    #[error("the replicas keep applying new entries after the load has ended")]
     StillWriting,
     /// A task of the audit panicked.
     #[error("the audit failed: {0}")]

@@ -137,8 +137,8 @@ fn check(
     let asked = Command::new(&binary).arg("--version").output();
     let output = asked.map_err(|error| unusable(error.to_string()))?.stdout;
     let output = String::from_utf8_lossy(&output);
-    let (version, parts) =
-        version(&output).ok_or_else(|| unusable("--version names none".to_owned()))?;
+    let (version, parts) = version(&output)
+        .ok_or_else(|| unusable("its --version prints no version number".to_owned()))?;
     let oldest = durabilities.iter().map(|each| (package.oldest)(*each));
     let oldest = oldest.max().unwrap_or_default();
     if parts < oldest {
@@ -220,7 +220,10 @@ mod tests {
         );
         assert!(old.contains("--nats-bin"), "{old}");
         let silent = refused(program("silent", "#!/bin/sh\n"));
-        assert!(silent.contains("--version names none"), "{silent}");
+        assert!(
+            silent.contains("its --version prints no version number"),
+            "{silent}"
+        );
         let missing = refused(dir.path().join("missing"));
         assert!(missing.contains("No such file"), "{missing}");
         assert_eq!(find(System::Null, &Programs::default(), &[]), None);

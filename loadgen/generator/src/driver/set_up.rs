@@ -168,7 +168,7 @@ pub enum SetUpError {
     },
     /// Another machine has not created something in time.
     #[error(
-        "GET {path}: another shard was to create it by now. Do all shards run the same workload with \
+        "GET {path}: another shard should have created it by now. Do all shards run the same workload with \
          the same seed and --start-at, and is there time enough before it?"
     )]
     Missing {

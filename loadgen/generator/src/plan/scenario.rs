@@ -61,7 +61,7 @@ pub enum ScenarioError {
         rooms: usize,
     },
     /// A closed loop has no timeline.
-    #[error("a closed loop has no set times")]
+    #[error("a closed loop has no timeline, because its times depend on the answers")]
     NoTimeline,
 }
 

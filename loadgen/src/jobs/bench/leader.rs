@@ -53,7 +53,7 @@ pub(super) fn has_left(id: NodeId, rows: &[ClusterRow]) -> Option<String> {
     let leads = |row: &&ClusterRow| row.role == OrOther::Known(ReplicaRole::Leader);
     let other = rows.iter().filter(leads).find(|row| row.replica != id)?;
     Some(format!(
-        "replica {} led in place of replica {id}, so the run does not show its places",
+        "replica {} led in place of replica {id}, so the run does not measure the requested placement",
         other.replica
     ))
 }

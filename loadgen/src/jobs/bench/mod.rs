@@ -290,8 +290,10 @@ async fn run_all(
         suite.use_tls_by_default();
     }
     if job.hosts.is_some()
-        && let Some(note) =
-            suite.leave_out_parts(Setting::is_place, "hosts have places of their own")
+        && let Some(note) = suite.leave_out_parts(
+            Setting::is_place,
+            "real hosts cannot have simulated sites or disks",
+        )
     {
         say!("{note}");
     }
@@ -468,7 +470,7 @@ fn check_places(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
     match setting.filter(|_| job.hosts.is_some()) {
         None => Ok(()),
         Some(setting) => Err(SuiteError::Override(format!(
-            "--hosts cannot be used with {}, because hosts have places of their own: leave one of them out",
+            "--hosts cannot be used with {}, because real hosts cannot have simulated sites or disks: leave one of them out",
             setting.key()
         ))),
     }

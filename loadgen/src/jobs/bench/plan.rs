@@ -68,7 +68,7 @@ fn check_forwarding(runs: &[Planned]) -> Result<(), SuiteError> {
     match runs.iter().find(avoids) {
         None => Ok(()),
         Some(Planned { system, .. }) => Err(SuiteError::Override(format!(
-            "the followers of {system} pass requests on past the proxies that delay the other systems: \
+            "the followers of {system} forward requests directly, and so avoid the delay that the other systems get: \
              use --targets leader, or measure {system} in a suite of its own"
         ))),
     }

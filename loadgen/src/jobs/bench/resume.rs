@@ -71,7 +71,10 @@ pub(super) fn prepare(
         if let Some(kept) = recorded.make_room(&missing)?
             && !quiet
         {
-            say!("What this replaces is kept in {}.", kept.display());
+            say!(
+                "The files that the resume replaces are kept in {}.",
+                kept.display()
+            );
         }
         Some(leftovers.clear()?)
     };
@@ -129,7 +132,7 @@ pub(super) fn record_environment(
              that are there with those that follow:\n  {}",
             differences.join("\n  ")
         ),
-        Err(error) => say!("It is not known what the finished runs were measured on: {error}"),
+        Err(error) => say!("The machine and build of the finished runs are unknown: {error}"),
     }
     results.add_environment(&LaterEnvironment {
         environment: now.clone(),

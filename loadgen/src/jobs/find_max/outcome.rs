@@ -44,7 +44,7 @@ impl SearchResult {
     pub fn text(&self) -> String {
         let answer = match &self.found {
             Some(found) => found.to_string(),
-            None => "nothing is found: the search ended before".to_owned(),
+            None => "the search stopped before it found a rate".to_owned(),
         };
         let curve = if self.probes.is_empty() {
             String::new()
@@ -105,7 +105,7 @@ pub(super) fn title(suite: &Suite, system: System, replicas: usize) -> String {
     if let Some(polling) = &workload.polling {
         let polls = polling.rate(&workload.population);
         title.push_str(&format!(
-            ", with {polls} polls a second beside the rate at all times"
+            ", with {polls} polls a second in addition to each rate"
         ));
     }
     for (operation, slo) in &workload.slo {

@@ -33,13 +33,12 @@ impl fmt::Display for FoundMax {
             )?,
             Limit::MaxRate => write!(
                 f,
-                "at least {rate} operations a second meet the SLO: nothing is searched above it"
+                "at least {rate} operations a second meet the SLO: the search stops at --max-rate"
             )?,
             Limit::MinRate => write!(f, "no rate meets the SLO")?,
             Limit::Probes => write!(
                 f,
-                "at least {rate} operations a second meet the SLO: {MAX_PROBES} probes found no \
-                 end"
+                "at least {rate} operations a second meet the SLO: {MAX_PROBES} probes did not find the limit"
             )?,
         }
         if self.estimates.len() > 1 {

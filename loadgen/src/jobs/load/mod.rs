@@ -119,7 +119,7 @@ pub(crate) fn check_seen(
     let why = if !workload.measures_seen() {
         return Ok(());
     } else if !system.promises().has(Promise::Subscriptions) {
-        format!("{system} cannot show that")
+        format!("{system} has no subscriptions to measure that")
     } else if share != Share::WHOLE {
         "a shard does not know when the messages of the others were due".to_owned()
     } else {
@@ -258,12 +258,12 @@ fn start_by_cluster(at: SystemTime, offset_s: Option<f64>) -> Result<Instant, Ru
         .and_then(|own| to_instant(own).ok());
     if offset_s.abs() >= noted {
         let whose = if start.is_some() {
-            "the cluster's"
+            "the cluster's clock"
         } else {
-            "this machine's, so the shards may not begin together"
+            "this machine's clock, so the shards may not begin together"
         };
         say!(
-            "This machine's clock is {:.1} s {how} the cluster's. --start-at counts by {whose}.",
+            "This machine's clock is {:.1} s {how} the cluster's. --start-at uses {whose}.",
             offset_s.abs()
         );
     }

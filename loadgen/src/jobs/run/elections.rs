@@ -101,7 +101,7 @@ impl Run {
                     let why = if is_timed {
                         "the replicas did not catch up with a leader"
                     } else {
-                        "this command stood still again and again"
+                        "this command was suspended or stalled again and again"
                     };
                     measured
                         .notes

@@ -51,7 +51,7 @@ pub enum RunError {
     },
     /// `--start-at` is too late.
     #[error(
-        "--start-at is {:.1} hours from now: at most {} hours are waited for",
+        "--start-at is {:.1} hours from now: the limit is {} hours",
         left.as_secs_f64() / 3600.0,
         longest.as_secs() / 3600
     )]
@@ -65,7 +65,7 @@ pub enum RunError {
     #[error("--start-at was {:.1} s ago: all shards must set up before it", .0.as_secs_f64())]
     StartPassed(Duration),
     /// The run was set up so long after `--start-at`.
-    #[error("setting up took until {:.1} s after --start-at: give it more time", .0.as_secs_f64())]
+    #[error("setting up took until {:.1} s after --start-at: choose a later --start-at", .0.as_secs_f64())]
     SetUpTooLong(Duration),
     /// The replicas' addresses cannot be used.
     #[error(transparent)]

@@ -70,7 +70,7 @@ impl Flaw {
         match self {
             Flaw::NotAudited => "All replicas must run and answer until the audit is over.",
             Flaw::QueueGrew => {
-                "Take a lower --rate: telegraft find-max searches the highest that the cluster bears."
+                "Take a lower --rate: telegraft find-max finds the highest rate that the cluster sustains."
             }
             Flaw::NotSteady => verdict_advice(RunVerdict::NotSteady, (&workload.arrival).into()),
             _ => verdict_advice(self.verdict(), (&workload.arrival).into()),
@@ -256,7 +256,7 @@ fn throughput_steadiness(
         return Err("replicas were hit by faults");
     }
     match &workload.arrival {
-        Arrival::Trace { .. } => return Err("a recording offers what it offers"),
+        Arrival::Trace { .. } => return Err("the load of a recording varies"),
         Arrival::Open { stages, .. } => {
             let first = stages.first().map(|stage| stage.rate);
             let changes = |stage: &telegraft_formats::workload::Stage| {
@@ -287,8 +287,7 @@ fn queue_grows(workload: &Workload, measured: &Measured) -> Option<String> {
     match steady::judge(&whole(measured, &measured.collected.p50_us)) {
         Steadiness::Trend { change, .. } | Steadiness::Shift { change, .. } if change >= GROWS => {
             Some(format!(
-                "the median response time grows by {:.0} % over the window: more is offered than \
-                 is done",
+                "the median response time grows by {:.0} % over the window: operations arrive faster than they finish",
                 change * 100.0
             ))
         }

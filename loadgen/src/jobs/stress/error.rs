@@ -80,10 +80,10 @@ pub enum UsageError {
     #[error(transparent)]
     TooShort(#[from] TooShort),
     /// The run is longer than allowed.
-    #[error("a run takes {} at most", duration_text(*.0))]
+    #[error("--duration can be {} at most", duration_text(*.0))]
     TooLong(Duration),
     /// There are no replicas, no clients or no rooms.
-    #[error("replicas, clients and rooms are at least one each")]
+    #[error("--replicas, --clients and --rooms must each be at least 1")]
     Zero,
     /// There are more replicas, clients or rooms than allowed.
     #[error("--{what} {count}: a stress run has at most {most} {what}")]
@@ -111,7 +111,7 @@ pub enum Impossible {
     CutsOnly,
     /// The system is that of a system file, and the fault needs Telegraft's frames, metrics or members.
     #[error(
-        "only Telegraft's own replicas can get it. A system file allows kill, pause, restart, partition, delay and throttle"
+        "this fault works only on Telegraft's own replicas. A system file allows kill, pause, restart, partition, delay and throttle"
     )]
     OnlyTelegraft,
     /// The fault needs whole frames, and these are encrypted.
@@ -152,7 +152,7 @@ pub enum RunFailure {
     #[error("not all replicas were members again within {} s", .0.as_secs())]
     NotMembers(Duration),
     /// A healed replica does not answer a read.
-    #[error("replica {replica} is healed, and {path}: {reason}")]
+    #[error("replica {replica} has recovered, but reading {path} failed: {reason}")]
     Read {
         /// The replica.
         replica: u64,
@@ -162,7 +162,7 @@ pub enum RunFailure {
         reason: ReadError,
     },
     /// A healed replica does not give its digest.
-    #[error("replica {replica} does not tell its digest at {index}")]
+    #[error("replica {replica} did not return its digest at index {index}")]
     NoDigest {
         /// The replica.
         replica: u64,
@@ -173,7 +173,7 @@ pub enum RunFailure {
     #[error("a listener did not reach the end of its room within {} s", .0.as_secs())]
     ListenersBehind(Duration),
     /// Clients did not end after the load.
-    #[error("clients did not end")]
+    #[error("some clients did not finish their last operation")]
     ClientsHang,
     /// A task has panicked.
     #[error("{task} failed: {source}")]

@@ -140,7 +140,7 @@ impl Plan {
         {
             schedule.cut_in_silence();
             skipped.push(format!(
-                "links are cut in silence only, and what meets a cut is not counted: {why}"
+                "cuts only drop packets and reset no connections, and dropped packets are not counted: {why}"
             ));
         }
         if let Some(file) = more.system.file() {

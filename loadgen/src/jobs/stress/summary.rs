@@ -280,11 +280,11 @@ fn outcome(judgement: Judgement, has_checked: bool) -> &'static str {
         (Judgement::Interrupted, true) => "INTERRUPTED: what was recorded is consistent",
         (Judgement::Interrupted, false) => "INTERRUPTED: nothing was checked",
         (Judgement::Failed, true) => {
-            "FAILED: what was recorded is consistent, and the run went wrong"
+            "FAILED: what was recorded is consistent, but the run went wrong"
         }
         (Judgement::Failed, false) => "FAILED: nothing was checked, and the run went wrong",
         (Judgement::Inconclusive, true) => {
-            "INCONCLUSIVE: what was recorded is consistent, and shows less than it was to show"
+            "INCONCLUSIVE: what was recorded is consistent, but not everything was tested"
         }
         (Judgement::Inconclusive, false) => "INCONCLUSIVE: nothing was checked",
         (Judgement::Consistent, _) => "CONSISTENT: no promise was broken",

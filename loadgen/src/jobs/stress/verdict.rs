@@ -69,8 +69,7 @@ impl Facts<'_> {
         let never = never.iter().map(|kind: &FaultKind| {
             if !self.cuts_counted && *kind == FaultKind::Partition {
                 format!(
-                    "{kind} was asked for, and whether it had an effect is not verified: nobody \
-                 counted what met a cut"
+                    "{kind} was asked for, but its effect is not verified: dropped packets were not counted"
                 )
             } else if kind.is_of_links() && self.cuts_counted && self.links == LinkCounts::default() {
                 format!(

@@ -236,21 +236,27 @@ fn a_matrix_that_could_be_misread_is_refused() {
         (",a,b\na,,-1\n", "\"-1\" is no round trip"),
         (",a,b\na,,inf\n", "\"inf\" is no round trip"),
         (",a,b\na,,1\na,,2\n", "from a to b is given twice"),
-        ("RTT (s),a,b\na,,0.4\n", "names the unit s, but 0.4"),
+        (
+            "RTT (s),a,b\na,,0.4\n",
+            "0.4 is unclear, because the first cell or the caption may mean s:",
+        ),
         (
             "Timed with microsecond precision\n,a,b\na,,0.4\n",
-            "names the unit us, but 0.4",
+            "0.4 is unclear, because the first cell or the caption may mean us:",
         ),
         (
             "MS Azure's pings, microseconds\n,a,b\na,,250\n",
-            "names the unit us, but 250",
+            "250 is unclear, because the first cell or the caption may mean us:",
         ),
         ("µs;a;b\na;;10.500\n", "the mark in 10.500"),
         ("a,b,c,d\nb,10\nc,20,30\nd,40,50,60\n", "has 2 cells"),
         (",a,b,c\nb,10,5\nc,20,30,5\n", "has 3 cells"),
         ("\ta\tb\tc\nx\t10\t30\n", "has 3 cells"),
-        ("RTT_US,a,b\na,,250\n", "names the unit us, but 250"),
-        ("In µs\nms,a,b\na,,250\n", "names the unit ms or us"),
+        (
+            "RTT_US,a,b\na,,250\n",
+            "250 is unclear, because the first cell or the caption may mean us:",
+        ),
+        ("In µs\nms,a,b\na,,250\n", "may mean ms or us"),
         (
             ",a,b\na,,1\nb,1,\np99\n,a,b\na,,2\n",
             "a second table begins with the line \",a,b\"",

@@ -65,7 +65,7 @@ pub(super) enum IntervalError {
         text: String,
     },
     /// The length is negative, or centuries.
-    #[error("no interval is {0} s long")]
+    #[error("an interval cannot be {0} s long")]
     Length(String),
     /// The maximum is not a number.
     #[error("maximum {0:?} is no number")]
@@ -253,7 +253,7 @@ mod tests {
                 "timestamp \"soon\" is no number of seconds",
             ),
             ("1,long,3,HISTF", "length \"long\" is no number of seconds"),
-            ("1,-2,3,HISTF", "no interval is -2 s long"),
+            ("1,-2,3,HISTF", "an interval cannot be -2 s long"),
             ("1,2,most,HISTF", "maximum \"most\" is no number"),
             (
                 "#[StartTime: now]",

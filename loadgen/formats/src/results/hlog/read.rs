@@ -36,10 +36,10 @@ enum Skipped {
     #[error("{}", Cause::HalfWritten)]
     HalfWritten,
     /// The file has another time of this name.
-    #[error("a second {0}: the first one counts")]
+    #[error("a second {0} is ignored")]
     SecondTime(&'static str),
     /// The time follows an interval.
-    #[error("a {0} behind an interval counts for none")]
+    #[error("a {0} after the first interval is ignored")]
     LateTime(&'static str),
     /// The timestamp is too late.
     #[error("its timestamp is centuries after the file's start")]
@@ -48,14 +48,14 @@ enum Skipped {
     #[error("the histogram is no base64: {0}")]
     Base64(#[from] DecodeError),
     /// The histogram has an encoding of other tools that is not supported.
-    #[error("the histogram is encoded as {0}: V2 of whole numbers is read alone")]
+    #[error("the histogram is encoded as {0}: only V2 with whole numbers can be read")]
     Encoding(&'static str),
     /// The histogram is damaged.
     #[error("the histogram cannot be decoded: {0}")]
     Histogram(DeserializeError),
     /// The histogram needs this many bytes of memory.
     #[error(
-        "the histogram has room for {} MiB of counts, and {} MiB are read at most",
+        "the histogram has room for {} MiB of counts, and {} MiB is the limit",
         .0 >> 20,
         MAX_COUNTS_BYTES >> 20
     )]

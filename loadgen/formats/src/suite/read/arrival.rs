@@ -72,7 +72,7 @@ fn check_keys(table: &Table<'_>, model: ArrivalModel) -> Result<(), Invalid> {
         if let Some(owner) = ArrivalModel::VARIANTS.iter().find(has_key) {
             let known = own.join(", ");
             let message = format!(
-                "`{key}` is of model = \"{owner}\", and this is \"{model}\", which has {known}"
+                "`{key}` belongs to model = \"{owner}\", but the model is \"{model}\", which takes {known}"
             );
             return Err(Invalid { offset, message });
         }
@@ -151,7 +151,7 @@ fn rate(item: &Item<'_>) -> Result<f64, Invalid> {
     let rate = item.number(0.0..=MAX_RATE, " a second")?;
     if rate > 0.0 && rate < MIN_RATE {
         return Err(item.invalid(format!(
-            "a rate of {rate} a second is less than once in an hour: 0, or {MIN_RATE} at least"
+            "a rate of {rate} a second is too low: use 0, or at least {MIN_RATE}"
         )));
     }
     // Adding zero turns -0.0 into 0.0.
@@ -181,7 +181,7 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
         }
         match table.get("to") {
             Some(to) => Err(to.invalid(
-                "a rate that goes `to` another one needs to know how long it takes, as \
+                "a stage with `to` needs a length, as \
                  for = \"5s\"",
             )),
             None => Ok(stage),
@@ -200,7 +200,7 @@ fn trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
     let path = path::absolute(directory.join(text))
         .map_err(|error| file.invalid(format!("cannot tell where {text:?} is: {error}")))?;
     if path.to_str().is_none() {
-        let message = "the directory's name is not UTF-8: no file could name the recording";
+        let message = "the directory's name is not UTF-8: the recording's path cannot be written to suite.toml";
         return Err(file.invalid(message));
     }
     let speed = table.read("speed", |item| {

@@ -25,7 +25,7 @@ fn fault(item: &Item<'_>) -> Result<Fault, Invalid> {
     let table = item.table("tables, as [[faults]] with at, action and to")?;
     if let Some(kill) = table.get("kill") {
         return Err(kill.invalid(
-            "a fault names its action and whom it happens to: action = \"kill\" and \
+            "a fault has no key `kill`: write action = \"kill\" and \
              to = \"leader\"",
         ));
     }
@@ -35,7 +35,7 @@ fn fault(item: &Item<'_>) -> Result<Fault, Invalid> {
     let action: FaultAction = action.name("action")?;
     let to = match (action, table.get("to")) {
         (FaultAction::Add, Some(to)) => {
-            return Err(to.invalid("a replica that is added hits no other one: leave `to` out"));
+            return Err(to.invalid("adding a replica has no target: leave `to` out"));
         }
         (FaultAction::Add, None) => FaultTarget::Follower,
         _ => table.required("to", "to = \"leader\"")?.name("replica")?,
@@ -48,8 +48,7 @@ fn fault(item: &Item<'_>) -> Result<Fault, Invalid> {
     };
     match table.get("for") {
         Some(item) if fault.action == FaultAction::Restart => Err(item.invalid(
-            "a restart has no `for`: the replica is started again at once (a kill is, after \
-             that time)",
+            "a restart has no `for`: the replica is started again at once. To keep it down for a time, use a kill",
         )),
         Some(item) if fault.action.changes_members() => {
             Err(item.invalid("a new replica stays, so there is no `for`"))

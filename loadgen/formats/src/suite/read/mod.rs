@@ -152,7 +152,7 @@ const SIZES: &str = "a size as 128 or \"1KiB\", { uniform = [32, 512] }, \
                      { log-normal = { median = 90, sigma = 0.9, max = \"4KiB\" } } or \
                      { table = [[64, 60], [512, 40]] }";
 /// The reason for [`MESSAGE_BYTES`], for error messages.
-const WHY: &str = " bytes: a message carries its id, and the interface takes no more";
+const WHY: &str = " bytes: a message must hold its id, and fit the server's limit";
 
 fn message_bytes(table: &Table<'_>, arrival: &Arrival) -> Result<Sizes, Invalid> {
     match table.get("message_bytes") {
@@ -191,9 +191,7 @@ fn sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
             let longest = table.required("max", "max = \"4KiB\"")?;
             let max = longest.bytes(MESSAGE_BYTES, WHY)?;
             if max < median {
-                return Err(longest.invalid(format!(
-                    "half of the sizes are above {median}, the median: max cannot be below it"
-                )));
+                return Err(longest.invalid(format!("max cannot be below the median of {median}")));
             }
             Ok(Sizes::LogNormal { median, sigma, max })
         }

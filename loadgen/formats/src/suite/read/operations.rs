@@ -76,7 +76,7 @@ fn add(operations: &mut Operations, kind: Kind, table: Option<&Table<'_>>) -> Re
         }
         Some(item) => item.count(
             1..=MAX_WEIGHT,
-            ": an operation that is not done is left out",
+            ": to disable an operation, remove its table",
         )?,
         None => 1,
     };
@@ -125,7 +125,7 @@ pub(super) fn polling(
     let polling = Polling {
         every: every.duration(MIN_DURATION..=MAX_DURATION)?,
         users: table.read("users", |item| {
-            item.count(1..=population.users, ": there are no more users")
+            item.count(1..=population.users, ": that is the number of users")
         })?,
         limit: table.read("limit", limit)?.unwrap_or(DEFAULT_LIMIT),
         catch_up: table.read("catch_up", Item::flag)?.unwrap_or(false),
@@ -144,7 +144,7 @@ pub(super) fn listening(item: &Item<'_>, population: &Population) -> Result<List
     let table = item.table("a table, as [listening] with on = \"followers\"")?;
     table.only(&["users", "on", "slow"])?;
     let users = table.read("users", |item| {
-        item.count(1..=population.users, ": there are no more users")
+        item.count(1..=population.users, ": that is the number of users")
     })?;
     let listening = Listening::new(
         users.unwrap_or(population.users),

@@ -49,7 +49,7 @@ pub(super) fn population(item: &Item<'_>) -> Result<Population, Invalid> {
     if memberships > MAX_MEMBERSHIPS {
         return Err(each.invalid(format!(
             "{users} users in {rooms_per_user} rooms each are {memberships} memberships: at most \
-             {MAX_MEMBERSHIPS}, for each is a write before the load begins"
+             {MAX_MEMBERSHIPS}, because each takes a write before the load begins"
         )));
     }
     let prefill = table.read("prefill", |item| {
@@ -72,8 +72,7 @@ pub(super) fn population(item: &Item<'_>) -> Result<Population, Invalid> {
 fn room_sizes(item: &Item<'_>, rooms: usize) -> Result<Popularity, Invalid> {
     match popularity(item, rooms)? {
         Popularity::Latest(_) => Err(item.invalid(
-            "room_sizes says who is a member where before anything is sent, so it cannot be \
-             latest: \"uniform\", { zipf = 1.0 } or { hot = { rooms = 1, share = 0.9 } }",
+            "room_sizes cannot be `latest`, because members are assigned before the first send: use \"uniform\", { zipf = 1.0 } or { hot = { rooms = 1, share = 0.9 } }",
         )),
         sizes => Ok(sizes),
     }
@@ -108,7 +107,7 @@ fn popularity(item: &Item<'_>, rooms: usize) -> Result<Popularity, Invalid> {
             table.only(&["rooms", "share"])?;
             let hot = table.required("rooms", "rooms = 1")?;
             Ok(Popularity::Hot {
-                rooms: hot.count(1..=rooms, ": there are no more")?,
+                rooms: hot.count(1..=rooms, ": that is the number of rooms")?,
                 share: table.required("share", "share = 0.9")?.share()?,
             })
         }

@@ -32,7 +32,7 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
         }
         if name != ALL && !done.contains(&name) {
             return Err(item.invalid(format!(
-                "[slo.{name}] asks for what this workload does not do: it does {}",
+                "[slo.{name}] names an operation that this workload lacks: it has {}",
                 done.join(", ")
             )));
         }
@@ -81,7 +81,7 @@ fn goals(item: &Item<'_>) -> Result<Slo, Invalid> {
         if shorter > longer {
             let item = table.get(lower).expect("its value was read");
             return Err(item.invalid(format!(
-                "{lower} may not be above {higher}: no run meets the second without the first"
+                "{lower} may not be above {higher}: a lower percentile cannot have a higher limit"
             )));
         }
     }

@@ -119,7 +119,7 @@ pub(super) enum LineError {
     Field(String, FieldError),
     #[error("a recording has at most {0} lines")]
     TooManyLines(u64),
-    #[error("there are no lines below the head of the file")]
+    #[error("there are no lines below the header")]
     NoLines,
     #[error("no row has a user: name another column with --columns user=NAME")]
     NoUsers,
@@ -138,7 +138,7 @@ pub(super) enum FieldError {
     NoRoom,
     #[error("it has {0} bytes, and a name has at most {MAX_NAME_BYTES} (is a quote left open?)")]
     LongName(usize),
-    #[error("there are more than {MAX_NAMES} of them")]
+    #[error("it has more than {MAX_NAMES} different names")]
     TooManyNames,
     #[error("{size} is out of range: {what} from {min} to {max}, or it is left empty")]
     SizeOutOfRange {
@@ -166,7 +166,7 @@ pub enum RecordError {
     /// The disk was too slow for the load, so operations are missing.
     #[error(
         "{lost} of {steps} operations were not recorded, because the disk was slower than the \
-         load; a recording with holes is none, so {} was not written",
+         load; the recording would have gaps, so {} was not written",
         path.display()
     )]
     Lost {
@@ -178,7 +178,7 @@ pub enum RecordError {
         steps: u64,
     },
     /// There are more operations than [`Trace::read`](super::Trace::read) accepts.
-    #[error("more than {MAX_LINES} operations were to be recorded in {}", path.display())]
+    #[error("a recording holds at most {MAX_LINES} operations, so {} was not written", path.display())]
     TooMany {
         /// The recording.
         path: PathBuf,

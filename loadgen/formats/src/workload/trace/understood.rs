@@ -199,7 +199,7 @@ impl Understood {
         if !has(Meaning::Room) {
             warnings.push(self.no_column("the room, so there is one room", Meaning::Room));
         } else if let Some(rows) = self.without_room.without(Meaning::Room) {
-            warnings.push(format!("one more room takes {rows}"));
+            warnings.push(format!("an extra room was added for {rows}"));
         }
         if !has(Meaning::Size) && !has(Meaning::Text) {
             let bytes = self.send_bytes;

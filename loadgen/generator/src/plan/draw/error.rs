@@ -7,7 +7,7 @@ pub enum DrawError {
     #[error("{0}")]
     Choice(String),
     /// The smallest size is above the largest.
-    #[error("sizes from {min} to {max}: the first is the smaller")]
+    #[error("sizes from {min} to {max}: the smaller one must come first")]
     SizeOrder {
         /// The smallest size.
         min: usize,
@@ -15,10 +15,10 @@ pub enum DrawError {
         max: usize,
     },
     /// The median of a log-normal distribution.
-    #[error("the median {0}: it is finite and above 0")]
+    #[error("the median {0}: it must be finite and above 0")]
     Median(f64),
     /// The standard deviation of a log-normal distribution's logarithm.
-    #[error("the sigma {0}: it is finite and not negative")]
+    #[error("the sigma {0}: it must be finite and not negative")]
     Sigma(f64),
 }
 

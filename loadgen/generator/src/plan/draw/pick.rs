@@ -32,20 +32,20 @@ impl Weighted {
     pub fn new(weights: &[f64]) -> Result<Self, String> {
         let n = weights.len();
         if n == 0 || n > MOST_ITEMS {
-            return Err(format!("{n} weights: there are 1 to {MOST_ITEMS}"));
+            return Err(format!("{n} weights: there must be 1 to {MOST_ITEMS}"));
         }
         if let Some((nth, weight)) = (weights.iter().enumerate())
             .find(|(_, weight)| !(weight.is_finite() && **weight >= 0.0))
         {
             return Err(format!(
-                "weight {} is {weight}: weights are finite and not negative",
+                "weight {} is {weight}: weights must be finite and not negative",
                 nth + 1
             ));
         }
         let total: f64 = weights.iter().sum();
         if total <= 0.0 || !total.is_finite() {
             return Err(format!(
-                "the weights sum to {total}: the sum is finite and above 0"
+                "the weights sum to {total}: the sum must be finite and above 0"
             ));
         }
         Ok(Weighted {
@@ -116,11 +116,11 @@ impl Zipf {
     pub fn new(n: usize, exponent: f64) -> Result<Self, String> {
         if !(exponent.is_finite() && exponent >= 0.0) {
             return Err(format!(
-                "the exponent {exponent}: it is finite and not negative"
+                "the exponent {exponent}: it must be finite and not negative"
             ));
         }
         if n == 0 || n > MOST_ITEMS {
-            return Err(format!("{n} ranks: there are 1 to {MOST_ITEMS}"));
+            return Err(format!("{n} ranks: there must be 1 to {MOST_ITEMS}"));
         }
         Ok(Zipf {
             ranks: Weighted::new(&Self::weights(n, exponent))?,
@@ -161,18 +161,22 @@ impl Hot {
     /// fall on.
     pub fn new(n: usize, hot: usize, share: f64) -> Result<Self, String> {
         if !(0.0..=1.0).contains(&share) {
-            return Err(format!("the hot share {share}: it is 0 to 1"));
+            return Err(format!("the hot share {share}: it must be 0 to 1"));
         }
         if hot > n {
-            return Err(format!("{hot} hot items of {n}: there are not as many"));
+            return Err(format!(
+                "{hot} hot items were requested, but only {n} exist"
+            ));
         }
         if hot == 0 && share > 0.0 {
-            return Err(format!("no hot items: nothing for the share {share}"));
+            return Err(format!(
+                "a hot share of {share} needs at least one hot item"
+            ));
         }
         if hot == n && share < 1.0 {
             let rest = 1.0 - share;
             return Err(format!(
-                "all {n} items are hot: nothing for the other {rest}"
+                "all {n} items are hot, so none is left for the remaining share of {rest}"
             ));
         }
         Ok(Hot { n, hot, share })
@@ -245,8 +249,14 @@ mod tests {
         wrong(Zipf::new(9, -0.1).map(drop), "exponent -0.1");
         wrong(Zipf::new(9, f64::INFINITY).map(drop), "exponent inf");
         wrong(Hot::new(10, 2, 1.1).map(drop), "share 1.1");
-        wrong(Hot::new(10, 11, 0.5).map(drop), "11 hot items of 10");
-        wrong(Hot::new(10, 0, 0.5).map(drop), "no hot items");
+        wrong(
+            Hot::new(10, 11, 0.5).map(drop),
+            "11 hot items were requested, but only 10 exist",
+        );
+        wrong(
+            Hot::new(10, 0, 0.5).map(drop),
+            "needs at least one hot item",
+        );
         wrong(Hot::new(10, 10, 0.5).map(drop), "all 10 items are hot");
         wrong(Hot::new(0, 0, 0.0).map(drop), "all 0 items are hot");
     }

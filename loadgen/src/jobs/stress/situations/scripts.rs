@@ -300,14 +300,19 @@ async fn voter_restarts(s: &mut IdleCluster) -> Played {
     s.start(&[rival]).await?;
     s.within(s.pace.elections(10), |now| now.term(rival) + 1 >= term)
         .await?;
-    require(s.seen.term(rival) < term, "the rival stood too soon")?;
+    require(
+        s.seen.term(rival) < term,
+        "the rival started an election too soon",
+    )?;
     s.pause(rival).await?;
     s.linger(s.pace.elections(3) / 2).await?;
     s.start(&[voter]).await?;
     s.link_only(&[rival, voter])?;
     s.resume(rival).await?;
-    s.until("the rival stands", |now| now.term(rival) >= term)
-        .await?;
+    s.until("the rival starts an election", |now| {
+        now.term(rival) >= term
+    })
+    .await?;
     let is_same_term = s.seen.term(rival) == term && s.seen.term(voter) <= term;
     require(is_same_term, "the second election had a later term")?;
     s.serve(&[rival, voter]).await?;
@@ -342,7 +347,8 @@ async fn figure_8(s: &mut IdleCluster) -> Played {
             "S1 was not elected again",
         )?;
         return Err(Miss::Design(
-            "the leader did not send its old entries soon without a new one".to_owned(),
+            "the leader did not send its old entries in time; it may wait for a new entry"
+                .to_owned(),
         ));
     }
     s.mute(s1, voter)?;
