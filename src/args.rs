@@ -139,18 +139,12 @@ pub(crate) fn system_file(path: &Path) -> Result<System, Failure> {
 
 /// The version, revision and compiler of this build.
 pub(crate) fn build() -> BuildInfo {
-    let profile = if cfg!(debug_assertions) {
-        "debug"
-    } else {
-        "release"
-    };
     BuildInfo {
-        version: env!("CARGO_PKG_VERSION").to_owned(),
         git_revision: Some(env!("TELEGRAFT_GIT_REVISION"))
             .filter(|revision| *revision != "unknown")
             .map(str::to_owned),
         rustc: env!("TELEGRAFT_RUSTC").to_owned(),
-        profile: profile.to_owned(),
+        ..BuildInfo::of_version(env!("CARGO_PKG_VERSION"))
     }
 }
 

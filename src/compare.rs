@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use telegraft_analysis::compare::{self, Comparison, Judgement, MOST_SIDES, Regressions, Setting};
 use telegraft_analysis::stats::NOISE;
 use telegraft_cluster::say;
+use telegraft_formats::workload::counted;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
@@ -149,10 +150,7 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
     }
     let limit = Percent(regressions.limit);
     let found = regressions.found.len();
-    let judged = match regressions.judged {
-        1 => "1 row".to_owned(),
-        judged => format!("{judged} rows"),
-    };
+    let judged = counted(regressions.judged, "row");
     match regressions.judgement() {
         Judgement::Passed => {
             say!("No regression of more than {limit} in {judged}.");

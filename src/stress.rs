@@ -11,7 +11,7 @@ use telegraft_formats::settings::Added;
 use telegraft_formats::workload::units::parse_duration;
 use telegraft_loadgen::jobs::stress;
 use telegraft_loadgen::jobs::stress::situations::{self, Standing};
-use telegraft_loadgen::jobs::stress::{Job, MoreOptions, StressError, StressResult, UsageError};
+use telegraft_loadgen::jobs::stress::{Job, StressError, StressResult, UsageError};
 
 use crate::agent::HostArgs;
 use crate::args::{self, Format};
@@ -185,15 +185,10 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 
 fn run_with(mut args: Args, added: Added) -> Result<Exit, Failure> {
     let (format, explain) = (args.format, args.explain);
-    let mut more = MoreOptions::default();
-    more.retain_messages = args.retain_messages;
-    if let Some(path) = &args.system_file {
-        more.system = args::system_file(path)?;
-    }
     let names = args.situations.take();
-    let job = args.job()?;
+    let job = args.job(added)?;
     if let Some(names) = names {
-        let request = situations::Request::new(&names, job, more.system, added);
+        let request = situations::Request::new(&names, job);
         if explain {
             output::print(&request.explain())?;
             return Ok(Exit::Done);
@@ -201,16 +196,14 @@ fn run_with(mut args: Args, added: Added) -> Result<Exit, Failure> {
         return run_situations(&request, format);
     }
     if explain {
-        output::print(&stress::explain_tuned(job, more, added)?)?;
+        output::print(&stress::explain(job)?)?;
         return Ok(Exit::Done);
     }
     let runtime = runtime::stress()?;
     let outcome = runtime.block_on(async {
         let mut interrupts = Interrupts::new()?;
         let interrupt = async || interrupts.next().await;
-        stress::run_tuned(job, more, added, interrupt)
-            .await
-            .map_err(Failure::from)
+        stress::run(job, interrupt).await.map_err(Failure::from)
     })?;
     let printed = match format {
         Format::Text => output::print(&format!("{}\n", outcome.summary)),
@@ -268,8 +261,10 @@ fn exit(outcome: &StressResult) -> Exit {
 }
 
 impl Args {
-    fn job(self) -> Result<Job, Failure> {
+    fn job(self, added: Added) -> Result<Job, Failure> {
+        let system = self.system_file.as_deref().map(args::system_file);
         Ok(Job {
+            system: system.transpose()?.unwrap_or_default(),
             replicas: self.replicas,
             duration: self.duration,
             seed: self.seed,
@@ -277,6 +272,8 @@ impl Args {
             clients: self.clients,
             rooms: self.rooms,
             mailbox: self.mailbox,
+            added,
+            retain_messages: self.retain_messages,
             namespaces: self.netns,
             out: self.output.out,
             binary: args::binary()?,

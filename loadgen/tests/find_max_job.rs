@@ -187,7 +187,12 @@ fn assert_recorded(outcome: &SearchResult) {
     assert_eq!(read.problems, []);
     let rows: Vec<ProbeRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     let probes = (1..).zip(&outcome.probes);
-    let expected: Vec<ProbeRow> = probes.map(|(nth, probe)| probe.row(nth)).collect();
+    let expected: Vec<ProbeRow> = probes
+        .map(|(nth, probe)| ProbeRow {
+            nth,
+            ..probe.clone()
+        })
+        .collect();
     assert_eq!(rows, expected);
 }
 
@@ -239,7 +244,11 @@ async fn an_slo_that_no_rate_meets_is_reported() {
     let outcome = run(job, pending()).await.unwrap();
     assert_recorded(&outcome);
     let text = outcome.text();
-    let mut rates: Vec<f64> = outcome.probes.iter().map(|probe| probe.rate).collect();
+    let mut rates: Vec<f64> = outcome
+        .probes
+        .iter()
+        .map(|probe| probe.rate_per_s)
+        .collect();
     // A probe that the machine has disturbed is repeated.
     rates.dedup();
     assert_eq!(rates, [4.0, 2.0, 1.0], "{text}");

@@ -9,7 +9,8 @@ use telegraft_cluster::http::api::{FullStatus, MemberWanted, StatusAnswer};
 use telegraft_cluster::say;
 use telegraft_formats::workload::units::parse_duration;
 
-use super::change::{BUSY_TIMEOUT, Change};
+use super::change::Change;
+use super::make;
 use super::remote::{Remote, RequestError};
 use crate::exit::Failure;
 use crate::runtime;
@@ -117,8 +118,7 @@ pub(crate) async fn add(
             replaces,
         },
     };
-    let added = put(false, None);
-    let added = added.make(remote, BUSY_TIMEOUT, false, |_| {}).await;
+    let added = make(remote, put(false, None)).await;
     added.map_err(|reason| match old {
         Some(old) if old.peer == peer && reason.is("change-refused") => Failure::failed(format!(
             "{reason}. Stop replica {0} first. If it is stopped, run `telegraft admin remove {0}`, and then add the new one",
@@ -162,13 +162,9 @@ pub(crate) async fn add(
         (Err(reason @ RequestError::Unconfirmed(_)), _) => Err(reason.into()),
         (Err(reason), _) => {
             // This learner will never catch up, and its address would be in the way of the next try.
-            let removal = Change::Remove { id };
             let is_undone = is_new
                 && reason.is("wrong-peer")
-                && removal
-                    .make(remote, BUSY_TIMEOUT, false, |_| {})
-                    .await
-                    .is_ok();
+                && make(remote, Change::Remove { id }).await.is_ok();
             let left = if is_undone {
                 format!(
                     "The members are as before. Check that {peer} is the new replica, and not one of another cluster \

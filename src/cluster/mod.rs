@@ -10,7 +10,7 @@ use std::time::Duration;
 use keeper::Keeper;
 use page::Page;
 use telegraft_cluster::http::Origin;
-use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replica, System};
+use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
@@ -148,10 +148,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     let conditions = (&args.conditions).into();
     check_delays(&conditions, timeout).map_err(Failure::usage)?;
     let options = LocalOptions {
-        binary: args::binary()?,
-        system: System::Telegraft,
         replicas: usize::from(args.replicas),
-        data_dir,
         base_port: Some(args.base_port),
         durability: args.durability,
         mailbox: args.mailbox,
@@ -161,12 +158,10 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         } else {
             Links::Direct
         },
-        disk: None,
-        segment_bytes: None,
         http_threads: args.http_threads.map(usize::from),
         retention: args.retention.into(),
         conditions,
-        program: None,
+        ..LocalOptions::new(args::binary()?, data_dir)
     };
     // Each replica would print the same error.
     args.certs.as_deref().map(ReplicaCerts::load).transpose()?;

@@ -7,10 +7,10 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use telegraft_analysis::export;
-use telegraft_formats::results::LatencyUs;
+use telegraft_formats::results::{LatencyUs, SCHEMA_VERSION};
 use telegraft_formats::systems::System;
 use telegraft_loadgen::jobs::find_max::job::SearchResult;
-use telegraft_loadgen::jobs::find_max::{FoundMax, Limit, Probe};
+use telegraft_loadgen::jobs::find_max::{FoundMax, Limit, ProbeRow};
 
 const REFERENCE: &str = include_str!("../../docs/json.md");
 
@@ -99,8 +99,10 @@ fn sample(name: &str) -> PathBuf {
 
 /// Returns the answer of a search with one probe.
 fn search() -> String {
-    let probe = Probe {
-        rate: 500.0,
+    let probe = ProbeRow {
+        schema_version: SCHEMA_VERSION,
+        nth: 1,
+        rate_per_s: 500.0,
         achieved_per_s: 499.0,
         p50_us: LatencyUs::Known(900),
         p99_us: LatencyUs::Known(2100),

@@ -7,101 +7,82 @@ use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::workload::units::duration_text;
 
 /// The replicas that a fault hits, by their roles when it begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Whom {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub(crate) enum Whom {
     /// The leader.
+    #[strum(to_string = "the leader")]
     Leader,
     /// One follower.
+    #[strum(to_string = "a follower")]
     Follower,
     /// The largest minority, of more than one replica.
+    #[strum(to_string = "a minority")]
     Minority,
     /// One replica more than the largest minority. The leader is spared and has no majority to lead.
+    #[strum(to_string = "a majority")]
     Majority,
     /// All replicas.
+    #[strum(to_string = "all replicas")]
     All,
-}
-
-impl fmt::Display for Whom {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Whom::Leader => "the leader",
-            Whom::Follower => "a follower",
-            Whom::Minority => "a minority",
-            Whom::Majority => "a majority",
-            Whom::All => "all replicas",
-        })
-    }
 }
 
 /// The links that a fault hits, each in both directions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Which {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub(crate) enum Which {
     /// All links.
+    #[strum(to_string = "all links")]
     All,
     /// All links of the leader.
+    #[strum(to_string = "the leader's links")]
     OfLeader,
     /// The link between the leader and one follower.
+    #[strum(to_string = "one of the leader's links")]
     One,
 }
 
-impl fmt::Display for Which {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Which::All => "all links",
-            Which::OfLeader => "the leader's links",
-            Which::One => "one of the leader's links",
-        })
-    }
-}
-
 /// The shape of a partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Shape {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub(crate) enum Shape {
     /// The leader is cut off from all others.
+    #[strum(to_string = "the leader alone")]
     LeaderAlone,
     /// Two parts, with the leader in the smaller one.
+    #[strum(to_string = "two parts, the leader in the smaller")]
     LeaderInMinority,
     /// Two parts, with the leader in the larger one.
+    #[strum(to_string = "two parts, the leader in the larger")]
     LeaderInMajority,
     /// Each replica reaches two neighbours: it is in a majority, but no two replicas in the same one.
+    #[strum(to_string = "a ring")]
     Ring,
     /// Two parts, and one replica that reaches both.
+    #[strum(to_string = "two parts with a bridge")]
     Bridge,
     /// The leader receives frames, but those that it sends are lost.
+    #[strum(to_string = "one way, nobody hears the leader")]
     LeaderUnheard,
     /// The leader's frames arrive, but it receives none.
+    #[strum(to_string = "one way, the leader hears nobody")]
     LeaderDeaf,
     /// The link between the leader and one follower is cut. Both reach all others.
+    #[strum(to_string = "one of the leader's links")]
     OneLink,
 }
 
-impl fmt::Display for Shape {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Shape::LeaderAlone => "the leader alone",
-            Shape::LeaderInMinority => "two parts, the leader in the smaller",
-            Shape::LeaderInMajority => "two parts, the leader in the larger",
-            Shape::Ring => "a ring",
-            Shape::Bridge => "two parts with a bridge",
-            Shape::LeaderUnheard => "one way, nobody hears the leader",
-            Shape::LeaderDeaf => "one way, the leader hears nobody",
-            Shape::OneLink => "one of the leader's links",
-        })
-    }
-}
-
 /// How a link is cut.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Style {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub(crate) enum Style {
     /// Open connections are reset, and new ones are refused.
+    #[strum(to_string = "connections reset")]
     Reset,
     /// Frames are dropped without notice.
+    #[strum(to_string = "in silence")]
     Silent,
 }
 
 /// A fault with all its parameters.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Action {
+pub(crate) enum Action {
     /// Kills replicas with SIGKILL.
     Kill(Whom),
     /// Pauses replicas with SIGSTOP.
@@ -160,7 +141,7 @@ pub enum Action {
 
 impl Action {
     /// Returns the kind of fault.
-    pub fn kind(&self) -> FaultKind {
+    pub(crate) fn kind(&self) -> FaultKind {
         match self {
             Action::Kill(_) => FaultKind::Kill,
             Action::Pause(_) => FaultKind::Pause,
@@ -185,11 +166,7 @@ impl fmt::Display for Action {
             Action::Pause(whom) => write!(f, "pause of {whom}"),
             Action::Restart(whom) => write!(f, "restart of {whom}"),
             Action::Partition { shape, style } => {
-                let how = match style {
-                    Style::Reset => "connections reset",
-                    Style::Silent => "in silence",
-                };
-                write!(f, "partition: {shape}, {how}")
+                write!(f, "partition: {shape}, {style}")
             }
             Action::Delay { on, delay, jitter } => write!(
                 f,

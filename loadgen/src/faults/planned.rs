@@ -177,7 +177,7 @@ impl Steering<'_> {
 
     /// Begins a fault on the replica `id`. Returns that one, or the new one if the fault only adds a replica.
     async fn begin(&mut self, nth: usize, fault: &Fault, id: NodeId) -> Result<NodeId, FaultError> {
-        let role = name(fault.to);
+        let role = &fault.to.to_string();
         let began = Instant::now();
         self.current.insert(nth, (fault.action, id));
         match fault.action {
@@ -300,11 +300,4 @@ fn time_text(planned: Duration, actual: Duration) -> String {
         return format!("{planned:?}");
     }
     format!("{:.1}s instead of {planned:?}", actual.as_secs_f64())
-}
-
-fn name(target: FaultTarget) -> &'static str {
-    match target {
-        FaultTarget::Leader => "leader",
-        FaultTarget::Follower => "follower",
-    }
 }

@@ -6,6 +6,7 @@
 
 mod variants;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -38,7 +39,7 @@ const STREAM: u64 = 0x5c4e_d01e;
 
 /// The parameters of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ScheduleOptions {
+pub(crate) struct ScheduleOptions {
     /// The seed of all random choices.
     pub seed: u64,
     /// The length of the load.
@@ -51,7 +52,7 @@ pub struct ScheduleOptions {
 
 /// One fault in a schedule.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct ScheduledFault {
+pub(crate) struct ScheduledFault {
     /// When it begins, from the beginning of the load.
     pub at: Duration,
     /// How long it lasts.
@@ -64,14 +65,14 @@ pub struct ScheduledFault {
 
 impl ScheduledFault {
     /// Returns when it ends, from the beginning of the load.
-    pub fn ends(&self) -> Duration {
+    pub(crate) fn ends(&self) -> Duration {
         self.at + self.lasts
     }
 }
 
 /// All faults of a run, in the order in which they begin.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Schedule {
+pub(crate) struct Schedule {
     /// The length of the load.
     pub duration: Duration,
     /// The faults.
@@ -84,7 +85,7 @@ pub(crate) fn possible(kind: FaultKind, replicas: usize) -> bool {
 }
 
 /// Returns the length of the shortest run that has time for each of the kinds.
-pub fn shortest(kinds: &[FaultKind]) -> Duration {
+pub(crate) fn shortest(kinds: &[FaultKind]) -> Duration {
     let each = kinds.iter().map(|kind| kind.lengths().0 + SHORTEST_GAP);
     LEAD + each.sum::<Duration>() + TAIL
 }
@@ -117,20 +118,12 @@ fn names(kinds: &[FaultKind]) -> String {
 }
 
 impl Schedule {
-    /// Draws a schedule.
-    ///
-    /// # Errors
-    /// When the run is too short for each kind to happen.
-    pub fn draw(request: &ScheduleOptions) -> Result<Schedule, TooShort> {
-        Schedule::draw_after(request, &request.kinds, Duration::ZERO)
-    }
-
     /// Draws a schedule that may begin up to `delay` late. It begins with one fault of each of the `first` kinds, and these
     /// fit into the run in any case. The later ones fit if it begins in time.
     ///
     /// # Errors
     /// When the run is too short for each kind to happen.
-    pub(crate) fn draw_after(
+    pub(crate) fn draw(
         request: &ScheduleOptions,
         first: &[FaultKind],
         delay: Duration,
@@ -150,7 +143,7 @@ impl Schedule {
             faults: Vec::new(),
             unended: Vec::new(),
             next_full_disk: Duration::ZERO,
-            bags: Vec::new(),
+            bags: BTreeMap::new(),
             left_of_storm: 0,
         };
         maker.left_of_storm = maker.storm();
@@ -173,9 +166,7 @@ impl Schedule {
             faults: maker.faults,
         })
     }
-}
 
-impl Schedule {
     /// Returns the faults for a load of which only `left` remains. The first `required` ones stay as they are. The others
     /// are shortened or left out.
     pub(crate) fn within(&self, left: Duration, required: usize) -> Vec<ScheduledFault> {
@@ -229,7 +220,7 @@ struct Maker {
     next_full_disk: Duration,
     /// For each kind, the variants that have not been drawn in the current round. Each variant comes once
     /// in a round.
-    bags: Vec<(FaultKind, Vec<Variant>)>,
+    bags: BTreeMap<FaultKind, Vec<Variant>>,
     /// The number of faults until the next quiet window.
     left_of_storm: u64,
 }
@@ -386,23 +377,19 @@ impl Maker {
 
     /// Draws a variant that has not come in the current round.
     fn variant(&mut self, kind: FaultKind) -> Variant {
-        let bag = match self.bags.iter().position(|(of, _)| *of == kind) {
-            Some(bag) => bag,
-            None => {
-                // The first round begins with the hardest variant, so that a short run has it, too.
-                let mut all = variants(kind, self.replicas);
-                self.draws.shuffle(&mut all[1..]);
-                all.reverse();
-                self.bags.push((kind, all));
-                self.bags.len() - 1
-            }
-        };
-        if self.bags[bag].1.is_empty() {
-            let mut all = variants(kind, self.replicas);
+        let mut all = variants(kind, self.replicas);
+        let bag = self.bags.entry(kind).or_insert_with(|| {
+            // The first round begins with the hardest variant, so that a short run has it, too.
+            let mut first = all.clone();
+            self.draws.shuffle(&mut first[1..]);
+            first.reverse();
+            first
+        });
+        if bag.is_empty() {
             self.draws.shuffle(&mut all);
-            self.bags[bag].1 = all;
+            *bag = all;
         }
-        let variant = self.bags[bag].1.pop();
+        let variant = bag.pop();
         variant.expect("each kind has a variant for any number of replicas")
     }
 }

@@ -21,7 +21,7 @@ fn request(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> Sch
 }
 
 fn draw(request: &ScheduleOptions) -> Schedule {
-    let drawn = Schedule::draw(request);
+    let drawn = Schedule::draw(request, &request.kinds, Duration::ZERO);
     drawn.unwrap_or_else(|why| panic!("seed {}: {why}", request.seed))
 }
 
@@ -95,7 +95,8 @@ fn the_shortest_run_has_each_kind_and_shorter_ones_are_refused() {
             check(&schedule, &request);
             assert_eq!(kinds(&schedule).len(), count, "seed {seed}: {schedule}");
             request.duration = least - Duration::from_millis(1);
-            let refused = Schedule::draw(&request).expect_err("the run is too short");
+            let refused = Schedule::draw(&request, &request.kinds, Duration::ZERO)
+                .expect_err("the run is too short");
             assert_eq!(refused.shortest, least);
         }
     }
@@ -107,7 +108,7 @@ fn the_first_kinds_fit_after_the_longest_course() {
     let left = shortest(&first);
     for seed in 0..100 {
         let request = request(seed, 60, 3, &FaultKind::ALL);
-        let schedule = Schedule::draw_after(&request, &first, request.duration - left);
+        let schedule = Schedule::draw(&request, &first, request.duration - left);
         let schedule = schedule.expect("a minute is enough");
         check(&schedule, &request);
         assert!(

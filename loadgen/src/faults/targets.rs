@@ -110,57 +110,32 @@ impl Choice {
 
     /// Returns the links that an action hits, each with its fault; none for an action on replicas.
     fn links(&self, action: &Action) -> BTreeMap<Link, LinkFault> {
-        let (links, fault) = match *action {
-            Action::Partition { shape, style } => {
-                let cut = match style {
-                    Style::Reset => LinkCut::Reset,
-                    Style::Silent => LinkCut::Silent,
-                };
-                (self.cuts(shape), LinkFault::cut(cut))
-            }
-            Action::Delay { on, delay, jitter } => (
-                self.which(on),
-                LinkFault {
-                    delay,
-                    jitter,
-                    ..LinkFault::default()
-                },
-            ),
-            Action::Throttle { on, bytes_per_s } => (
-                self.which(on),
-                LinkFault {
-                    bytes_per_s: Some(bytes_per_s),
-                    ..LinkFault::default()
-                },
-            ),
-            Action::Loss { on, share } => (
-                self.which(on),
-                LinkFault {
-                    loss: share,
-                    ..LinkFault::default()
-                },
-            ),
-            Action::Duplicate { on, share } => (
-                self.which(on),
-                LinkFault {
-                    duplicate: share,
-                    ..LinkFault::default()
-                },
-            ),
-            Action::Reorder { on, share } => (
-                self.which(on),
-                LinkFault {
-                    reorder: share,
-                    ..LinkFault::default()
-                },
-            ),
+        let mut fault = LinkFault::default();
+        match *action {
+            Action::Partition {
+                style: Style::Reset,
+                ..
+            } => fault = LinkFault::cut(LinkCut::Reset),
+            Action::Partition { .. } => fault = LinkFault::cut(LinkCut::Silent),
+            Action::Delay { delay, jitter, .. } => (fault.delay, fault.jitter) = (delay, jitter),
+            Action::Throttle { bytes_per_s, .. } => fault.bytes_per_s = Some(bytes_per_s),
+            Action::Loss { share, .. } => fault.loss = share,
+            Action::Duplicate { share, .. } => fault.duplicate = share,
+            Action::Reorder { share, .. } => fault.reorder = share,
+            _ => {}
+        }
+        let links = match *action {
+            Action::Partition { shape, .. } => self.cuts(shape),
+            Action::Delay { on, .. }
+            | Action::Throttle { on, .. }
+            | Action::Loss { on, .. }
+            | Action::Duplicate { on, .. }
+            | Action::Reorder { on, .. } => self.which(on),
             Action::Kill(_)
             | Action::Pause(_)
             | Action::Restart(_)
             | Action::DiskFull(_)
-            | Action::Members(_) => {
-                return BTreeMap::new();
-            }
+            | Action::Members(_) => BTreeSet::new(),
         };
         links.into_iter().map(|link| (link, fault)).collect()
     }
@@ -175,7 +150,7 @@ impl Choice {
             Which::OfLeader => both_ways(&self.all, |a, b| a == leader || b == leader),
             Which::One => {
                 let other = self.other(leader);
-                both_ways(&self.all, |a, b| is(leader, other, a, b))
+                BTreeSet::from([(leader, other), (other, leader)])
             }
         }
     }
@@ -235,17 +210,9 @@ impl Choice {
             }
             Shape::LeaderUnheard => others.into_iter().map(|to| (leader, to)).collect(),
             Shape::LeaderDeaf => others.into_iter().map(|from| (from, leader)).collect(),
-            Shape::OneLink => {
-                let other = self.other(leader);
-                both_ways(&self.all, |a, b| is(leader, other, a, b))
-            }
+            Shape::OneLink => self.which(Which::One),
         }
     }
-}
-
-/// Whether `a` and `b` are `one` and `other`, in any order.
-fn is(one: NodeId, other: NodeId, a: NodeId, b: NodeId) -> bool {
-    (a, b) == (one, other) || (b, a) == (one, other)
 }
 
 /// Returns the links, in both directions, between all pairs for which `take` is true.

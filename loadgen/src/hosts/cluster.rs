@@ -90,17 +90,10 @@ impl OnHosts {
                 .ask(*host, Request::Reserve(reservation.clone()))?;
             Ok::<_, HostError>((asked + asked.elapsed() / 2, reserved))
         }) {
-            let (
-                moment,
-                Reserved {
-                    replicas,
-                    now,
-                    kept,
-                },
-            ) = reserved?;
-            self.replicas.extend(replicas);
-            self.clocks.push((moment, now));
-            self.kept = kept;
+            let (moment, reserved) = reserved?;
+            self.replicas.extend(reserved.replicas);
+            self.clocks.push((moment, reserved.now));
+            self.kept = reserved.kept;
         }
         self.replicas.sort_by_key(|replica| replica.id);
         // Replica 1 starts the first election, so the others must be there.

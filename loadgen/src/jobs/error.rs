@@ -1,5 +1,6 @@
 //! Why a job cannot be done.
 
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -168,40 +169,15 @@ fn listed(problems: &[Problem]) -> String {
 /// Why the highest rate that meets an SLO cannot be searched. Rates are in operations a second.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum SearchError {
-    /// The highest rate is out of bounds.
-    #[error(
-        "--max-rate is {max_per_s}, but must be from {lowest} to {highest} operations a second"
-    )]
-    MaxRate {
-        /// The highest rate that was asked for.
-        max_per_s: f64,
-        /// The lowest that is allowed.
-        lowest: f64,
-        /// The highest that is allowed.
-        highest: f64,
-    },
-    /// The first rate is out of bounds.
-    #[error(
-        "--start-rate is {start_per_s}, but must be from {lowest} to {highest} operations a second"
-    )]
-    StartRate {
-        /// The first rate that was asked for.
-        start_per_s: f64,
-        /// The lowest that is allowed.
-        lowest: f64,
-        /// The highest that is allowed.
-        highest: f64,
-    },
-    /// The precision is out of bounds.
-    #[error("the precision is {0}, and must be from 0.005 to 0.5")]
-    Precision(f64),
-    /// The number of estimates is out of bounds.
-    #[error("--repeats is {repeats}, but must be from 1 to {highest}")]
-    Repeats {
-        /// The number that was asked for.
-        repeats: usize,
-        /// The highest that is allowed.
-        highest: usize,
+    /// An option of the search is out of bounds.
+    #[error("{option} is {value}, but must be from {} to {}", bounds.start(), bounds.end())]
+    Bounds {
+        /// The option, as `--max-rate`.
+        option: &'static str,
+        /// The value that was asked for.
+        value: f64,
+        /// The values that are allowed.
+        bounds: RangeInclusive<f64>,
     },
     /// The workload replays a recording.
     #[error("workload {0} is a recording, which has its own times: name one that has rates")]

@@ -212,14 +212,7 @@ impl Configuration<'_> {
     fn deciding_goals(&self) -> Workload {
         let mut workload = self.workload.clone();
         for slo in workload.slo.values_mut().filter(|_| self.tolerates_stalls) {
-            let bounds = [
-                slo.response_p50,
-                slo.response_p90,
-                slo.response_p95,
-                slo.response_p99,
-                slo.response_p999,
-                slo.response_max,
-            ];
+            let bounds = slo.responses().map(|(_, bound)| bound);
             *slo = Slo {
                 response_p50: bounds.into_iter().flatten().min(),
                 failed: slo.failed,

@@ -81,9 +81,7 @@ pub(crate) async fn environment(
     job_length: Option<Duration>,
 ) -> Result<Probed, ResultsError> {
     let (directory, build) = (directory.to_owned(), build.clone());
-    let probed =
-        tokio::task::spawn_blocking(move || Probed::measure(&directory, &build, job_length));
-    probed.await.expect("the probe does not panic")
+    crate::hosts::blocking(move || Probed::measure(&directory, &build, job_length)).await
 }
 
 /// How long a run takes.

@@ -64,15 +64,8 @@ impl Progress {
                 ),
                 None => ("{pos} runs, {wide_msg}", ProgressBar::no_length()),
             };
-            let style = ProgressStyle::with_template(template)
-                .expect("the template is well-formed")
-                .progress_chars("=> ");
-            let bar = all.add(bar.with_style(style));
-            let style = ProgressStyle::with_template("[{bar:10}] {wide_msg}")
-                .expect("the template is well-formed")
-                .progress_chars("=> ");
-            let run = ProgressBar::new(1).with_style(style);
-            let run = all.add(run);
+            let bar = all.add(bar.with_style(bar_style(template)));
+            let run = all.add(ProgressBar::new(1).with_style(bar_style("[{bar:10}] {wide_msg}")));
             run.enable_steady_tick(REDRAW);
             Display::Bars {
                 all,
@@ -198,6 +191,12 @@ fn folded(line: &str) -> String {
     }
     let lines: Vec<&str> = lines.iter().map(|line| line.trim_end()).collect();
     lines.join("\n")
+}
+
+/// Returns the style of all progress bars, with this template.
+pub(super) fn bar_style(template: &str) -> ProgressStyle {
+    let style = ProgressStyle::with_template(template).expect("the template is well-formed");
+    style.progress_chars("=> ")
 }
 
 #[cfg(test)]

@@ -39,29 +39,27 @@ impl Histogram {
 
     /// Returns the difference from an earlier state of this histogram; none if `earlier` cannot be one.
     pub(super) fn since(&self, earlier: &Histogram) -> Option<Histogram> {
-        if self.buckets.len() != earlier.buckets.len() {
-            return None;
-        }
-        let pairs = self.buckets.iter().zip(&earlier.buckets);
-        let added = pairs.map(|((bound, now), (same, before))| {
-            (bound == same).then_some((*bound, now - before))
-        });
-        let added = Histogram::of(added.collect::<Option<_>>()?)?;
-        let sum = self.sum.zip(earlier.sum).map(|(now, before)| now - before);
-        Some(added.with_sum(sum.filter(|sum| *sum >= 0.0)))
+        let mut added = self.combined(earlier, |now, before| now - before)?;
+        added.sum = added.sum.filter(|sum| *sum >= 0.0);
+        Some(added)
     }
 
     /// Returns the sum of two histograms; none if their buckets differ.
     pub(super) fn plus(&self, more: &Histogram) -> Option<Histogram> {
-        if self.buckets.len() != more.buckets.len() {
+        self.combined(more, |count, more| count + more)
+    }
+
+    /// Combines the counts of each bucket, and the sums. Returns `None` if the bounds differ, or the counts are no histogram.
+    fn combined(&self, other: &Histogram, combine: fn(f64, f64) -> f64) -> Option<Histogram> {
+        if self.buckets.len() != other.buckets.len() {
             return None;
         }
-        let pairs = self.buckets.iter().zip(&more.buckets);
-        let added = pairs.map(|((bound, count), (same, more))| {
-            (bound == same).then_some((*bound, count + more))
+        let pairs = self.buckets.iter().zip(&other.buckets);
+        let buckets = pairs.map(|((bound, own), (same, other))| {
+            (bound == same).then_some((*bound, combine(*own, *other)))
         });
-        let sum = self.sum.zip(more.sum).map(|(sum, more)| sum + more);
-        Some(Histogram::of(added.collect::<Option<_>>()?)?.with_sum(sum))
+        let sum = self.sum.zip(other.sum).map(|(own, sum)| combine(own, sum));
+        Some(Histogram::of(buckets.collect::<Option<_>>()?)?.with_sum(sum))
     }
 
     /// Returns the mean; none if there are no observations or their sum is unknown.

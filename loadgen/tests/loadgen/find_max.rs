@@ -7,16 +7,28 @@ use std::task::{Context, Poll, Waker};
 
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use telegraft_formats::results::{LatencyUs, ProbeRow, Row as _};
+use telegraft_formats::results::{LatencyUs, ProbeRow, Row as _, SCHEMA_VERSION};
 use telegraft_loadgen::jobs::find_max::{
-    FoundMax, GENERATOR_TRIES, Limit, MAX_PROBES, MAX_RATE_PER_S, MIN_RATE_PER_S, Options, Probe,
-    search, table,
+    FoundMax, GENERATOR_TRIES, Limit, MAX_PROBES, MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search,
+    table,
 };
 
+/// Returns the default options with this first rate.
+fn starting_at(start_per_s: f64) -> Options {
+    Options {
+        start_per_s,
+        max_per_s: MAX_RATE_PER_S,
+        precision: 0.02,
+        repeats: 3,
+    }
+}
+
 /// Returns a valid probe that meets the SLO or misses it.
-fn probed(rate: f64, meets: bool) -> Probe {
-    Probe {
-        rate,
+fn probed(rate: f64, meets: bool) -> ProbeRow {
+    ProbeRow {
+        schema_version: SCHEMA_VERSION,
+        nth: 0,
+        rate_per_s: rate,
         achieved_per_s: rate,
         p50_us: LatencyUs::Known(850),
         p99_us: LatencyUs::Known(if meets { 12_340 } else { 31_200 }),
@@ -36,8 +48,8 @@ fn probed(rate: f64, meets: bool) -> Probe {
 }
 
 /// Returns a probe at a rate that the generator could not keep up with.
-fn saturated(rate: f64) -> Probe {
-    Probe {
+fn saturated(rate: f64) -> ProbeRow {
+    ProbeRow {
         valid: false,
         why: "generator-saturated".to_owned(),
         ..probed(rate, false)
@@ -53,11 +65,18 @@ fn poll_once<T>(future: impl Future<Output = T>) -> T {
     }
 }
 
-fn find(options: Options, mut probe: impl FnMut(f64, usize) -> Probe) -> FoundMax {
+fn find(options: Options, mut probe: impl FnMut(f64, usize) -> ProbeRow) -> FoundMax {
     options.check().unwrap();
     let mut seen = Vec::new();
-    let probe = |rate, nth| ready(Ok::<_, Infallible>(probe(rate, nth)));
-    let Ok(found) = poll_once(search(options, probe, |probe| seen.push(probe.clone())));
+    let probe = |rate, nth| {
+        let row = ProbeRow {
+            nth,
+            ..probe(rate, nth)
+        };
+        seen.push(row.clone());
+        ready(Ok::<_, Infallible>(row))
+    };
+    let Ok(found) = poll_once(search(options, probe));
     assert_eq!(seen, found.probes, "each probe is reported");
     assert!(found.probes.len() <= MAX_PROBES);
     found
@@ -67,9 +86,7 @@ fn find(options: Options, mut probe: impl FnMut(f64, usize) -> Probe) -> FoundMa
 fn a_fixed_capacity_is_found_from_any_first_rate() {
     for capacity in [1.7, 42.0, 999.0, 4_210.0, 65_536.0, 1_234_567.0] {
         for start in [1.0, 100.0, 4_200.0, 5_000_000.0] {
-            let found = find(Options::new(start), |rate, _| {
-                probed(rate, rate <= capacity)
-            });
+            let found = find(starting_at(start), |rate, _| probed(rate, rate <= capacity));
             let ratio = found.max_rate / capacity;
             assert!(
                 (0.98..=1.0).contains(&ratio),
@@ -85,7 +102,7 @@ fn a_fixed_capacity_is_found_from_any_first_rate() {
 
 #[test]
 fn a_typical_search_takes_about_25_probes() {
-    let found = find(Options::new(1_000.0), |rate, _| {
+    let found = find(starting_at(1_000.0), |rate, _| {
         probed(rate, rate <= 6_300.0)
     });
     assert!(
@@ -100,7 +117,7 @@ fn a_finer_precision_is_reached() {
     let options = Options {
         precision: 0.005,
         repeats: 5,
-        ..Options::new(1_000.0)
+        ..starting_at(1_000.0)
     };
     for capacity in [1_000.4, 1_999.0, 7_777.0, 99_990.0] {
         let found = find(options, |rate, _| probed(rate, rate <= capacity));
@@ -115,7 +132,7 @@ fn noise_is_averaged_out() {
     for seed in 0..100 {
         let mut rng = StdRng::seed_from_u64(seed);
         // The capacity varies by up to five per cent from probe to probe.
-        let found = find(Options::new(500.0), |rate, _| {
+        let found = find(starting_at(500.0), |rate, _| {
             let capacity = 8_000.0 * rng.random_range(0.95..1.05);
             probed(rate, rate <= capacity)
         });
@@ -127,11 +144,11 @@ fn noise_is_averaged_out() {
 
 #[test]
 fn one_wrong_probe_does_not_change_the_answer() {
-    let usual = find(Options::new(1_000.0), |rate, _| {
+    let usual = find(starting_at(1_000.0), |rate, _| {
         probed(rate, rate <= 9_000.0)
     });
     for wrong in 1..=usual.probes.len() {
-        let found = find(Options::new(1_000.0), |rate, nth| {
+        let found = find(starting_at(1_000.0), |rate, nth| {
             probed(rate, rate <= 9_000.0 && nth != wrong)
         });
         let ratio = found.max_rate / 9_000.0;
@@ -141,33 +158,32 @@ fn one_wrong_probe_does_not_change_the_answer() {
 
 #[test]
 fn a_system_that_never_meets_the_slo_has_no_rate() {
-    let found = find(Options::new(1_000.0), |rate, _| probed(rate, false));
+    let found = find(starting_at(1_000.0), |rate, _| probed(rate, false));
     assert_eq!((found.max_rate, found.limited_by), (0.0, Limit::MinRate));
     assert_eq!(found.estimates, [0.0]);
     assert!(!found.unstable);
-    let lowest = found.probes.last().unwrap().rate;
+    let lowest = found.probes.last().unwrap().rate_per_s;
     assert_eq!(lowest, MIN_RATE_PER_S);
     assert_eq!(found.to_string(), "no rate meets the SLO");
 }
 
 #[test]
 fn a_system_that_always_meets_the_slo_ends_the_search_at_the_highest_rate() {
-    let found = find(Options::new(1_000.0), |rate, _| probed(rate, true));
+    let found = find(starting_at(1_000.0), |rate, _| probed(rate, true));
     assert_eq!(found.limited_by, Limit::MaxRate);
-    assert!(found.limited_by.is_at_least());
     assert_eq!(found.estimates, [MAX_RATE_PER_S; 3]);
     assert!(
         found
             .probes
             .iter()
-            .all(|probe| probe.rate <= MAX_RATE_PER_S)
+            .all(|probe| probe.rate_per_s <= MAX_RATE_PER_S)
     );
 }
 
 #[test]
 fn a_rate_limited_by_the_generator_is_a_lower_bound() {
     for (capacity, generator) in [(50_000.0, 20_000.0), (20_000.0, 50_000.0)] {
-        let found = find(Options::new(1_000.0), |rate, _| {
+        let found = find(starting_at(1_000.0), |rate, _| {
             if rate > generator {
                 saturated(rate)
             } else {
@@ -178,7 +194,6 @@ fn a_rate_limited_by_the_generator_is_a_lower_bound() {
         assert!((0.98..=1.0).contains(&ratio), "{found}");
         let by_generator = generator < capacity;
         assert_eq!(found.limited_by == Limit::Generator, by_generator);
-        assert_eq!(found.limited_by.is_at_least(), by_generator);
         assert_eq!(found.to_string().starts_with("at least "), by_generator);
     }
 }
@@ -186,7 +201,7 @@ fn a_rate_limited_by_the_generator_is_a_lower_bound() {
 #[test]
 fn a_rate_is_probed_again_after_the_generator_failed_once() {
     let mut tried = Vec::new();
-    let found = find(Options::new(1_000.0), |rate, nth| {
+    let found = find(starting_at(1_000.0), |rate, nth| {
         tried.push(rate);
         if nth == 2 {
             saturated(rate)
@@ -198,7 +213,7 @@ fn a_rate_is_probed_again_after_the_generator_failed_once() {
     assert_eq!(found.limited_by, Limit::Slo);
     assert!(found.max_rate > 4_900.0, "{found}");
 
-    let never = find(Options::new(8.0), |rate, _| saturated(rate));
+    let never = find(starting_at(8.0), |rate, _| saturated(rate));
     assert_eq!((never.max_rate, never.limited_by), (0.0, Limit::Generator));
     assert_eq!(never.probes.len(), 4 * GENERATOR_TRIES, "8, 4, 2, 1");
 }
@@ -208,13 +223,13 @@ fn a_system_whose_capacity_changes_is_unstable() {
     let first = find(
         Options {
             repeats: 1,
-            ..Options::new(1_000.0)
+            ..starting_at(1_000.0)
         },
         |rate, _| probed(rate, rate <= 6_000.0),
     );
     let changed = first.probes.len();
     for (later, stable) in [(1.6, false), (0.5, false), (1.05, true)] {
-        let found = find(Options::new(1_000.0), |rate, nth| {
+        let found = find(starting_at(1_000.0), |rate, nth| {
             let factor = if nth <= changed { 1.0 } else { later };
             probed(rate, rate <= 6_000.0 * factor)
         });
@@ -238,7 +253,7 @@ fn the_number_of_probes_is_bounded() {
     let options = Options {
         precision: 0.005,
         repeats: 10,
-        ..Options::new(1.0)
+        ..starting_at(1.0)
     };
     let mut at_the_bound = 0;
     for seed in 0..50 {
@@ -264,18 +279,18 @@ fn a_failed_probe_ends_the_search() {
             Err("no cluster")
         })
     };
-    let error = poll_once(search(Options::new(10.0), probe, |_| {})).unwrap_err();
+    let error = poll_once(search(starting_at(10.0), probe)).unwrap_err();
     assert_eq!((error, last), ("no cluster", 3));
 }
 
 #[test]
 fn options_have_bounds() {
-    let usual = Options::new(1_000.0);
+    let usual = starting_at(1_000.0);
     assert_eq!(usual.check(), Ok(()));
     for (wrong, part) in [
-        (Options::new(0.0), "--start-rate is 0,"),
-        (Options::new(f64::NAN), "--start-rate is NaN"),
-        (Options::new(1e9), "must be from 1 to 10000000"),
+        (starting_at(0.0), "--start-rate is 0,"),
+        (starting_at(f64::NAN), "--start-rate is NaN"),
+        (starting_at(1e9), "must be from 1 to 10000000"),
         (
             Options {
                 precision: 0.0,
@@ -301,7 +316,7 @@ fn the_table_is_sorted_by_rate_and_the_rows_by_time() {
     let options = Options {
         repeats: 1,
         precision: 0.5,
-        ..Options::new(100.0)
+        ..starting_at(100.0)
     };
     let found = find(options, |rate, _| match rate {
         ..250.0 => probed(rate, true),
@@ -320,10 +335,7 @@ rate/s  achieved/s     p50      p99     p99.9  meets
 "
     );
     assert_eq!(found.to_string(), "200 operations a second meet the SLO");
-    let rows: Vec<ProbeRow> = (1..)
-        .zip(&found.probes)
-        .map(|(nth, probe)| probe.row(nth))
-        .collect();
+    let rows = &found.probes;
     let order: Vec<(usize, f64)> = rows.iter().map(|row| (row.nth, row.rate_per_s)).collect();
     let expected = [(1, 100.0), (2, 200.0), (3, 400.0), (4, 400.0), (5, 282.8)];
     assert_eq!(order, expected);

@@ -359,7 +359,6 @@ fn threads_record_one_file_and_leave_no_temporary_files() {
         .collect();
     let summary = record(&path, &steps, 4, &users, &rooms).unwrap();
     assert_eq!(summary.steps, 50_000);
-    assert_eq!(summary.bytes, fs::metadata(&path).unwrap().len());
     assert_eq!(entries(dir.path()), ["chat.csv"]);
 
     let trace = Trace::read(&path).unwrap();

@@ -9,7 +9,8 @@ const MAX_SHOWN: usize = 60;
 pub(crate) const USE_ORIGINAL: &str = "use the original file";
 
 /// An error in a line.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}{cause}", in_column(*column))]
 pub(crate) struct Wrong {
     /// The column; none if the whole line is bad.
     pub(crate) column: Option<&'static str>,
@@ -111,13 +112,9 @@ pub(crate) fn shown(value: &str) -> String {
     }
 }
 
-impl fmt::Display for Wrong {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(column) = self.column {
-            write!(f, "column {column}: ")?;
-        }
-        self.cause.fmt(f)
-    }
+/// Returns the beginning of a message about `column`, or nothing for a whole row.
+pub(crate) fn in_column(column: Option<&str>) -> String {
+    column.map_or_else(String::new, |column| format!("column {column}: "))
 }
 
 impl From<Cause> for Wrong {
@@ -128,8 +125,6 @@ impl From<Cause> for Wrong {
         }
     }
 }
-
-impl std::error::Error for Wrong {}
 
 impl serde::de::Error for Wrong {
     fn custom<T: fmt::Display>(message: T) -> Self {

@@ -25,7 +25,7 @@ use std::io::{self, Read};
 
 use encoding_rs::WINDOWS_1252;
 use encoding_rs_io::DecodeReaderBytesBuilder;
-pub(crate) use error::{Cause, USE_ORIGINAL, Wrong, shown};
+pub(crate) use error::{Cause, USE_ORIGINAL, Wrong, in_column, shown};
 use field::Fields;
 use head::Head;
 pub(crate) use head::normal_name;

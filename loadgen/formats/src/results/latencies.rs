@@ -7,12 +7,6 @@ use hdrhistogram::Histogram;
 
 use super::LatencyUs;
 
-/// The unit of quantiles is 1 / `PARTS`. Whole numbers avoid rounding, which could change a rank.
-const PARTS: u128 = 1_000_000_000_000;
-
-/// The number of parts in one thousandth.
-const PARTS_PER_MILLE: u128 = PARTS / 1000;
-
 /// Latencies in microseconds. Each counts as the highest value of its bucket.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Latencies {
@@ -64,18 +58,6 @@ impl Latencies {
             0 => 0.0,
             count => self.sum_us as f64 / count as f64,
         }
-    }
-
-    /// The shortest latency; 0 without latencies.
-    #[cfg(test)]
-    pub fn min_us(&self) -> u64 {
-        self.min_us
-    }
-
-    /// The longest latency; 0 without latencies.
-    #[cfg(test)]
-    pub fn max_us(&self) -> u64 {
-        self.max_us
     }
 
     /// Returns each bucket's highest value and its count, in ascending order.
@@ -130,39 +112,22 @@ impl Latencies {
     /// Returns the percentile `per_mille` / 10 over these latencies and `missed` operations that
     /// did not succeed, as [`LatencyUs::at`] does; 1000 is the longest latency.
     pub fn at(&self, per_mille: u64, missed: u64) -> LatencyUs {
-        self.at_part(u128::from(per_mille) * PARTS_PER_MILLE, missed)
-    }
-
-    /// Like [`Latencies::at`], for any quantile `q` from 0 to 1 with twelve decimals.
-    #[cfg(test)]
-    pub fn quantile(&self, q: f64, missed: u64) -> LatencyUs {
-        #[allow(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            clippy::cast_precision_loss,
-            reason = "it lies between 0 and PARTS"
-        )]
-        let part = (q.clamp(0.0, 1.0) * PARTS as f64).round() as u128;
-        self.at_part(part, missed)
-    }
-
-    fn at_part(&self, part: u128, missed: u64) -> LatencyUs {
-        let missed = u128::from(missed);
+        let (per_mille, missed) = (u128::from(per_mille), u128::from(missed));
         let due = u128::from(self.count) + missed;
         if due == 0 {
             return LatencyUs::None;
         }
-        if part >= PARTS {
+        if per_mille >= 1000 {
             return match missed {
                 0 => LatencyUs::Known(self.max_us),
                 _ => LatencyUs::BeyondTimeout,
             };
         }
         // missed / due < 1 − q, without rounding.
-        if missed * PARTS >= due * (PARTS - part) {
+        if missed * 1000 >= due * (1000 - per_mille) {
             return LatencyUs::BeyondTimeout;
         }
-        let rank = (due * part).div_ceil(PARTS);
+        let rank = (due * per_mille).div_ceil(1000);
         let mut counted = 0;
         for (value, count) in self.buckets() {
             counted += u128::from(count);

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::Path;
 
-use super::error::{Problem, Reason, ResultsError, newer};
+use super::error::{Problem, ResultsError, newer};
 use super::table::{Row, Rows};
 use super::{RunRow, SCHEMA_VERSION, ceiling};
 use crate::csv_reader::{self, Cause, Failure, Wrong};
@@ -25,21 +25,6 @@ enum RowDefect {
     Newer(u64),
     /// The row cannot be parsed.
     Wrong(Wrong),
-}
-
-impl From<Wrong> for RowDefect {
-    fn from(wrong: Wrong) -> Self {
-        RowDefect::Wrong(wrong)
-    }
-}
-
-impl From<RowDefect> for Reason {
-    fn from(fault: RowDefect) -> Self {
-        match fault {
-            RowDefect::Newer(version) => newer(&version.to_string()).into(),
-            RowDefect::Wrong(wrong) => wrong.into(),
-        }
-    }
 }
 
 /// Reads a whole file. Bad rows are left out and listed; a row of a later format version is an error.
@@ -101,7 +86,10 @@ fn problem<T: Row>(line: u64, fault: RowDefect) -> Problem {
     Problem {
         file: T::FILE.to_owned(),
         line: Some(line),
-        reason: fault.into(),
+        reason: match fault {
+            RowDefect::Newer(version) => newer(&version.to_string()).into(),
+            RowDefect::Wrong(wrong) => wrong.into(),
+        },
     }
 }
 
@@ -126,7 +114,7 @@ fn rows<T: Row>(
         let warn = may_be_cut_off && row.is_ok();
         each(line, row)?;
         if warn {
-            each(line, Err(Wrong::from(Cause::NoLineBreak).into()))?;
+            each(line, Err(RowDefect::Wrong(Cause::NoLineBreak.into())))?;
         }
     }
     Ok(())
@@ -139,12 +127,17 @@ fn parse<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, RowDefect> {
     {
         return Err(RowDefect::Newer(version));
     }
+    checked(row).map_err(RowDefect::Wrong)
+}
+
+/// Reads a row of a known version, and checks its values.
+fn checked<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, Wrong> {
     if row.has_control_characters() {
-        return Err(Wrong::from(Cause::ControlCharacter).into());
+        return Err(Cause::ControlCharacter.into());
     }
     let read: T = row.read()?;
     read.check()
-        .map_err(|error| Wrong::from(Cause::Other(error.to_string())))?;
+        .map_err(|error| Cause::Other(error.to_string()))?;
     ceiling::check(&read, row)?;
     Ok(read)
 }

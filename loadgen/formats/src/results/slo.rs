@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::results::LatencyUs;
 use crate::workload::Slo;
+use crate::workload::text::with_decimals;
 
 /// The measurements of an operation.
 #[derive(Clone, Debug, PartialEq)]
@@ -189,12 +190,7 @@ fn digits(value: f64, count: usize) -> String {
         scaled *= 10.0;
         decimals += 1;
     }
-    let text = format!("{value:.decimals$}");
-    if text.contains('.') {
-        text.trim_end_matches('0').trim_end_matches('.').to_owned()
-    } else {
-        text
-    }
+    with_decimals(value, decimals)
 }
 
 #[cfg(test)]

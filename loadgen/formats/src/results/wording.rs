@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::{ArrivalModel, RunLine};
 use crate::settings::{Kind, NO_CONDITION, Setting, Value};
 use crate::systems::Promise;
+use crate::workload::text::with_decimals;
 use crate::workload::{AS_NEEDED, with_commas};
 
 /// The value of a setting that the system does not have, such as the mailbox of `null`.
@@ -25,11 +26,7 @@ pub enum SettingValue {
 impl fmt::Display for SettingValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            SettingValue::Number(number) => {
-                let digits = format!("{number:.6}");
-                let digits = digits.trim_end_matches('0').trim_end_matches('.');
-                f.write_str(&with_commas(digits))
-            }
+            SettingValue::Number(number) => f.write_str(&with_commas(&with_decimals(*number, 6))),
             SettingValue::Word(word) => f.write_str(word),
         }
     }

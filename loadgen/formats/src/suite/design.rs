@@ -150,20 +150,24 @@ impl Suite {
     pub fn configurations_and_added(
         &self,
     ) -> Result<(Vec<Configuration>, BTreeMap<String, Added>), SuiteError> {
-        let product = Product {
-            suite: self,
-            part: None,
-            sweep: &self.sweep,
-            systems: &self.systems,
-            replicas: &self.replicas,
+        let own = Part {
+            name: String::new(),
+            systems: self.systems.clone(),
+            replicas: self.replicas.clone(),
+            workloads: self.workloads.clone(),
             trials: self.trials,
             durability: self.durability,
             mailbox: self.mailbox,
             conditions: self.conditions,
+            consistency: None,
+            targets: None,
+            clients: None,
+            rate: None,
+            sweep: self.sweep.clone(),
         };
-        let mut all = product.configurations(&self.workloads)?;
+        let mut all = own.configurations(self, None)?;
         for part in &self.also {
-            all.extend(part.configurations(self)?);
+            all.extend(part.configurations(self, Some(&part.name))?);
         }
         let (mut configurations, mut by_name) = (Vec::new(), BTreeMap::new());
         for (configuration, added) in all {
@@ -202,29 +206,6 @@ impl Suite {
     }
 }
 
-impl Part {
-    /// Returns the configurations that it adds to a suite.
-    pub(super) fn configurations(
-        &self,
-        suite: &Suite,
-    ) -> Result<Vec<(Configuration, Added)>, SuiteError> {
-        let mut sweep = self.sweep.clone();
-        sweep.keep_clients(self.clients);
-        let product = Product {
-            suite,
-            part: Some(&self.name),
-            sweep: &sweep,
-            systems: &self.systems,
-            replicas: &self.replicas,
-            trials: self.trials,
-            durability: self.durability,
-            mailbox: self.mailbox,
-            conditions: self.conditions,
-        };
-        product.configurations(&self.workloads_as_run()?)
-    }
-}
-
 /// Returns the runs of `configurations` trial by trial: the first run of each, then the second, and so
 /// on. The number is that of the trial.
 ///
@@ -258,52 +239,48 @@ pub fn in_turn(configurations: &[Configuration]) -> impl Iterator<Item = (u32, &
     runs.into_iter()
 }
 
-/// The settings of a suite or a part, whose configurations are all combinations of its systems, replica
-/// counts, workloads and swept values.
-struct Product<'a> {
-    suite: &'a Suite,
-    part: Option<&'a str>,
-    sweep: &'a Sweep,
-    systems: &'a [System],
-    replicas: &'a [usize],
-    trials: u32,
-    durability: Durability,
-    mailbox: Mailbox,
-    conditions: Conditions,
-}
-
-impl Product<'_> {
-    fn configurations(
+impl Part {
+    /// Returns all combinations of its systems, replica counts, workloads and swept values. `name` becomes part of their
+    /// names; the suite's own runs have none.
+    pub(super) fn configurations(
         &self,
-        workloads: &[Workload],
+        suite: &Suite,
+        name: Option<&str>,
     ) -> Result<Vec<(Configuration, Added)>, SuiteError> {
-        if self.sweep.size() > 1 {
+        let (workloads, mut sweep) = (self.workloads_as_run()?, self.sweep.clone());
+        sweep.keep_clients(self.clients);
+        if sweep.size() > 1 {
             // Long lists could fill the memory before their runs are counted.
             let others = (workloads.len() * self.replicas.len()) as u64;
-            self.suite
-                .check_runs(self.sweep.size().saturating_mul(others))?;
+            suite.check_runs(sweep.size().saturating_mul(others))?;
         }
         let mut configurations = Vec::new();
-        for workload in workloads {
-            for system in self.systems {
+        for workload in &workloads {
+            for system in &self.systems {
                 let promises = system.promises();
                 if promises.missing_for(workload).is_some() {
                     continue;
                 }
-                if let Some(why) = self.sweep.refusal(*system) {
+                if let Some(why) = sweep.refusal(*system) {
                     return Err(SuiteError::Override(why));
                 }
                 // A system without replicas runs once.
                 let counts = if promises.has(Promise::Stores) {
-                    self.replicas
+                    &self.replicas[..]
                 } else {
                     &[0]
                 };
-                let combinations = self.sweep.combinations(*system);
+                let combinations = sweep.combinations(*system);
                 for replicas in counts {
                     for combination in &combinations {
-                        let one = self.configuration(workload, *system, *replicas, combination);
-                        let (one, added) = (one?, combination.changes.sweep.added());
+                        let one = self.configuration(
+                            (suite, name),
+                            workload,
+                            *system,
+                            *replicas,
+                            combination,
+                        )?;
+                        let added = combination.changes.sweep.added();
                         places::check_configuration(&one, &added)?;
                         configurations.push((one, added));
                     }
@@ -315,6 +292,7 @@ impl Product<'_> {
 
     fn configuration(
         &self,
+        (suite, name): (&Suite, Option<&str>),
         workload: &Workload,
         system: System,
         replicas: usize,
@@ -361,17 +339,17 @@ impl Product<'_> {
                 workload.name
             )));
         }
-        if let Some(why) = workload.too_short_for_seen(self.suite.duration) {
+        if let Some(why) = workload.too_short_for_seen(suite.duration) {
             return Err(SuiteError::Override(why));
         }
         Ok(Configuration {
-            name: configuration_name(system, replicas, &workload.name, self.part) + suffix,
+            name: configuration_name(system, replicas, &workload.name, name) + suffix,
             system,
             replicas,
             workload,
             trials: self.trials,
-            warmup: self.suite.warmup,
-            duration: self.suite.duration,
+            warmup: suite.warmup,
+            duration: suite.duration,
             durability,
             mailbox,
             conditions,

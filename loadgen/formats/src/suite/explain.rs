@@ -6,6 +6,7 @@ use std::time::Duration;
 use telegraft_cluster::http::Consistency;
 
 use super::forecast::{Rates, members, shares};
+use crate::workload::text::with_decimals;
 use crate::workload::units::duration_text;
 use crate::workload::{
     AS_NEEDED, Arrival, Fault, FaultAction, FaultTarget, Popularity, Population, ReadPage, Sizes,
@@ -43,12 +44,7 @@ fn number(value: f64) -> String {
         size if size >= 1.0 => 2,
         _ => 3,
     };
-    let text = format!("{value:.decimals$}");
-    if text.contains('.') {
-        text.trim_end_matches('0').trim_end_matches('.').to_owned()
-    } else {
-        text
-    }
+    with_decimals(value, decimals)
 }
 
 fn percent(share: f64) -> String {

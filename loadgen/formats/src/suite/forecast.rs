@@ -1,6 +1,6 @@
 //! What a workload's settings mean for a run: arrivals, shares of operations, members of rooms.
 
-use crate::workload::{Kind, Operations, Popularity, Population, Stage};
+use crate::workload::{Kind, Operations, Popularity, Population, Stage, weight_of};
 
 /// The stages of an open loop.
 pub(super) struct Rates<'a>(pub(super) &'a [Stage]);
@@ -74,21 +74,9 @@ impl Rates<'_> {
 
 /// Returns each kind of operation with its share of the arrivals.
 pub(super) fn shares(operations: &Operations) -> Vec<(Kind, f64)> {
-    let weight = |kind| match kind {
-        _ if !operations.sequence.is_empty() => operations
-            .sequence
-            .iter()
-            .filter(|other| **other == kind)
-            .count() as f64,
-        Kind::Send => operations.send.map_or(0.0, |send| f64::from(send.weight)),
-        Kind::Read => operations.read.map_or(0.0, |read| f64::from(read.weight)),
-        Kind::Inbox => operations
-            .inbox
-            .map_or(0.0, |inbox| f64::from(inbox.weight)),
-        Kind::Join => operations.join.map_or(0.0, |join| f64::from(join.weight)),
-        Kind::CreateRoom => operations
-            .create_room
-            .map_or(0.0, |create| f64::from(create.weight)),
+    let weight = |kind| match operations.sequence.as_slice() {
+        [] => weight_of(operations, kind).map_or(0.0, f64::from),
+        sequence => sequence.iter().filter(|other| **other == kind).count() as f64,
     };
     let weights = Kind::ALL.map(|kind| (kind, weight(kind)));
     let total: f64 = weights.iter().map(|(_, weight)| weight).sum();

@@ -15,9 +15,9 @@ use super::{
 };
 use crate::settings::{Setting, Topic};
 use crate::systems::System;
-use crate::workload::Workload;
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
+use crate::workload::{Workload, counted};
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
 const KEYS: [&str; 12] = [
@@ -110,10 +110,8 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     check_faults(&source, &suite, &offsets, overrides)?;
     let options = overrides.product_options().join(", ");
     let has_lost_stress = suite.stress.take_if(|_| !options.is_empty()).is_some();
-    let tables = match parts_left_out {
-        1 => "the [[also]] tables of the suite (1 part)".to_owned(),
-        parts => format!("the [[also]] tables of the suite ({parts} parts)"),
-    };
+    let parts = counted(parts_left_out, "part");
+    let tables = format!("the [[also]] tables of the suite ({parts})");
     let note = match (parts_left_out, has_lost_stress) {
         (0, false) => None,
         (0, true) => Some(format!(

@@ -50,9 +50,9 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     let mut kinds = Vec::new();
     for ((warmup, duration), runs) in runs {
         load += (warmup + duration) * runs;
-        let s = if runs == 1 { "" } else { "s" };
+        let runs = counted(runs as usize, "run");
         let [warmup, duration] = [warmup, duration].map(rounded_duration_text);
-        kinds.push(format!("{runs} run{s} of {warmup} + {duration}"));
+        kinds.push(format!("{runs} of {warmup} + {duration}"));
     }
     let load = match load.as_secs() {
         seconds if seconds >= 120 => format!("{} min", seconds.div_ceil(60)),

@@ -93,14 +93,7 @@ fn within<T: PartialOrd>(
 }
 
 fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
-    let mut rest = values;
-    while let Some((first, others)) = rest.split_first() {
-        if others.contains(first) {
-            return true;
-        }
-        rest = others;
-    }
-    false
+    (1..values.len()).any(|at| values[..at].contains(&values[at]))
 }
 
 /// Applies the overrides to a suite. [`check`] must have accepted them.
@@ -137,9 +130,10 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         part.conditions = overrides.conditions.applied_to(part.conditions);
         part.sweep.apply(overrides);
         // The part's workloads have these overrides now. Its own settings must not replace them again.
-        clear_if(&mut part.consistency, overrides.consistency.is_some());
-        clear_if(&mut part.targets, overrides.targets.is_some());
-        clear_if(&mut part.rate, overrides.rate.is_some());
+        part.consistency
+            .take_if(|_| overrides.consistency.is_some());
+        part.targets.take_if(|_| overrides.targets.is_some());
+        part.rate.take_if(|_| overrides.rate.is_some());
         if overrides.clients.is_some() {
             // A rate would drop the number from a closed workload.
             let has_rate = part.rate.is_some() || part.sweep.has(Setting::Rate);
@@ -147,12 +141,6 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         }
     }
     Ok(())
-}
-
-fn clear_if<T>(value: &mut Option<T>, overridden: bool) {
-    if overridden {
-        *value = None;
-    }
 }
 
 /// Replaces a value if there is an override for it.

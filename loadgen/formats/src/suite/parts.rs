@@ -114,7 +114,7 @@ impl PartReader<'_> {
         }
         let offset_of = |key| table.get(key).map_or(table.offset, |item| item.offset);
         let configurations = part
-            .configurations(self.suite)
+            .configurations(self.suite, Some(&part.name))
             .map_err(|error| source.error_at(offset_of("rate"), error.to_string()))?;
         for (configuration, _) in configurations {
             if self.configurations.contains(&configuration.name) {

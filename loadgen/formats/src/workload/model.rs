@@ -50,7 +50,7 @@ pub struct Workload {
     pub arrival: Arrival,
     /// The columns and the stretch of the recording, if the arrival is one. The default is not serialized,
     /// so that results of earlier versions keep their hash.
-    #[serde(skip_serializing_if = "Selection::is_default")]
+    #[serde(skip_serializing_if = "is_default")]
     pub selection: Selection,
     /// Which operations clients do, and how often.
     pub operations: Operations,
@@ -103,14 +103,8 @@ impl Workload {
 
     /// Returns the kinds of operations in this workload, in the order of [`Kind::ALL`].
     pub fn kinds(&self) -> Vec<Kind> {
-        let inboxes = self.operations.inbox.is_some() || self.polling.is_some();
-        let has = |kind: &Kind| match kind {
-            Kind::Send => self.operations.send.is_some(),
-            Kind::Read => self.operations.read.is_some(),
-            Kind::Inbox => inboxes,
-            Kind::Join => self.operations.join.is_some(),
-            Kind::CreateRoom => self.operations.create_room.is_some(),
-        };
+        let is_polled = |kind| kind == Kind::Inbox && self.polling.is_some();
+        let has = |kind: &Kind| weight_of(&self.operations, *kind).is_some() || is_polled(*kind);
         Kind::ALL.into_iter().filter(has).collect()
     }
 }
@@ -297,17 +291,7 @@ impl Sizes {
             Sizes::Fixed(bytes) => *bytes,
             Sizes::Uniform(min, max) => usize::midpoint(*min, *max),
             Sizes::LogNormal { median, .. } => *median,
-            Sizes::Table(table) => {
-                let mut sorted = table.clone();
-                sorted.sort_unstable_by_key(|(bytes, _)| *bytes);
-                let half = sorted.iter().map(|(_, weight)| weight).sum::<f64>() / 2.0;
-                let mut sum = 0.0;
-                let reaches = |(_, weight): &&(usize, f64)| {
-                    sum += weight;
-                    sum >= half
-                };
-                sorted.iter().find(reaches).map_or(0, |(bytes, _)| *bytes)
-            }
+            Sizes::Table(_) => self.p50(),
         }
     }
 }
@@ -486,6 +470,17 @@ pub struct Operations {
     pub join: Option<Weight>,
     /// Creates a room.
     pub create_room: Option<Weight>,
+}
+
+/// Returns the weight of a kind of operation, or `None` if `operations` lacks that kind.
+pub fn weight_of(operations: &Operations, kind: Kind) -> Option<u32> {
+    match kind {
+        Kind::Send => operations.send.map(|send| send.weight),
+        Kind::Read => operations.read.map(|read| read.weight),
+        Kind::Inbox => operations.inbox.map(|inbox| inbox.weight),
+        Kind::Join => operations.join.map(|join| join.weight),
+        Kind::CreateRoom => operations.create_room.map(|create| create.weight),
+    }
 }
 
 /// The weight of an operation that has no other settings.

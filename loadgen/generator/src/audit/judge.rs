@@ -1,5 +1,7 @@
 //! Compares the messages of a replica with the acknowledged messages. This file does no I/O.
 
+use std::fmt;
+
 use telegraft_cluster::http::MAX_MESSAGE_BYTES;
 use telegraft_cluster::http::api::Message;
 use telegraft_formats::workload::Share;
@@ -89,6 +91,12 @@ impl<'a> ReplicaAudit<'a> {
             body: Vec::new(),
         }
     }
+
+    /// Adds a finding about this replica.
+    fn note(&mut self, what: fmt::Arguments<'_>) {
+        let replica = &self.replica;
+        self.findings.add(|| format!("replica {replica}: {what}"));
+    }
 }
 
 impl MessageSink for ReplicaAudit<'_> {
@@ -105,13 +113,13 @@ impl MessageSink for ReplicaAudit<'_> {
             body,
             sent_at,
         } = message;
-        let (replica, before) = (&self.replica, self.last[room]);
+        let before = self.last[room];
         let begins_later = before == 0 && *seq > 0 && self.kept_from > 0;
         let may_skip = begins_later || !expected.gapless && *seq > before;
         if *seq != before.saturating_add(1) && !may_skip {
-            self.findings.add(|| {
-                format!("replica {replica}: room {room_id} goes from seq {before} to {seq}")
-            });
+            self.note(format_args!(
+                "room {room_id} goes from seq {before} to {seq}"
+            ));
         }
         self.last[room] = before.max(*seq);
         self.messages += 1;
@@ -123,9 +131,9 @@ impl MessageSink for ReplicaAudit<'_> {
         self.content = self.content.wrapping_add(hash);
 
         let Some((id, bytes)) = body::id(body, &expected.nonce) else {
-            self.findings.add(|| {
-                format!("replica {replica}: seq {seq} of room {room_id} was never sent: {body:?}")
-            });
+            self.note(format_args!(
+                "seq {seq} of room {room_id} was never sent: {body:?}"
+            ));
             return;
         };
         let MessageId { client, number } = id;
@@ -137,30 +145,24 @@ impl MessageSink for ReplicaAudit<'_> {
             bytes.min(MAX_MESSAGE_BYTES),
         );
         if self.body != body.as_bytes() {
-            self.findings.add(|| {
-                format!("replica {replica}: seq {seq} of room {room_id} was altered: {body:?}")
-            });
+            self.note(format_args!(
+                "seq {seq} of room {room_id} was altered: {body:?}"
+            ));
             return;
         }
         let Some(place) = expected.place(client) else {
             return; // Another machine checks this client's messages.
         };
         let Some(ledger) = expected.ledgers.get(place).filter(|l| number < l.sent) else {
-            self.findings.add(|| {
-                format!(
-                    "replica {replica}: message {number} of client {client} in room {room_id} \
-                     was never sent"
-                )
-            });
+            self.note(format_args!(
+                "message {number} of client {client} in room {room_id} was never sent"
+            ));
             return;
         };
         if !self.seen[place].insert(number) {
-            self.findings.add(|| {
-                format!(
-                    "replica {replica}: message {number} of client {client} is there twice, \
-                     again as seq {seq} of room {room_id}"
-                )
-            });
+            self.note(format_args!(
+                "message {number} of client {client} is there twice, again as seq {seq} of room {room_id}"
+            ));
         } else if ledger.acknowledged.contains(number) {
             let at = Receipt {
                 room_id,
@@ -171,19 +173,15 @@ impl MessageSink for ReplicaAudit<'_> {
             let hash = receipt_hash(client, number, at);
             self.hashes[place] = self.hashes[place].wrapping_add(hash);
         } else if !ledger.unknown.contains(number) {
-            self.findings.add(|| {
-                format!(
-                    "replica {replica}: message {number} of client {client} is there, \
-                     and was refused"
-                )
-            });
+            self.note(format_args!(
+                "message {number} of client {client} is there, and was refused"
+            ));
         }
     }
 
     fn no_room(&mut self, room: usize) {
-        let (replica, room_id) = (&self.replica, self.expected.rooms[room]);
-        self.findings
-            .add(|| format!("replica {replica}: room {room_id} was acknowledged and is lost"));
+        let room_id = self.expected.rooms[room];
+        self.note(format_args!("room {room_id} was acknowledged and is lost"));
     }
 }
 
@@ -203,8 +201,8 @@ impl ReplicaAudit<'_> {
 
     /// Ends the audit once all messages were checked.
     pub fn finish(mut self) -> ReplicaView {
-        let replica = &self.replica;
-        let clients = self.expected.ledgers.iter().zip(&self.seen);
+        let seen = std::mem::take(&mut self.seen);
+        let clients = self.expected.ledgers.iter().zip(&seen);
         for (place, (ledger, seen)) in clients.enumerate() {
             let client = self.expected.client(place);
             let kept = self.first_kept(ledger, seen);
@@ -216,20 +214,14 @@ impl ReplicaAudit<'_> {
                     continue;
                 }
                 lost = true;
-                self.findings.add(|| {
-                    format!(
-                        "replica {replica}: message {number} of client {client} was \
-                         acknowledged and is lost"
-                    )
-                });
+                self.note(format_args!(
+                    "message {number} of client {client} was acknowledged and is lost"
+                ));
             }
             if !lost && !dropped && self.hashes[place] != ledger.hash {
-                self.findings.add(|| {
-                    format!(
-                        "replica {replica}: a message of client {client} has another room, seq, \
-                         author or size than was acknowledged"
-                    )
-                });
+                self.note(format_args!(
+                "a message of client {client} has another room, seq, author or size than was acknowledged"
+            ));
             }
         }
         ReplicaView {

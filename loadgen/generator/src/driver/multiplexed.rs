@@ -247,20 +247,7 @@ enum Destination {
 type Slot<C> = Arc<OnceCell<C>>;
 
 /// The connections of a thread. Clones share them.
-#[derive(Debug)]
-struct Slots<C>(Arc<Mutex<BTreeMap<Destination, Slot<C>>>>);
-
-impl<C> Clone for Slots<C> {
-    fn clone(&self) -> Self {
-        Slots(Arc::clone(&self.0))
-    }
-}
-
-impl<C> Default for Slots<C> {
-    fn default() -> Self {
-        Slots(Arc::default())
-    }
-}
+type Slots<C> = Arc<Mutex<BTreeMap<Destination, Slot<C>>>>;
 
 #[derive(Debug)]
 struct MultiplexedSession<C> {
@@ -299,7 +286,7 @@ impl<C: Connection> MultiplexedSession<C> {
 
     async fn handle(&mut self, to: Destination) -> Result<&mut C, Trouble> {
         if !self.handles.contains_key(&to) {
-            let slot = Arc::clone(locked(&self.slots.0).entry(to).or_default());
+            let slot = Arc::clone(locked(&self.slots).entry(to).or_default());
             // This future is large. Without the box, every operation would copy it.
             let connecting = Box::pin(slot.get_or_try_init(|| self.cluster.connect(to)));
             let connection = connecting.await?;
@@ -313,7 +300,7 @@ impl<C: Connection> MultiplexedSession<C> {
     fn leave(&mut self, to: Destination) {
         self.next += usize::from(self.cluster.targets == Targets::Any);
         if let Some((own, _)) = self.handles.remove(&to) {
-            let mut slots = locked(&self.slots.0);
+            let mut slots = locked(&self.slots);
             // Another client may have connected again already.
             if slots.get(&to).is_some_and(|slot| Arc::ptr_eq(slot, &own)) {
                 slots.remove(&to);

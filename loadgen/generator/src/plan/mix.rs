@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
-use telegraft_formats::workload::{Kind, NO_ROOM, Popularity, ReadPage, Sizes, Step, Workload};
+use telegraft_formats::workload::{
+    Kind, NO_ROOM, Popularity, ReadPage, Sizes, Step, Workload, weight_of,
+};
 
 use super::People;
 use crate::plan::draw::{DrawError, Draws, Hot, Recency, Sizes as SizeDraw, Weighted, Zipf};
@@ -42,31 +44,19 @@ impl Mix {
     pub fn new(workload: &Workload, people: &Arc<People>) -> Result<Self, DrawError> {
         let operations = &workload.operations;
         let in_turn = !operations.sequence.is_empty();
-        let weighted: Vec<(Kind, f64)> = [
-            (Kind::Send, operations.send.map(|send| send.weight)),
-            (Kind::Read, operations.read.map(|read| read.weight)),
-            (Kind::Inbox, operations.inbox.map(|inbox| inbox.weight)),
-            (Kind::Join, operations.join.map(|join| join.weight)),
-            (
-                Kind::CreateRoom,
-                operations.create_room.map(|room| room.weight),
-            ),
-        ]
-        .into_iter()
-        .filter_map(|(kind, weight)| Some((kind, f64::from(weight?))))
-        .collect();
+        let weighted = |kind| Some((kind, f64::from(weight_of(operations, kind)?)));
+        let (kinds, weights): (Vec<_>, Vec<_>) = Kind::ALL.into_iter().filter_map(weighted).unzip();
         let count = people.rooms();
         Ok(Mix {
             people: Arc::clone(people),
             kinds: if in_turn {
                 operations.sequence.clone().into()
             } else {
-                weighted.iter().map(|(kind, _)| *kind).collect()
+                kinds.into()
             },
-            weights: if in_turn || weighted.is_empty() {
+            weights: if in_turn || weights.is_empty() {
                 None
             } else {
-                let weights: Vec<f64> = weighted.iter().map(|(_, weight)| *weight).collect();
                 Some(Arc::new(Weighted::new(&weights)?))
             },
             rooms: match workload.population.popularity {

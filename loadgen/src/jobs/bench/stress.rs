@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use telegraft_formats::results::BuildInfo;
 use telegraft_formats::results::stress::Judgement;
 use telegraft_formats::suite::{HostList, Suite, SuiteError};
+use telegraft_formats::systems::System;
 use tokio::runtime::Builder;
 
 use super::SuiteTotals;
@@ -26,6 +27,7 @@ pub(super) fn plan(
         return Ok(None);
     };
     let job = stress::Job {
+        system: System::Telegraft,
         replicas: wanted.replicas,
         duration: wanted.duration,
         seed: Some(suite.seed),
@@ -33,6 +35,8 @@ pub(super) fn plan(
         clients: CLIENTS,
         rooms: ROOMS,
         mailbox: suite.mailbox,
+        added: suite.sweep.for_stress(),
+        retain_messages: None,
         namespaces: false,
         out: None,
         // The suite has prepared the machines, and has recorded the build.
@@ -41,7 +45,7 @@ pub(super) fn plan(
         hosts: hosts.cloned(),
         quiet,
     };
-    let work = stress::StressRun::of(job, suite.sweep.for_stress());
+    let work = stress::StressRun::of(job);
     let wrong = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
     work.map(Some).map_err(wrong)
 }

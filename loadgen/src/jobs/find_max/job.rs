@@ -304,12 +304,8 @@ impl SearchRuns {
             notes: Vec::new(),
             causes: Vec::new(),
         };
-        let searched = search(
-            self.options,
-            async |rate, nth| prober.probe(rate, nth).await,
-            |_| {},
-        )
-        .await;
+        let probe = async |rate, nth| prober.probe(rate, nth).await;
+        let searched = search(self.options, probe).await;
         prober.progress.finish();
         let (found, violated, interrupted) = match searched {
             Ok(mut found) => {

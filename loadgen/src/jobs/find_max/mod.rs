@@ -18,7 +18,6 @@ mod report;
 
 pub use report::table;
 use serde::Serialize;
-use telegraft_formats::results::LatencyUs;
 pub use telegraft_formats::results::ProbeRow;
 
 use crate::jobs::SearchError;
@@ -58,75 +57,29 @@ pub struct Options {
 }
 
 impl Options {
-    /// Returns the default options: a precision of two per cent, and three estimates.
-    pub fn new(start_per_s: f64) -> Self {
-        Options {
-            start_per_s,
-            max_per_s: MAX_RATE_PER_S,
-            precision: 0.02,
-            repeats: 3,
-        }
-    }
-
     /// Checks that each option is within its bounds.
     ///
     /// # Errors
     /// The first option that is not, with its bounds.
     pub fn check(&self) -> Result<(), SearchError> {
-        let Options {
-            start_per_s,
-            max_per_s,
-            precision,
-            repeats,
-        } = *self;
-        if !(MIN_RATE_PER_S..=MAX_RATE_PER_S).contains(&max_per_s) {
-            return Err(SearchError::MaxRate {
-                max_per_s,
-                lowest: MIN_RATE_PER_S,
-                highest: MAX_RATE_PER_S,
-            });
-        }
-        if !(MIN_RATE_PER_S..=max_per_s).contains(&start_per_s) {
-            return Err(SearchError::StartRate {
-                start_per_s,
-                lowest: MIN_RATE_PER_S,
-                highest: max_per_s,
-            });
-        }
-        // Rates have four digits, so a finer precision could not be reached.
-        if !(0.005..=0.5).contains(&precision) {
-            return Err(SearchError::Precision(precision));
-        }
-        if !(1..=MAX_REPEATS).contains(&repeats) {
-            return Err(SearchError::Repeats {
-                repeats,
-                highest: MAX_REPEATS,
-            });
+        let max_per_s = self.max_per_s;
+        for (option, value, bounds) in [
+            ("--max-rate", max_per_s, MIN_RATE_PER_S..=MAX_RATE_PER_S),
+            ("--start-rate", self.start_per_s, MIN_RATE_PER_S..=max_per_s),
+            // Rates have four digits, so a finer precision could not be reached.
+            ("--precision", self.precision, 0.005..=0.5),
+            ("--repeats", self.repeats as f64, 1.0..=MAX_REPEATS as f64),
+        ] {
+            if !bounds.contains(&value) {
+                return Err(SearchError::Bounds {
+                    option,
+                    value,
+                    bounds,
+                });
+            }
         }
         Ok(())
     }
-}
-
-/// The outcome of a run at one rate.
-#[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
-pub struct Probe {
-    /// The offered rate, in operations a second.
-    pub rate: f64,
-    /// The number of operations that succeeded in a second.
-    pub achieved_per_s: f64,
-    /// The median response time.
-    pub p50_us: LatencyUs,
-    /// The 99th percentile of response times.
-    pub p99_us: LatencyUs,
-    /// The 99.9th percentile of response times.
-    pub p999_us: LatencyUs,
-    /// Whether the run met the SLO.
-    pub meets: bool,
-    /// Whether the probe says something about the system: the generator kept up, or the run met the SLO all
-    /// the same. Errors of the system itself are a miss, and the probe is valid.
-    pub valid: bool,
-    /// Why the run missed the SLO or is not valid; may be empty.
-    pub why: String,
 }
 
 /// What limits the rate of the answer.
@@ -147,13 +100,6 @@ pub enum Limit {
     Probes,
 }
 
-impl Limit {
-    /// Whether the system may reach a higher rate than the answer.
-    pub fn is_at_least(self) -> bool {
-        !matches!(self, Limit::Slo | Limit::MinRate)
-    }
-}
-
 /// The answer of a search.
 #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct FoundMax {
@@ -169,7 +115,7 @@ pub struct FoundMax {
     /// What limits the rate.
     pub limited_by: Limit,
     /// All probes, in order.
-    pub probes: Vec<Probe>,
+    pub probes: Vec<ProbeRow>,
 }
 
 /// The highest rate that one bisection found.
@@ -179,8 +125,7 @@ struct Estimate {
     limit: Limit,
 }
 
-/// Searches the highest rate. `probe` makes the `nth` run, from 1, at the given rate. `progress` is called
-/// after each.
+/// Searches the highest rate. `probe` makes the `nth` run, from 1, at the given rate.
 ///
 /// # Panics
 /// When an option is out of bounds. Call [`Options::check`] first.
@@ -189,8 +134,7 @@ struct Estimate {
 /// The first error of `probe` ends the search.
 pub async fn search<E>(
     options: Options,
-    probe: impl AsyncFnMut(f64, usize) -> Result<Probe, E>,
-    progress: impl FnMut(&Probe),
+    probe: impl AsyncFnMut(f64, usize) -> Result<ProbeRow, E>,
 ) -> Result<FoundMax, E> {
     if let Err(wrong) = options.check() {
         panic!("the options are checked before: {wrong}");
@@ -199,7 +143,6 @@ pub async fn search<E>(
         precision: options.precision,
         max_per_s: options.max_per_s,
         probe,
-        progress,
         probes: Vec::new(),
     };
     let start = options.start_per_s;
@@ -251,26 +194,21 @@ enum RateResult {
 }
 
 /// A search that goes on.
-struct Search<P, G> {
+struct Search<P> {
     precision: f64,
     max_per_s: f64,
     probe: P,
-    progress: G,
-    probes: Vec<Probe>,
+    probes: Vec<ProbeRow>,
 }
 
-impl<P, G: FnMut(&Probe)> Search<P, G> {
+impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
     /// Probes a rate, again if the generator could not keep up. Returns `Limit::Probes` if no probe is left.
-    async fn ask<E>(&mut self, rate: f64) -> Result<RateResult, E>
-    where
-        P: AsyncFnMut(f64, usize) -> Result<Probe, E>,
-    {
+    async fn ask(&mut self, rate: f64) -> Result<RateResult, E> {
         for _ in 0..GENERATOR_TRIES {
             if self.probes.len() == MAX_PROBES {
                 return Ok(RateResult::Not(Limit::Probes));
             }
             let probe = (self.probe)(rate, self.probes.len() + 1).await?;
-            (self.progress)(&probe);
             let (valid, meets) = (probe.valid, probe.meets);
             self.probes.push(probe);
             match (valid, meets) {
@@ -285,15 +223,12 @@ impl<P, G: FnMut(&Probe)> Search<P, G> {
     /// Makes one estimate. Begins at the rate `first`. While the SLO is met, goes on to `up(1)`, `up(2)` and
     /// so on; while it is missed, to `down(1)`, `down(2)` and so on. Then bisects between the highest rate
     /// that met and the lowest that missed.
-    async fn estimate<E>(
+    async fn estimate(
         &mut self,
         first: f64,
         up: impl Fn(i32) -> f64,
         down: impl Fn(i32) -> f64,
-    ) -> Result<Estimate, E>
-    where
-        P: AsyncFnMut(f64, usize) -> Result<Probe, E>,
-    {
+    ) -> Result<Estimate, E> {
         let most = self.max_per_s;
         let within = |rate: f64| rounded(rate.clamp(MIN_RATE_PER_S, most)).min(most);
         // The highest rate that met the SLO, and the lowest that did not, with the reason.

@@ -7,7 +7,7 @@ use telegraft_formats::results::ProbeRow;
 use telegraft_formats::suite::{Suite, goals};
 use telegraft_formats::systems::System;
 
-use super::{FoundMax, Limit, Probe, table};
+use super::{FoundMax, Limit, table};
 
 /// The outcome of a search. The rows of all probes are in the result directory.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
@@ -25,7 +25,7 @@ pub struct SearchResult {
     /// The answer; none if the search ended early.
     pub found: Option<FoundMax>,
     /// All probes, in order.
-    pub probes: Vec<Probe>,
+    pub probes: Vec<ProbeRow>,
     /// Whether the audit of the last probe found an acknowledged message lost, altered or duplicated, or
     /// replicas that differ: exit code 3.
     pub violated: bool,
@@ -57,7 +57,6 @@ impl SearchResult {
     /// Returns the answer and all probes as a JSON object in one line.
     pub fn json(&self) -> String {
         let found = self.found.as_ref();
-        let rows = (1..).zip(&self.probes);
         let answer = JsonOutcome {
             workload: &self.workload,
             system: self.system,
@@ -70,7 +69,7 @@ impl SearchResult {
             interrupted: self.interrupted,
             violated: self.violated,
             directory: &self.directory.to_string_lossy(),
-            probes: rows.map(|(nth, probe)| probe.row(nth)).collect(),
+            probes: &self.probes,
         };
         serde_json::to_string(&answer).expect("names and numbers have a JSON form")
     }
@@ -90,7 +89,7 @@ struct JsonOutcome<'a> {
     interrupted: bool,
     violated: bool,
     directory: &'a str,
-    probes: Vec<ProbeRow>,
+    probes: &'a [ProbeRow],
 }
 
 /// Describes the search in a few lines.

@@ -1,5 +1,6 @@
 //! Makes the probes of a search.
 
+use telegraft_formats::results::SCHEMA_VERSION;
 use telegraft_formats::results::cause::{Cause, causes, why_invalid};
 use telegraft_formats::results::slo::Miss;
 use telegraft_formats::results::{ArrivalModel, LatencyUs, ResultDir};
@@ -12,7 +13,7 @@ use telegraft_generator::engine::Stop;
 use telegraft_generator::plan::Scenario;
 
 use super::job::DRAIN;
-use super::{FoundMax, Limit, Probe};
+use super::{FoundMax, Limit, ProbeRow};
 use crate::jobs::bench::fresh::{Bench, Planned};
 use crate::jobs::load::{measure, run_on, site_on};
 use crate::jobs::run::{Done, Flaw, Run, Steps, all};
@@ -57,7 +58,7 @@ pub(super) struct Prober {
     pub(super) stop: Stop,
     pub(super) progress: Progress,
     /// All probes so far, in order.
-    pub(super) probes: Vec<Probe>,
+    pub(super) probes: Vec<ProbeRow>,
     /// The number of probes that could not be audited.
     pub(super) not_audited: usize,
     /// Lines for the terminal.
@@ -72,8 +73,8 @@ impl Prober {
         let missed = self
             .probes
             .iter()
-            .filter(|it| !it.meets && it.rate > found.max_rate);
-        let next = missed.map(|it| it.rate).reduce(f64::min);
+            .filter(|it| !it.meets && it.rate_per_s > found.max_rate);
+        let next = missed.map(|it| it.rate_per_s).reduce(f64::min);
         let mut told: Vec<Cause> = Vec::new();
         for &(rate, cause) in &self.causes {
             let is_limit = matches!(cause, Cause::Connections(..))
@@ -97,7 +98,7 @@ impl Prober {
     }
 
     /// Makes the `nth` probe, from 1: one run at `rate`.
-    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<Probe, End> {
+    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, End> {
         if self.stop.is_stopped() {
             return Err(End::Interrupted);
         }
@@ -147,9 +148,8 @@ impl Prober {
         if self.stop.is_stopped() && !violated {
             return Err(End::Interrupted);
         }
-        let probe = judge(rate, &done);
-        let row = probe.row(nth);
-        self.results.append_probe(&row).map_err(JobError::from)?;
+        let probe = judge(rate, nth, &done);
+        self.results.append_probe(&probe).map_err(JobError::from)?;
         self.progress.done(&decision_text(&probe));
         self.probes.push(probe.clone());
         self.causes
@@ -198,7 +198,7 @@ fn nth_nonce(first: &str, nth: u32) -> String {
 }
 
 /// Judges from a run whether its rate meets the SLO.
-fn judge(rate: f64, done: &Done) -> Probe {
+fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
     let judgement = &done.judgement;
     let counts = all(&done.measured.collected.total);
     let seconds = done.measured.window.length().as_secs_f64().max(1e-3);
@@ -228,8 +228,10 @@ fn judge(rate: f64, done: &Done) -> Probe {
     let cause = why_invalid(&done.line).or(causes(&done.line).first().copied());
     let cause = cause.filter(|cause| !meets && !matches!(cause, Cause::Generator(_)));
     why.extend(cause.map(|cause| cause.to_string()));
-    Probe {
-        rate,
+    ProbeRow {
+        schema_version: SCHEMA_VERSION,
+        nth,
+        rate_per_s: rate,
         achieved_per_s: counts.ok as f64 / seconds,
         p50_us: at(500),
         p99_us: at(990),
@@ -243,8 +245,8 @@ fn judge(rate: f64, done: &Done) -> Probe {
 }
 
 /// Returns what a probe has shown, as a line for the user.
-fn decision_text(probe: &Probe) -> String {
-    let Probe { rate, why, .. } = probe;
+fn decision_text(probe: &ProbeRow) -> String {
+    let (rate, why) = (probe.rate_per_s, &probe.why);
     match (probe.valid, probe.meets) {
         (true, true) => format!("  {rate}/s meets the SLO"),
         (true, false) => format!("  {rate}/s misses the SLO: {why}"),
@@ -344,7 +346,7 @@ mod tests {
     #[test]
     fn an_unsteady_run_counts_with_a_warning_and_a_growing_queue_is_a_miss() {
         let steady = concluded(|_| 400, |_| 1_000);
-        assert!(steady.notes.is_empty() && judge(400.0, &steady).meets);
+        assert!(steady.notes.is_empty() && judge(400.0, 1, &steady).meets);
         let slowing = concluded(|second| 400 - 8 * second, |_| 1_000);
         let growing = concluded(|_| 400, |second| 1_000 + 500 * second);
         for done in [&slowing, &growing] {
@@ -352,8 +354,8 @@ mod tests {
             let finding = format!("counts, but was not steady: {}", done.judgement.steady);
             assert!(done.notes[0].contains(&finding), "{:?}", done.notes);
         }
-        assert!(judge(400.0, &slowing).meets);
-        let probe = judge(400.0, &growing);
+        assert!(judge(400.0, 1, &slowing).meets);
+        let probe = judge(400.0, 1, &growing);
         assert!(
             probe.valid && !probe.meets && probe.why.contains("grows"),
             "{probe:?}"

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use telegraft_formats::results::slo::latency_text;
-use telegraft_formats::results::{LatencyUs, ProbeRow, SCHEMA_VERSION};
+use telegraft_formats::results::{LatencyUs, ProbeRow};
 
-use super::{FoundMax, Limit, MAX_PROBES, Probe};
+use super::{FoundMax, Limit, MAX_PROBES};
 
 /// The advice for a search that the generator limited.
 const MORE_GENERATOR: &str = "Leave it more of the machine: take fewer --replicas, or a cluster on \
@@ -14,33 +14,23 @@ const MORE_GENERATOR: &str = "Leave it more of the machine: take fewer --replica
 /// Formats the answer in one or two lines.
 impl fmt::Display for FoundMax {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let rate = self.max_rate;
-        match self.limited_by {
-            Limit::Slo => write!(f, "{rate} operations a second meet the SLO")?,
-            Limit::Generator if rate == 0.0 => write!(
-                f,
+        let met = format!("{} operations a second meet the SLO", self.max_rate);
+        f.write_str(&match self.limited_by {
+            Limit::Slo => met,
+            Limit::Generator if self.max_rate == 0.0 => format!(
                 "no rate could be judged: at each the generator could not keep up, or nothing was \
                  due. {MORE_GENERATOR}, or take a longer --duration"
-            )?,
-            Limit::Generator => write!(
-                f,
-                "at least {rate} operations a second meet the SLO: above it the generator could \
-                 not keep up. {MORE_GENERATOR}"
-            )?,
-            Limit::Connections => write!(
-                f,
-                "at least {rate} operations a second meet the SLO: above it the generator had too few connections"
-            )?,
-            Limit::MaxRate => write!(
-                f,
-                "at least {rate} operations a second meet the SLO: the search stops at --max-rate"
-            )?,
-            Limit::MinRate => write!(f, "no rate meets the SLO")?,
-            Limit::Probes => write!(
-                f,
-                "at least {rate} operations a second meet the SLO: {MAX_PROBES} probes did not find the limit"
-            )?,
-        }
+            ),
+            Limit::Generator => format!(
+                "at least {met}: above it the generator could not keep up. {MORE_GENERATOR}"
+            ),
+            Limit::Connections => {
+                format!("at least {met}: above it the generator had too few connections")
+            }
+            Limit::MaxRate => format!("at least {met}: the search stops at --max-rate"),
+            Limit::MinRate => "no rate meets the SLO".to_owned(),
+            Limit::Probes => format!("at least {met}: {MAX_PROBES} probes did not find the limit"),
+        })?;
         if self.estimates.len() > 1 {
             let estimates: Vec<String> = self.estimates.iter().map(f64::to_string).collect();
             let unstable = if self.unstable { "unstable, " } else { "" };
@@ -57,14 +47,14 @@ impl fmt::Display for FoundMax {
 }
 
 /// Formats the probes as a table for the terminal, sorted by rate.
-pub fn table(probes: &[Probe]) -> String {
-    let mut probes: Vec<&Probe> = probes.iter().collect();
-    probes.sort_by(|a, b| a.rate.total_cmp(&b.rate));
+pub fn table(probes: &[ProbeRow]) -> String {
+    let mut probes: Vec<&ProbeRow> = probes.iter().collect();
+    probes.sort_by(|a, b| a.rate_per_s.total_cmp(&b.rate_per_s));
     let head = ["rate/s", "achieved/s", "p50", "p99", "p99.9", "meets", ""];
     let mut lines = vec![head.map(str::to_owned)];
     lines.extend(probes.into_iter().map(|probe| {
         [
-            probe.rate.to_string(),
+            probe.rate_per_s.to_string(),
             format!("{:.1}", probe.achieved_per_s),
             cell(probe.p50_us),
             cell(probe.p99_us),
@@ -99,28 +89,10 @@ fn cell(latency: LatencyUs) -> String {
     }
 }
 
-fn meets(probe: &Probe) -> &'static str {
+fn meets(probe: &ProbeRow) -> &'static str {
     match (probe.valid, probe.meets) {
         (false, _) => "invalid",
         (true, true) => "yes",
         (true, false) => "no",
-    }
-}
-
-impl Probe {
-    /// Returns its row as the `nth` probe, from 1.
-    pub fn row(&self, nth: usize) -> ProbeRow {
-        ProbeRow {
-            schema_version: SCHEMA_VERSION,
-            nth,
-            rate_per_s: self.rate,
-            achieved_per_s: self.achieved_per_s,
-            p50_us: self.p50_us,
-            p99_us: self.p99_us,
-            p999_us: self.p999_us,
-            meets: self.meets,
-            valid: self.valid,
-            why: self.why.clone(),
-        }
     }
 }

@@ -63,6 +63,7 @@ use tokio::time::{Instant, sleep_until};
 pub use verdict::{Flaw, Judgement, judge};
 pub(crate) use verdict::{all, misses, too_many_errors};
 
+use crate::hosts::blocking;
 use crate::jobs::descriptors;
 pub use crate::launch::machine::MachineUse;
 use crate::launch::machine::Reading;
@@ -535,10 +536,8 @@ async fn finish(
 ) -> Result<String, RecordError> {
     drop(parts);
     let names = scenario.names();
-    let written = tokio::task::spawn_blocking(move || {
-        recording.finish(&|user| names.user(user), &|room| names.room(room))
-    });
-    let summary = written.await.expect("writing a recording does not panic")?;
+    let write = move || recording.finish(&|user| names.user(user), &|room| names.room(room));
+    let summary = blocking(write).await?;
     Ok(format!(
         "recorded {} operations in {}",
         summary.steps,

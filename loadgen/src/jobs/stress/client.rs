@@ -9,17 +9,16 @@ mod probe;
 mod reads;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::Method;
-use telegraft_cluster::http::api::{MessageSent, NewMessage};
+use telegraft_cluster::http::api::MessageSent;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_formats::workload::{Kind, Transport};
-use telegraft_generator::body;
 use telegraft_generator::body::MessageId;
 use telegraft_generator::driver::telegraft::call::{Caller, Keys, Request, key};
 use telegraft_generator::driver::telegraft::connections::Connections;
@@ -35,7 +34,9 @@ use self::again::Acknowledged;
 pub(super) use self::probe::{PROBE, Probe};
 use super::pages;
 use super::successes::Acknowledgement;
+use super::whole_limit;
 use super::world::{Room, StressWorld};
+use crate::hosts::lock;
 
 /// The random stream of the clients' choices.
 const STREAM: u64 = 0xc11e;
@@ -69,21 +70,12 @@ const STORM: Limits = Limits {
     attempt: Duration::from_millis(25),
 };
 /// The limits of a write that the client gives up before an election could end.
-const IMPATIENT: Limits = Limits {
-    operation: Duration::from_millis(250),
-    attempt: Duration::from_millis(250),
-};
+const IMPATIENT: Limits = whole_limit(Duration::from_millis(250));
 /// The limits of a read.
-const READ: Limits = Limits {
-    operation: Duration::from_secs(3),
-    attempt: Duration::from_secs(3),
-};
+const READ: Limits = whole_limit(Duration::from_secs(3));
 /// The limits of a write that is sent once. They are longer than a server's own deadline, because a
 /// server's answer says more than a time-out.
-const ONCE: Limits = Limits {
-    operation: Duration::from_secs(6),
-    attempt: Duration::from_secs(6),
-};
+const ONCE: Limits = whole_limit(Duration::from_secs(6));
 
 /// How a write is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -379,17 +371,11 @@ impl StressClient {
             room: room.id,
             id: pages::id(nonce, message),
         };
-        let mut text = Vec::with_capacity(bytes);
-        body::write(&mut text, nonce, message, bytes);
-        let body = NewMessage {
-            author,
-            body: String::from_utf8(text).expect("ASCII").into(),
-        };
-        let body = serde_json::to_vec(&body).expect("numbers and text have a JSON form");
+        let body = pages::send_body(nonce, message, author, bytes);
         self.world.journal.invoke(self.process, &op);
         OpenSend {
             op,
-            body: body.into(),
+            body,
             began: Instant::now(),
         }
     }
@@ -471,10 +457,7 @@ impl StressClient {
             taken: began,
             done,
         };
-        let recorder = world.recorder.lock();
-        recorder
-            .unwrap_or_else(PoisonError::into_inner)
-            .record(kind, times, outcome, tries);
+        lock(&world.recorder).record(kind, times, outcome, tries);
     }
 
     fn session_id(&self) -> u64 {

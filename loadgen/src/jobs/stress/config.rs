@@ -61,7 +61,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
         name: "stress",
         nonce,
         stress: Stress {
-            system: plan.system.file().map(|_| plan.system.name()),
+            system: plan.job.system.file().map(|_| plan.job.system.name()),
             replicas: plan.job.replicas,
             duration: duration_text(plan.job.duration),
             seed: plan.seed,
@@ -71,7 +71,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
             mailbox: plan.job.mailbox,
             links: links(plan),
             segment_bytes: plan.segment_bytes(),
-            retain_messages: plan.retain_messages,
+            retain_messages: plan.job.retain_messages,
             disk_bytes: plan.disk().map(|disk| disk.bytes),
             skipped: &plan.skipped,
             course: &plan.course.situations,

@@ -31,7 +31,7 @@ pub(super) fn prepare(
     let results = result_dir(plan.job.out.as_deref(), "stress")?;
     let data_dir = create_data_dir(&results)?;
     let nonce = new_nonce()?;
-    system_files::copy(&[plan.system], &results)?;
+    system_files::copy(&[plan.job.system], &results)?;
     results.write_suite(&config::text(plan, &nonce))?;
     Ok(Workplace {
         machines,
@@ -47,7 +47,7 @@ pub(super) fn prepare(
 pub(super) fn run_id(plan: &Plan) -> String {
     format!(
         "{}-{}-stress-s{}",
-        plan.system, plan.job.replicas, plan.seed
+        plan.job.system, plan.job.replicas, plan.seed
     )
 }
 
@@ -77,7 +77,7 @@ impl RunFiles {
 /// Returns the settings of the run's cluster.
 pub(super) fn spec(plan: &Plan) -> Spec {
     Spec {
-        system: plan.system,
+        system: plan.job.system,
         replicas: plan.job.replicas,
         mailbox: plan.job.mailbox,
         tls: if plan.has_tls() { Tls::On } else { Tls::Off },
@@ -85,10 +85,10 @@ pub(super) fn spec(plan: &Plan) -> Spec {
         disk_bytes: plan.disk().map(|disk| disk.bytes),
         segment_bytes: Some(plan.segment_bytes()),
         retention: Retention {
-            messages: plan.retain_messages,
+            messages: plan.job.retain_messages,
             bytes: None,
         },
-        added: plan.added.clone(),
+        added: plan.job.added.clone(),
         ..Spec::default()
     }
 }

@@ -7,13 +7,15 @@
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use telegraft_generator::driver::Trouble;
 use telegraft_generator::engine::Stop;
 use telegraft_history::{Completion, Op, Writer};
+
+use crate::hosts::lock;
 
 /// The size of the write buffer, in bytes.
 const BUFFER_BYTES: usize = 256 << 10;
@@ -143,7 +145,7 @@ impl Journal {
     /// The first error of any write.
     pub(super) fn flush(&self) -> io::Result<()> {
         self.write(|writer, _| writer.flush());
-        self.lines().failed.take().map_or(Ok(()), Err)
+        lock(&self.file).failed.take().map_or(Ok(()), Err)
     }
 
     /// Syncs the file to disk and closes it.
@@ -151,7 +153,7 @@ impl Journal {
     /// # Errors
     /// The first error of any write.
     pub(super) fn finish(&self) -> io::Result<()> {
-        let mut lines = self.lines();
+        let mut lines = lock(&self.file);
         if let Some(error) = lines.failed.take() {
             return Err(error);
         }
@@ -161,12 +163,8 @@ impl Journal {
         }
     }
 
-    fn lines(&self) -> MutexGuard<'_, HistoryLines> {
-        self.file.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn write(&self, line: impl FnOnce(&mut Writer<FlushedFile>, u64) -> io::Result<()>) {
-        let mut lines = self.lines();
+        let mut lines = lock(&self.file);
         let now = u64::try_from(self.began.elapsed().as_nanos()).expect("runs are bounded");
         let Some(writer) = &mut lines.writer else {
             return;

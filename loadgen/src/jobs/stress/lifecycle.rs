@@ -9,7 +9,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use telegraft_formats::results::cause::Cause;
 use telegraft_formats::results::{LogStorage, ResultsError};
-use telegraft_formats::settings::Added;
 use telegraft_formats::workload::counted;
 use telegraft_generator::engine::LoadError;
 
@@ -21,7 +20,7 @@ use super::progress::StressProgress;
 use super::rows::{self, Known};
 use super::summary::Kept;
 use super::verdict::{self, Facts};
-use super::{Job, MoreOptions, StressError, StressResult, summary};
+use super::{Job, StressError, StressResult, summary};
 use crate::jobs::{JobError, Workplace, generator};
 use crate::launch::pauses::Pauses;
 
@@ -30,16 +29,13 @@ use crate::launch::pauses::Pauses;
 pub(in crate::jobs) struct StressRun {
     pub(in crate::jobs) run_id: String,
     job: Job,
-    retain_messages: Option<u64>,
-    added: Added,
     on_hosts: Option<OnHosts>,
 }
 
 impl StressRun {
     /// Checks a job that is a part of a suite.
-    pub(in crate::jobs) fn of(job: Job, added: Added) -> Result<StressRun, StressError> {
-        super::plan::check(&job)?;
-        Plan::of_job(job, MoreOptions::default(), added).map(StressRun::planned)
+    pub(in crate::jobs) fn of(job: Job) -> Result<StressRun, StressError> {
+        Plan::of_job(job).map(StressRun::planned)
     }
 
     fn planned(plan: Plan) -> StressRun {
@@ -49,8 +45,6 @@ impl StressRun {
                 seed: Some(plan.seed),
                 ..plan.job
             },
-            retain_messages: plan.retain_messages,
-            added: plan.added,
             on_hosts: plan.on_hosts,
         }
     }
@@ -64,11 +58,7 @@ impl StressRun {
         self,
         place: &Workplace,
     ) -> Result<StressResult, StressError> {
-        let more = MoreOptions {
-            retain_messages: self.retain_messages,
-            ..MoreOptions::default()
-        };
-        carry_out(Plan::new(self.job, more, self.added, self.on_hosts)?, place).await
+        carry_out(Plan::new(self.job, self.on_hosts)?, place).await
     }
 }
 
@@ -122,7 +112,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
         "starting {}",
         counted(plan.job.replicas, "replica")
     ));
-    let journal = Journal::create(&files.history, plan.retain_messages, stop.clone());
+    let journal = Journal::create(&files.history, plan.job.retain_messages, stop.clone());
     let journal = journal
         .map(Arc::new)
         .map_err(ResultsError::io("write", &files.history))?;
@@ -178,14 +168,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
         run_id: &files.run_id,
         durability,
         interrupted,
-        state: &loaded.state,
-        links: loaded.links,
-        cuts_counted: loaded.cuts_counted,
-        live: &loaded.live,
-        heal: loaded.heal,
-        checkpoints_received: loaded.live.checkpoints_received(),
-        failures: &loaded.failures,
-        window: loaded.window,
+        loaded: &loaded,
     };
     let verdict = facts.verdict(history);
     verdict::write(&files.results, &verdict)?;
@@ -199,11 +182,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
         run_id: &files.run_id,
         durability,
         hosts,
-        collected: &loaded.collected,
-        window: loaded.window,
-        began: loaded.began,
-        generator_cpu_s: loaded.generator_cpu_s,
-        cluster_cpu_s: loaded.cluster_cpu_s,
+        loaded: &loaded,
         paused,
         audit: verdict.audit(),
         verdict: verdict.run_verdict(),

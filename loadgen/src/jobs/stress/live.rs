@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use telegraft_cluster::http::api::Message;
 use telegraft_generator::driver::Trouble;
@@ -16,6 +16,7 @@ use super::leaders::Leaders;
 use super::nemesis::FaultId;
 use super::stamps::Stamps;
 use super::successes::Successes;
+use crate::hosts::lock;
 
 /// Counters and signals for all parts of a run.
 #[derive(Debug, Default)]
@@ -189,22 +190,11 @@ impl LiveState {
 
     /// Takes one of the large messages that clients still have to send. Returns false if there is none.
     pub(super) fn take_large(&self) -> bool {
-        let mut left = self.flood.load(Ordering::Relaxed);
-        while let Some(less) = left.checked_sub(1) {
-            let taken =
-                self.flood
-                    .compare_exchange_weak(left, less, Ordering::Relaxed, Ordering::Relaxed);
-            match taken {
-                Ok(_) => return true,
-                Err(now) => left = now,
-            }
-        }
-        false
+        let take = |left: u64| left.checked_sub(1);
+        self.flood
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take)
+            .is_ok()
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

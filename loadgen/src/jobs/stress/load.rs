@@ -47,10 +47,13 @@ pub(super) struct StressOutput {
     pub(super) state: NemesisState,
     /// The faults and their ends, in order.
     pub(super) events: Vec<EventRow>,
+    /// The processor time of the replicas in the window, in seconds. Of a killed replica, the time since
+    /// the last poll is missing, which is at most 0.2 s.
     pub(super) cluster_cpu_s: f64,
     pub(super) collected: Collected,
     pub(super) window: Window,
     pub(super) began: SystemTime,
+    /// The processor time of this process in the window, in seconds.
     pub(super) generator_cpu_s: f64,
     pub(super) links: LinkCounts,
     pub(super) cuts_counted: bool,
@@ -123,7 +126,7 @@ impl Running<'_> {
             progress,
         } = self;
         let job = &plan.job;
-        let promises = plan.system.promises();
+        let promises = job.system.promises();
         let urls = cluster.urls();
         progress.stage("setting up users, rooms and sessions");
         let setting_up = set_up(
@@ -164,7 +167,7 @@ impl Running<'_> {
         };
         let (ballast, filler) = people.ballast;
         let world = Arc::new(StressWorld {
-            drops_messages: plan.retain_messages.is_some(),
+            drops_messages: plan.job.retain_messages.is_some(),
             promises,
             nonce: files.nonce.clone(),
             seed: plan.seed,
@@ -200,7 +203,7 @@ impl Running<'_> {
             stop: Stop::clone(stop),
             from: window.from,
             over: window.to,
-            slowness: plan.added.slowness(),
+            slowness: plan.job.added.slowness(),
             state: NemesisState::default(),
         };
         let faults = async {
@@ -307,7 +310,7 @@ impl Running<'_> {
             source,
         })??);
         // The clients' last operations may have come after the recovery, so wait for these, too.
-        let slowness = self.plan.added.slowness();
+        let slowness = self.plan.job.added.slowness();
         let index = readers.settled(inspector, HEAL * slowness).await?;
         self.progress.stage("reading all messages");
         readers.read_all(inspector, index, slowness).await
@@ -321,7 +324,7 @@ fn start_recovery(
     inspector: Inspector,
     plan: &Plan,
 ) -> JoinSet<Result<Duration, RunFailure>> {
-    let (patience, ended) = (HEAL * plan.added.slowness(), Instant::now());
+    let (patience, ended) = (HEAL * plan.job.added.slowness(), Instant::now());
     let mut recovery = JoinSet::new();
     recovery.spawn(async move {
         readers.settled(&inspector, patience).await?;

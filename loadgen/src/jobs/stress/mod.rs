@@ -59,15 +59,18 @@ use telegraft_formats::results::stress::{FaultKind, StressVerdict};
 use telegraft_formats::settings::Added;
 use telegraft_formats::suite::HostList;
 use telegraft_formats::systems::System;
+use telegraft_generator::driver::Limits;
 use telegraft_generator::engine::Stop;
 
-pub use crate::faults::kind::{Action, Shape, Style, Which, Whom};
-pub use crate::faults::schedule::{Schedule, ScheduleOptions, ScheduledFault, TooShort, shortest};
+pub use crate::faults::schedule::TooShort;
 use crate::jobs::{Machines, Workplace, system_files};
 
 /// A stress run, as the user wants it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Job {
+    /// Telegraft, or the system of a system file. Only Telegraft runs on hosts, so an agent needs no other.
+    #[serde(skip)]
+    pub system: System,
     /// The number of replicas.
     pub replicas: usize,
     /// How long the load and the faults last.
@@ -82,6 +85,10 @@ pub struct Job {
     pub rooms: usize,
     /// The order in which the replicas' consensus actors take their messages.
     pub mailbox: Mailbox,
+    /// Further options of the replicas.
+    pub added: Added,
+    /// The cluster drops old messages, and keeps at least this many. By default it keeps all.
+    pub retain_messages: Option<u64>,
     /// Whether each replica runs in its own network namespace, instead of behind proxies.
     pub namespaces: bool,
     /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-stress`.
@@ -97,16 +104,6 @@ pub struct Job {
     pub build: BuildInfo,
     /// Whether to show no progress on stderr.
     pub quiet: bool,
-}
-
-/// Options that only some runs need, in addition to the [`Job`].
-#[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
-pub struct MoreOptions {
-    /// The cluster drops old messages, and keeps at least this many. By default it keeps all.
-    pub retain_messages: Option<u64>,
-    /// Telegraft, or the system of a system file.
-    pub system: System,
 }
 
 /// The outcome of a stress run. The files are in the result directory.
@@ -128,52 +125,22 @@ pub struct StressResult {
 ///
 /// # Errors
 /// When there is no verdict. Violations are no errors: the [`StressResult`] has them.
-pub async fn run(job: Job, interrupt: impl AsyncFnMut()) -> Result<StressResult, StressError> {
-    run_with(job, MoreOptions::default(), interrupt).await
-}
-
-/// Like [`run`], with more options.
-///
-/// # Errors
-/// Those of [`run`].
-pub async fn run_with(
-    job: Job,
-    more: MoreOptions,
-    interrupt: impl AsyncFnMut(),
-) -> Result<StressResult, StressError> {
-    run_tuned(job, more, Added::default(), interrupt).await
-}
-
-/// Like [`run_with`], with further options of the replicas.
-///
-/// # Errors
-/// Those of [`run`].
-pub async fn run_tuned(
-    job: Job,
-    more: MoreOptions,
-    added: Added,
-    mut interrupt: impl AsyncFnMut(),
-) -> Result<StressResult, StressError> {
-    plan::check(&job)?;
-    let plan = Plan::of_job(job, more, added)?;
+pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressResult, StressError> {
+    let plan = Plan::of_job(job)?;
     let stop = Stop::default();
-    let Job {
-        replicas,
-        binary,
-        hosts,
-        quiet,
-        ..
-    } = &plan.job;
     let checking = async {
-        system_files::check(plan.system, *replicas, plan.links(), binary, &stop, *quiet).await?;
-        Machines::prepare(
-            binary,
-            hosts.as_ref(),
-            (*replicas, plan.has_tls()),
+        let (job, links) = (&plan.job, plan.links());
+        system_files::check(
+            job.system,
+            job.replicas,
+            links,
+            &job.binary,
             &stop,
-            *quiet,
+            job.quiet,
         )
-        .await
+        .await?;
+        let needs = (job.replicas, plan.has_tls());
+        Machines::prepare(&job.binary, job.hosts.as_ref(), needs, &stop, job.quiet).await
     };
     let machines = stop.on(interrupt(), checking).await?;
     let place = files::prepare(&plan, machines, stop.clone())?;
@@ -203,22 +170,13 @@ fn boxed(
 /// # Errors
 /// When the options make no sense, or this machine does not allow them.
 pub fn explain(job: Job) -> Result<String, StressError> {
-    explain_with(job, MoreOptions::default())
+    Ok(Plan::of_job(job)?.text())
 }
 
-/// Like [`explain`], with more options.
-///
-/// # Errors
-/// Those of [`explain`].
-pub fn explain_with(job: Job, more: MoreOptions) -> Result<String, StressError> {
-    explain_tuned(job, more, Added::default())
-}
-
-/// Like [`explain_with`], with further options of the replicas.
-///
-/// # Errors
-/// Those of [`explain`].
-pub fn explain_tuned(job: Job, more: MoreOptions, added: Added) -> Result<String, StressError> {
-    plan::check(&job)?;
-    Ok(Plan::of_job(job, more, added)?.text())
+/// Returns limits that let one try take all of the operation's time.
+const fn whole_limit(limit: Duration) -> Limits {
+    Limits {
+        operation: limit,
+        attempt: limit,
+    }
 }

@@ -267,10 +267,8 @@ impl Nemesis<'_> {
             if now >= moment {
                 return Ok(true);
             }
-            tokio::select! {
-                () = sleep((moment - now).min(POLL)) => {}
-                () = self.stop.stopped() => {}
-            }
+            let pause = sleep((moment - now).min(POLL));
+            self.stop.unless_stopped(pause).await;
         }
     }
 

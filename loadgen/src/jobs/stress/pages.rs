@@ -1,7 +1,7 @@
 //! Converts the pages that replicas return into completions for the history.
 
 use bytes::Bytes;
-use telegraft_cluster::http::api::{InboxPage, MessagePage, Problem};
+use telegraft_cluster::http::api::{InboxPage, MessagePage, NewMessage, Problem};
 use telegraft_formats::systems::{Promise, Promises};
 use telegraft_generator::body;
 use telegraft_generator::body::MessageId;
@@ -18,6 +18,15 @@ const MAX_SHOWN: usize = 64;
 /// Returns the id of a message in the history. The message's body begins with it.
 pub(super) fn id(nonce: &str, message: MessageId) -> String {
     format!("{nonce}-{}-{}", message.client, message.number)
+}
+
+/// Returns the body of a request that sends `message`, with a text of `bytes` bytes.
+pub(super) fn send_body(nonce: &str, message: MessageId, author: u64, bytes: usize) -> Bytes {
+    let mut text = Vec::with_capacity(bytes);
+    body::write(&mut text, nonce, message, bytes);
+    let body = String::from_utf8(text).expect("ASCII").into();
+    let json = serde_json::to_vec(&NewMessage { author, body });
+    json.expect("numbers and text have a JSON form").into()
 }
 
 /// Returns the id of the message with the body `text`. A body that differs from the sent one anywhere gets

@@ -8,14 +8,13 @@ use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
 use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Mailbox};
 use telegraft_formats::results::stress::FaultKind;
-use telegraft_formats::settings::Added;
-use telegraft_formats::systems::{Promise, System, SystemFile};
+use telegraft_formats::systems::{Promise, SystemFile};
 use telegraft_formats::workload::units::duration_text;
 use telegraft_history::MAX_HISTORY_BYTES;
 
 use super::client::BALLAST_BYTES;
 use super::course::Course;
-use super::{Impossible, Job, MoreOptions, StressError, UsageError};
+use super::{Impossible, Job, StressError, UsageError};
 use crate::faults::schedule::{Schedule, ScheduleOptions, TooShort, possible};
 
 /// The longest run: half a day.
@@ -55,11 +54,7 @@ pub(super) struct OnHosts {
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     pub(super) job: Job,
-    pub(super) system: System,
     pub(super) on_hosts: Option<OnHosts>,
-    /// How many messages the cluster keeps; none for all.
-    pub(super) retain_messages: Option<u64>,
-    pub(super) added: Added,
     pub(super) seed: u64,
     /// The kinds of faults in the schedule.
     pub(super) kinds: Vec<FaultKind>,
@@ -75,21 +70,17 @@ impl Plan {
     ///
     /// # Errors
     /// [`StressError::Usage`] if an option makes no sense or this machine does not allow it.
-    pub(super) fn of_job(job: Job, more: MoreOptions, added: Added) -> Result<Plan, StressError> {
+    pub(super) fn of_job(job: Job) -> Result<Plan, StressError> {
+        check(&job)?;
         let on_hosts = job.hosts.as_ref().map(|hosts| OnHosts {
             options: hosts.options.clone(),
             tls: !hosts.insecure,
         });
-        Plan::new(job, more, added, on_hosts)
+        Plan::new(job, on_hosts)
     }
 
     /// Like [`of_job`](Self::of_job), where the list of hosts is not at hand.
-    pub(super) fn new(
-        job: Job,
-        more: MoreOptions,
-        added: Added,
-        on_hosts: Option<OnHosts>,
-    ) -> Result<Plan, StressError> {
+    pub(super) fn new(job: Job, on_hosts: Option<OnHosts>) -> Result<Plan, StressError> {
         if job.namespaces {
             can_use_namespaces().map_err(UsageError::Namespaces)?;
         }
@@ -100,10 +91,7 @@ impl Plan {
         let (mut kinds, mut skipped) = (Vec::new(), Vec::new());
         for kind in FaultKind::ALL {
             let asked = job.faults.as_ref().map(|kinds| kinds.contains(&kind));
-            match (
-                asked,
-                check_possible(kind, &job, more.system, on_hosts.as_ref()),
-            ) {
+            match (asked, check_possible(kind, &job, on_hosts.as_ref())) {
                 (Some(false), _) => {}
                 // One line for each of these would hide the other notes.
                 (None, Err(Impossible::OnlyTelegraft)) => {}
@@ -115,7 +103,7 @@ impl Plan {
             }
         }
         // With a long election timeout, the faults are those of a shorter run in slow motion.
-        let slowness = added.slowness();
+        let slowness = job.added.slowness();
         let duration = job.duration / slowness;
         let mut course = Course::new(job.replicas, &kinds, duration);
         let options = ScheduleOptions {
@@ -124,8 +112,8 @@ impl Plan {
             replicas: job.replicas,
             kinds: kinds.clone(),
         };
-        let mut schedule = Schedule::draw_after(&options, &course.other_kinds, course.longest)
-            .map_err(|short| {
+        let mut schedule =
+            Schedule::draw(&options, &course.other_kinds, course.longest).map_err(|short| {
                 UsageError::TooShort(TooShort {
                     duration: job.duration,
                     shortest: short.shortest * slowness,
@@ -143,17 +131,14 @@ impl Plan {
                 "cuts only drop packets and reset no connections, and dropped packets are not counted: {why}"
             ));
         }
-        if let Some(file) = more.system.file() {
+        if let Some(file) = job.system.file() {
             skipped.extend(not_checked(file, &job, &kinds));
         }
         Ok(Plan {
             course,
             schedule,
-            system: more.system,
             on_hosts,
             job,
-            retain_messages: more.retain_messages,
-            added,
             seed,
             kinds,
             skipped,
@@ -166,12 +151,12 @@ impl Plan {
 
     /// Whether the system promises this.
     pub(super) fn has(&self, promise: Promise) -> bool {
-        self.system.promises().has(promise)
+        self.job.system.promises().has(promise)
     }
 
     /// Returns the size of the replicas' log segments.
     pub(super) fn segment_bytes(&self) -> u64 {
-        if self.retain_messages.is_some() {
+        if self.job.retain_messages.is_some() {
             // Replicas remove whole segments. With the smallest ones, a replica may need a checkpoint after a few
             // seconds away.
             MIN_SEGMENT_BYTES
@@ -226,16 +211,16 @@ impl Plan {
             self.seed,
             kinds.join(",")
         );
-        if let Some(file) = self.system.file() {
+        if let Some(file) = self.job.system.file() {
             command.push_str(&format!(" {}", file.option()));
         }
-        if let Some(messages) = self.retain_messages {
+        if let Some(messages) = self.job.retain_messages {
             command.push_str(&format!(" --retain-messages {messages}"));
         }
         if self.job.mailbox == Mailbox::Fifo {
             command.push_str(" --mailbox fifo");
         }
-        for argument in self.added.node_arguments() {
+        for argument in self.job.added.node_arguments() {
             command.push_str(&format!(" {argument}"));
         }
         if self.job.namespaces {
@@ -314,11 +299,12 @@ fn not_checked(file: &SystemFile, job: &Job, kinds: &[FaultKind]) -> Vec<String>
 fn check_possible(
     kind: FaultKind,
     job: &Job,
-    system: System,
     on_hosts: Option<&OnHosts>,
 ) -> Result<(), Impossible> {
     use FaultKind::{DiskFull, Duplicate, Loss, Members, Reorder};
-    if system.file().is_some() && matches!(kind, Loss | Duplicate | Reorder | DiskFull | Members) {
+    if job.system.file().is_some()
+        && matches!(kind, Loss | Duplicate | Reorder | DiskFull | Members)
+    {
         return Err(Impossible::OnlyTelegraft);
     }
     if !possible(kind, job.replicas) {
@@ -340,7 +326,7 @@ fn check_possible(
 }
 
 /// Checks the job's numbers against their bounds.
-pub(super) fn check(job: &Job) -> Result<(), UsageError> {
+fn check(job: &Job) -> Result<(), UsageError> {
     if job.duration > MAX_DURATION {
         return Err(UsageError::TooLong(MAX_DURATION));
     }

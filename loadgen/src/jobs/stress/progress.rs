@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::ProgressBar;
 use telegraft_cluster::say;
 use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::live::LiveState;
+use crate::jobs::progress::bar_style;
 
 /// How often the bar is redrawn.
 const REDRAW: Duration = Duration::from_millis(250);
@@ -29,10 +30,7 @@ impl StressProgress {
         } else if bar.is_hidden() {
             StressProgress::Lines
         } else {
-            let style = ProgressStyle::with_template("[{bar:24}] {wide_msg}")
-                .expect("the template is well-formed")
-                .progress_chars("=> ");
-            bar.set_style(style);
+            bar.set_style(bar_style("[{bar:24}] {wide_msg}"));
             bar.enable_steady_tick(REDRAW);
             StressProgress::Bar(bar)
         }
@@ -86,10 +84,7 @@ impl StressProgress {
                 live.ok.load(Ordering::Relaxed),
                 live.unknown.load(Ordering::Relaxed),
             ));
-            tokio::select! {
-                () = sleep(REDRAW) => {}
-                () = stop.stopped() => {}
-            }
+            stop.unless_stopped(sleep(REDRAW)).await;
         }
     }
 

@@ -8,6 +8,7 @@ use telegraft_generator::driver::Limits;
 use tokio::time::{Instant, sleep};
 
 use super::settle::Readers;
+use super::whole_limit;
 use super::world::{Room, StressWorld};
 
 /// How often the task looks for a new leader.
@@ -16,10 +17,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// the square of its length.
 const MAX_MESSAGES: u64 = 10_000;
 /// The limits of a page. The leader may be paused by now.
-const ANSWER: Limits = Limits {
-    operation: Duration::from_secs(2),
-    attempt: Duration::from_secs(2),
-};
+const ANSWER: Limits = whole_limit(Duration::from_secs(2));
 
 /// Reads the rooms whenever another process leads, until the load is over.
 pub(super) async fn after_each_election(world: Arc<StressWorld>, readers: Readers) {

@@ -1,7 +1,7 @@
 //! The rows of a stress run in the result files: rates and latencies under faults.
 
-use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::sync::Mutex;
+use std::time::Duration;
 
 use serde::Serialize;
 use telegraft_cluster::node::Mailbox;
@@ -12,15 +12,16 @@ use telegraft_formats::results::{
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Kind;
-use telegraft_generator::engine::collect::Collected;
-use telegraft_generator::engine::recorder::{Counts, Recorder, Second, Window};
+use telegraft_generator::engine::recorder::{Counts, Recorder, Second};
 use telegraft_generator::engine::{Stop, collect};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::config;
+use super::load::StressOutput;
 use super::plan::Plan;
+use crate::hosts::lock;
 use crate::jobs::run::all;
 
 /// Returns the kinds of operations that clients do.
@@ -38,14 +39,11 @@ pub(super) async fn pass_seconds(
     let mut ticks = interval(Duration::from_secs(1));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        tokio::select! {
-            _ = ticks.tick() => {}
-            () = stop.stopped() => {}
-        }
+        stop.unless_stopped(ticks.tick()).await;
         let over = stop.is_stopped();
         let mut passed = Vec::new();
         {
-            let mut recorder = recorder.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut recorder = lock(recorder);
             if over {
                 recorder.finish();
             } else {
@@ -70,14 +68,7 @@ pub(super) struct Known<'a> {
     pub(super) durability: LogStorage,
     /// The host of each replica, if they ran on hosts.
     pub(super) hosts: Vec<String>,
-    pub(super) collected: &'a Collected,
-    pub(super) window: Window,
-    pub(super) began: SystemTime,
-    /// The processor time of this process in the window, in seconds.
-    pub(super) generator_cpu_s: f64,
-    /// The processor time of the replicas in the window, in seconds. Of a killed replica, the time since
-    /// the last poll is missing, which is at most 0.2 s.
-    pub(super) cluster_cpu_s: f64,
+    pub(super) loaded: &'a StressOutput,
     /// For how long this process stood still in the window.
     pub(super) paused: Duration,
     pub(super) audit: OrOther<AuditResult>,
@@ -110,29 +101,29 @@ struct HashedStressSettings<'a> {
 /// # Errors
 /// When a file cannot be written.
 pub(super) fn write(results: &ResultDir, known: &Known<'_>) -> Result<(), ResultsError> {
-    let mut log = results.create_total_hlog(known.run_id, known.began)?;
+    let mut log = results.create_total_hlog(known.run_id, known.loaded.began)?;
     for kind in kinds(known.plan) {
-        let counts = &known.collected.total[kind.index()];
-        let length = known.window.length();
+        let counts = &known.loaded.collected.total[kind.index()];
+        let length = known.loaded.window.length();
         collect::write(&mut log, kind, Duration::ZERO, length, counts)?;
     }
     log.finish()?;
-    results.append_intervals(&known.collected.rows)?;
-    let total = &known.collected.total;
+    results.append_intervals(&known.loaded.collected.rows)?;
+    let total = &known.loaded.collected.total;
     let rows = kinds(known.plan)
         .into_iter()
         .map(|kind| known.row(Operation::Kind(kind), &total[kind.index()]))
         .chain([known.row(Operation::All, &all(total))]);
     let mut measures = Measures::default();
     measures.set(Measure::PausedMs, Some(known.paused.as_millis() as f64));
-    let line = |row| RunLine::new(row, known.plan.added.clone()).with(measures.clone());
+    let line = |row| RunLine::new(row, known.plan.job.added.clone()).with(measures.clone());
     results.append_lines(&Vec::from_iter(rows.map(line)))
 }
 
 impl Known<'_> {
     fn row(&self, op: Operation, counts: &Counts) -> RunRow {
         let job = &self.plan.job;
-        let seconds = self.window.length().as_secs_f64().max(1e-3);
+        let seconds = self.loaded.window.length().as_secs_f64().max(1e-3);
         let configuration = HashedStressSettings {
             replicas: job.replicas,
             clients: job.clients,
@@ -140,10 +131,10 @@ impl Known<'_> {
             duration: job.duration,
             durability: self.durability.name(),
             mailbox: job.mailbox,
-            added: self.plan.added.unusual(),
+            added: self.plan.job.added.unusual(),
             links: config::links(self.plan),
             kinds: &self.plan.kinds,
-            system_file: self.plan.system.file().map(|file| file.text.as_str()),
+            system_file: self.plan.job.system.file().map(|file| file.text.as_str()),
             on_hosts: (!self.hosts.is_empty()).then(|| self.plan.has_tls()),
         };
         let bytes = serde_json::to_vec(&configuration).expect("plain data has a JSON form");
@@ -152,8 +143,8 @@ impl Known<'_> {
             config_hash: format!("{:016x}", xxh3_64(&bytes)),
             suite: RunRow::STRESS.to_owned(),
             workload: RunRow::STRESS.to_owned(),
-            system: self.plan.system.name().into(),
-            promises: Some(self.plan.system.promises()),
+            system: self.plan.job.system.name().into(),
+            promises: Some(self.plan.job.system.promises()),
             replicas: job.replicas,
             durability: self.durability.into(),
             consistency: ReadConsistency::Mixed.into(),
@@ -169,9 +160,9 @@ impl Known<'_> {
             message_bytes: super::client::TYPICAL_BYTES,
             trial: 1,
             seed: self.plan.seed,
-            started_at: utc::rfc3339(self.began),
-            generator_cpu_cores: self.generator_cpu_s.max(0.0) / seconds,
-            cluster_cpu_cores: self.cluster_cpu_s.max(0.0) / seconds,
+            started_at: utc::rfc3339(self.loaded.began),
+            generator_cpu_cores: self.loaded.generator_cpu_s.max(0.0) / seconds,
+            cluster_cpu_cores: self.loaded.cluster_cpu_s.max(0.0) / seconds,
             audit: self.audit.clone(),
             verdict: self.verdict.into(),
             steady: "not judged: faults".into(),

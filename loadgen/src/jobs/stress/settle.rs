@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep};
 use super::journal::Journal;
 use super::live::LiveState;
 use super::pages::{self, Answer};
+use super::whole_limit;
 use super::{ReadError, RunFailure};
 use crate::check::interface::stall::{self, Wait};
 
@@ -28,15 +29,9 @@ const LEADER_CHANGES: Duration = Duration::from_secs(20);
 /// How often the replicas are polled.
 const POLL: Duration = Duration::from_millis(50);
 /// The time limits for reading a page. The replicas have nothing else to do.
-const ANSWER: Limits = Limits {
-    operation: Duration::from_secs(20),
-    attempt: Duration::from_secs(20),
-};
+const ANSWER: Limits = whole_limit(Duration::from_secs(20));
 /// The time limits for a read that only makes the leader commit.
-const PROMPT: Limits = Limits {
-    operation: Duration::from_secs(2),
-    attempt: Duration::from_secs(2),
-};
+const PROMPT: Limits = whole_limit(Duration::from_secs(2));
 /// The number of messages on a page of small messages.
 const PAGE: u32 = 500;
 /// The number of messages on a page of large messages.

@@ -90,7 +90,7 @@ pub(super) fn text(
         lines.push(field("Elections", &text));
     }
     let links = &verdict.link_totals;
-    if links.frames > 0 && plan.system.file().is_some() {
+    if links.frames > 0 && plan.job.system.file().is_some() {
         let text = format!(
             "{} pieces of traffic: {} late, {} held back by cuts; {} connections broken",
             links.frames, links.delayed, links.dropped_by_cuts, links.broken
@@ -136,7 +136,7 @@ pub(super) fn text(
             lines.push(field(name, &path.display().to_string()));
         }
     }
-    if let Some(file) = plan.system.file() {
+    if let Some(file) = plan.job.system.file() {
         let text = format!(
             "Random faults miss most mistakes inside Raft. Run: telegraft stress {} --situations all",
             file.option()
@@ -253,7 +253,7 @@ pub(super) fn field(name: &str, text: &str) -> String {
 }
 
 fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
-    let name = plan.system.file().map(|_| format!("{}, ", plan.system));
+    let name = plan.job.system.file().map(|it| format!("{}, ", it.name));
     let tested = verdict.course.values().filter(|is| **is).count();
     let missed = match plan.course.situations.len().saturating_sub(tested) {
         _ if name.is_some() => format!(

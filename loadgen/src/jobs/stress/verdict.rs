@@ -3,18 +3,15 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use telegraft_cluster::local::LinkCounts;
 use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict, missing};
 use telegraft_formats::results::{LogStorage, ResultDir, SCHEMA_VERSION, Word as _};
-use telegraft_generator::engine::recorder::Window;
 use telegraft_history::{CheckOptions, timeline_svg};
 use tokio::task::{JoinError, spawn_blocking};
 
 use super::checked::{unchecked, unchecked_under_faults};
-use super::live::LiveState;
-use super::nemesis::NemesisState;
+use super::load::StressOutput;
 use super::plan::Plan;
 use super::{StressError, config};
 
@@ -27,51 +24,35 @@ pub(super) struct Facts<'a> {
     pub(super) run_id: &'a str,
     pub(super) durability: LogStorage,
     pub(super) interrupted: bool,
-    pub(super) state: &'a NemesisState,
-    pub(super) links: LinkCounts,
-    pub(super) cuts_counted: bool,
-    pub(super) live: &'a LiveState,
-    pub(super) heal: Option<Duration>,
-    pub(super) checkpoints_received: u64,
-    pub(super) failures: &'a [String],
-    pub(super) window: Window,
+    pub(super) loaded: &'a StressOutput,
 }
 
 impl Facts<'_> {
     /// Makes the verdict from these values and the check of the history.
     pub(super) fn verdict(&self, check: telegraft_history::Verdict) -> StressVerdict {
-        let wrong = self.live.wrong();
-        let never = if self.interrupted {
-            Vec::new()
-        } else {
-            missing(&self.state.tallies)
-        };
-        let unchecked = if self.interrupted {
-            Vec::new()
-        } else {
-            let under_faults = self
-                .state
-                .under_faults
-                .into_iter()
-                .flat_map(unchecked_under_faults);
-            let mut all = unchecked(&check, self.plan.job.replicas, self.plan.system.promises());
-            all.extend(under_faults);
-            all
-        };
+        let loaded = self.loaded;
+        let wrong = loaded.live.wrong();
+        let (mut never, mut untested) = (Vec::new(), Vec::new());
+        if !self.interrupted {
+            let (job, under_faults) = (&self.plan.job, loaded.state.under_faults);
+            never = missing(&loaded.state.tallies);
+            untested = unchecked(&check, job.replicas, job.system.promises());
+            untested.extend(under_faults.into_iter().flat_map(unchecked_under_faults));
+        }
         let judgement = Judgement::of(
             !check.is_consistent() || !wrong.is_empty(),
             self.interrupted,
-            !self.failures.is_empty() || !self.state.deaths.is_empty(),
-            !never.is_empty() || !unchecked.is_empty(),
+            !loaded.failures.is_empty() || !loaded.state.deaths.is_empty(),
+            !never.is_empty() || !untested.is_empty(),
         );
         let violations = check.violations.iter();
         let violations = violations.map(|found| format!("{}: {}", found.rule, found.text));
         let never = never.iter().map(|kind: &FaultKind| {
-            if !self.cuts_counted && *kind == FaultKind::Partition {
+            if !loaded.cuts_counted && *kind == FaultKind::Partition {
                 format!(
                     "{kind} was asked for, but its effect is not verified: dropped packets were not counted"
                 )
-            } else if kind.is_of_links() && self.cuts_counted && self.links == LinkCounts::default() {
+            } else if kind.is_of_links() && loaded.cuts_counted && loaded.links == LinkCounts::default() {
                 format!(
                     "{kind} was asked for, and no traffic passed the links: the replicas must reach \
                      each other at the peer addresses that they are given"
@@ -83,10 +64,10 @@ impl Facts<'_> {
         let reasons = violations
             .take(MAX_DRAWN)
             .chain(wrong.examples().iter().cloned())
-            .chain(self.state.deaths.iter().cloned())
-            .chain(self.failures.iter().cloned())
+            .chain(loaded.state.deaths.iter().cloned())
+            .chain(loaded.failures.iter().cloned())
             .chain(never)
-            .chain(unchecked);
+            .chain(untested);
         StressVerdict {
             schema_version: SCHEMA_VERSION,
             run_id: self.run_id.to_owned(),
@@ -97,27 +78,27 @@ impl Facts<'_> {
             replicas: self.plan.job.replicas,
             clients: self.plan.job.clients,
             rooms: self.plan.job.rooms,
-            duration_s: self.window.length().as_secs_f64(),
+            duration_s: loaded.window.length().as_secs_f64(),
             links: config::links(self.plan).to_owned(),
-            cuts_counted: self.cuts_counted,
+            cuts_counted: loaded.cuts_counted,
             durability: self.durability.name().to_owned(),
-            faults: self.state.tallies.clone(),
+            faults: loaded.state.tallies.clone(),
             course: Situation::ALL
-                .map(|of| (of, self.state.course.get(&of) == Some(&true)))
+                .map(|of| (of, loaded.state.course.get(&of) == Some(&true)))
                 .into(),
             skipped: self.plan.skipped.clone(),
-            passed_over: self.state.notes.clone(),
-            link_totals: self.links.into(),
-            heal_ms: self.heal.map(|heal| heal.as_secs_f64() * 1e3),
-            deaths: self.state.deaths.clone(),
-            failures: self.failures.to_vec(),
+            passed_over: loaded.state.notes.clone(),
+            link_totals: loaded.links.into(),
+            heal_ms: loaded.heal.map(|heal| heal.as_secs_f64() * 1e3),
+            deaths: loaded.state.deaths.clone(),
+            failures: loaded.failures.to_vec(),
             wrong_answers: wrong.count(),
             wrong_examples: wrong.examples().to_vec(),
-            retries: self.live.retries.load(Ordering::Relaxed),
-            refused_below_window: self.live.below_window.load(Ordering::Relaxed),
-            refused_as_dropped: self.live.dropped.load(Ordering::Relaxed),
-            checkpoints_received: self.checkpoints_received,
-            delivered: self.live.delivered.load(Ordering::Relaxed),
+            retries: loaded.live.retries.load(Ordering::Relaxed),
+            refused_below_window: loaded.live.below_window.load(Ordering::Relaxed),
+            refused_as_dropped: loaded.live.dropped.load(Ordering::Relaxed),
+            checkpoints_received: loaded.live.checkpoints_received(),
+            delivered: loaded.live.delivered.load(Ordering::Relaxed),
             check,
         }
     }
@@ -164,9 +145,7 @@ async fn blocking<T: Send + 'static>(
 /// # Errors
 /// When a file cannot be written.
 pub(super) fn write(results: &ResultDir, verdict: &StressVerdict) -> Result<(), StressError> {
-    let mut text = serde_json::to_string_pretty(verdict).expect("plain data has a JSON form");
-    text.push('\n');
-    results.write(&format!("verdict/{}.json", verdict.run_id), text.as_bytes())?;
+    results.write_json(&format!("verdict/{}.json", verdict.run_id), verdict)?;
     let violations = verdict.check.violations.iter().take(MAX_DRAWN);
     for (nth, violation) in (1..).zip(violations) {
         let name = format!("verdict/{}.{nth}.svg", verdict.run_id);
@@ -178,6 +157,7 @@ pub(super) fn write(results: &ResultDir, verdict: &StressVerdict) -> Result<(), 
 #[cfg(test)]
 mod tests {
     use std::sync::mpsc;
+    use std::time::Duration;
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use telegraft_formats::systems::{Promise, Promises};
@@ -17,6 +17,7 @@ use telegraft_generator::engine::recorder::Recorder;
 
 use super::journal::Journal;
 use super::live::LiveState;
+use crate::hosts::lock;
 
 /// The number of users for each room, without the one who fills disks.
 const USERS_PER_ROOM: usize = 2;
@@ -92,7 +93,7 @@ impl Room {
 
     /// Notes which message has `seq`. Returns the id of another one, if that had it before.
     pub(super) fn note(&self, seq: u64, id: &str) -> Option<String> {
-        let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut newest = lock(&self.newest);
         let first = newest.entry(seq).or_insert_with(|| id.to_owned());
         let other = (first != id).then(|| first.clone());
         if newest.len() > REMEMBERED {

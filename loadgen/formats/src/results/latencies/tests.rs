@@ -36,14 +36,12 @@ proptest! {
         let histogram = ours(&values);
         let latencies = Latencies::of(&histogram);
         prop_assert_eq!(latencies.count(), histogram.len());
-        prop_assert_eq!(latencies.max_us(), histogram.max());
-        prop_assert_eq!(latencies.min_us(), histogram.min());
+        prop_assert_eq!(latencies.max_us, histogram.max());
+        prop_assert_eq!(latencies.min_us, histogram.min());
         prop_assert!(close(latencies.mean_us(), histogram.mean()));
         for per_mille in (0..=1000).filter(|q| q % 25 == 0 || *q > 985) {
             let expected = LatencyUs::at(&histogram, per_mille, missed);
             prop_assert_eq!(latencies.at(per_mille, missed), expected);
-            let q = per_mille as f64 / 1000.0;
-            prop_assert_eq!(latencies.quantile(q, missed), expected);
         }
         // The share up to each value.
         let mut last = 0.0;
@@ -108,15 +106,14 @@ fn huge_counts_saturate() {
 }
 
 #[test]
-fn a_quantile_between_thousandths_is_the_value_of_its_rank() {
-    let values: Vec<(u64, u64)> = (1..=2_000).map(|value| (value, 5)).collect();
+fn a_percentile_is_the_value_of_its_rank() {
+    let values: Vec<_> = (1..=2_000).map(|value| (value, 1)).collect();
     let latencies = Latencies::of(&ours(&values));
-    assert_eq!(latencies.quantile(0.9999, 0), LatencyUs::Known(2_000));
-    assert_eq!(latencies.quantile(0.99985, 1), LatencyUs::Known(2_000));
-    assert_eq!(latencies.quantile(0.9995, 0), LatencyUs::Known(1_999));
-    assert_eq!(latencies.quantile(0.0, 0), LatencyUs::Known(1));
-    assert_eq!(latencies.quantile(0.9999, 2), LatencyUs::BeyondTimeout);
-    assert_eq!(Latencies::default().quantile(0.5, 0), LatencyUs::None);
+    assert_eq!(latencies.at(999, 0), LatencyUs::Known(1_998));
+    assert_eq!(latencies.at(999, 1), LatencyUs::Known(1_999));
+    assert_eq!(latencies.at(0, 0), LatencyUs::Known(1));
+    assert_eq!(latencies.at(999, 3), LatencyUs::BeyondTimeout);
+    assert_eq!(Latencies::default().at(500, 0), LatencyUs::None);
 }
 
 /// This is the reason for the type: a long run's histogram needs about a hundredth of the memory.

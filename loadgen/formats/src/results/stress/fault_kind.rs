@@ -90,15 +90,7 @@ impl FaultKind {
 
     /// Whether it hits links instead of replicas.
     pub fn is_of_links(self) -> bool {
-        matches!(
-            self,
-            FaultKind::Partition
-                | FaultKind::Delay
-                | FaultKind::Throttle
-                | FaultKind::Loss
-                | FaultKind::Duplicate
-                | FaultKind::Reorder
-        )
+        self.end() == EventKind::Mend
     }
 
     /// Returns the shortest and the longest duration of such a fault. A pause lasts longer than the

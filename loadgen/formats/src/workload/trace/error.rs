@@ -1,20 +1,21 @@
 //! Errors of recordings.
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fmt, io};
 
 use super::columns::{COLUMNS, UnknownOperation};
 use super::layout::LayoutError;
 use super::other_format::OtherFormat;
 use super::time::TimeError;
 use super::{MAX_LINES, MAX_NAME_BYTES, MAX_NAMES};
-use crate::csv_reader::{Cause, Failure};
+use crate::csv_reader::{Cause, Failure, in_column};
 use crate::workload::printable;
 
 /// An error in reading a recording.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum TraceError {
     /// The file cannot be read.
+    #[error("cannot read {}: {source}", path.display())]
     Io {
         /// The file.
         path: PathBuf,
@@ -22,6 +23,7 @@ pub enum TraceError {
         source: io::Error,
     },
     /// A line is wrong.
+    #[error("{}:{line}: {}{reason}", path.display(), in_column(*column))]
     Line {
         /// The file.
         path: PathBuf,
@@ -32,37 +34,6 @@ pub enum TraceError {
         /// What is wrong, and what is allowed.
         reason: String,
     },
-}
-
-impl fmt::Display for TraceError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            TraceError::Io { path, source } => {
-                write!(f, "cannot read {}: {source}", path.display())
-            }
-            TraceError::Line {
-                path,
-                line,
-                column,
-                reason,
-            } => {
-                write!(f, "{}:{line}: ", path.display())?;
-                if let Some(column) = column {
-                    write!(f, "column {column}: ")?;
-                }
-                f.write_str(reason)
-            }
-        }
-    }
-}
-
-impl std::error::Error for TraceError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            TraceError::Io { source, .. } => Some(source),
-            TraceError::Line { .. } => None,
-        }
-    }
 }
 
 /// A [`TraceError`] without the file's path.

@@ -26,7 +26,7 @@ const USUAL_NAMES: [(Meaning, &[&str]); Meaning::COUNT] = [
 const MAX_LISTED: usize = 40;
 
 /// The meaning of a file's columns.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Layout {
     /// The names of all columns, as the file spells them.
     names: Vec<String>,
@@ -106,8 +106,7 @@ impl Layout {
         };
         let mut layout = Layout {
             names: names.to_vec(),
-            places: [None; Meaning::COUNT],
-            is_recording: false,
+            ..Layout::default()
         };
         let mut problems = Vec::new();
         for (meaning, usual) in USUAL_NAMES {

@@ -71,8 +71,6 @@ pub struct RecordingSummary {
     pub path: PathBuf,
     /// The number of operations.
     pub steps: u64,
-    /// The size of the file.
-    pub bytes: u64,
 }
 
 impl Recording {
@@ -179,8 +177,8 @@ impl Recording {
         // After an error, this removes the incomplete file.
         let temporary = TempPath::try_from_path(&new).map_err(RecordError::io("write", &new))?;
         merge::write(spools, &file, &new, user, room)?;
-        let bytes = publish(&file, temporary, &target)?;
-        Ok(RecordingSummary { path, steps, bytes })
+        publish(&file, temporary, &target)?;
+        Ok(RecordingSummary { path, steps })
     }
 }
 
@@ -246,11 +244,6 @@ impl RecordingPart {
         self.steps.push(*step);
     }
 
-    /// Returns the number of steps that have been lost.
-    pub fn lost(&self) -> u64 {
-        self.lost
-    }
-
     /// Sends as many of the kept buffers as the channel has room for.
     fn send_kept(&mut self) {
         while let Some(steps) = self.kept.pop_front() {
@@ -277,18 +270,16 @@ impl Drop for RecordingPart {
     }
 }
 
-/// Gives a complete file its name, syncs it to the disk, and returns its size.
-fn publish(file: &File, temporary: TempPath, target: &Path) -> Result<u64, RecordError> {
+/// Gives a complete file its name, and syncs it to the disk.
+fn publish(file: &File, temporary: TempPath, target: &Path) -> Result<(), RecordError> {
     let failed = || RecordError::io("write", target);
-    let synced = file.sync_all().and_then(|()| file.metadata());
-    let bytes = synced.map_err(failed())?.len();
+    file.sync_all().map_err(failed())?;
     temporary.persist(target).map_err(|it| failed()(it.error))?;
     let directory = target.parent().filter(|it| !it.as_os_str().is_empty());
     let directory = directory.unwrap_or(Path::new("."));
     File::open(directory)
         .and_then(|directory| directory.sync_all())
-        .map_err(RecordError::io("sync", directory))?;
-    Ok(bytes)
+        .map_err(RecordError::io("sync", directory))
 }
 
 #[cfg(test)]
@@ -343,15 +334,15 @@ mod tests {
         // One full buffer waits, two are kept, and a fourth one is being filled.
         for nth in 0..16 {
             part.push(&step(nth));
-            assert_eq!(part.lost(), 0, "step {nth}");
+            assert_eq!(part.lost, 0, "step {nth}");
         }
         part.push(&step(16));
         part.push(&step(17));
-        assert_eq!(part.lost(), 2);
+        assert_eq!(part.lost, 2);
         // As soon as the writer takes a buffer, the part can record again.
         let mut seen = writer.recv().expect("a buffer").steps;
         part.push(&step(18));
-        assert_eq!(part.lost(), 2);
+        assert_eq!(part.lost, 2);
         drop(part);
         let remaining = std::mem::take(&mut *lock(&remaining));
         assert_eq!(remaining.lost, 2);
@@ -415,7 +406,7 @@ mod tests {
         for nth in 0..20_000 {
             parts[0].push(&step(nth));
         }
-        assert!(parts[0].lost() > 0);
+        assert!(parts[0].lost > 0);
         drop(parts);
         let error = recording.finish(&name, &name).expect_err("a full disk");
         assert!(matches!(error, RecordError::Io { .. }), "{error}");

@@ -25,10 +25,6 @@ impl Selection {
     pub fn new(columns: Columns, busiest: Option<Duration>) -> Self {
         Selection { columns, busiest }
     }
-
-    pub(crate) fn is_default(&self) -> bool {
-        *self == Selection::default()
-    }
 }
 
 /// What a column holds.

@@ -27,9 +27,10 @@ pub(super) const OFFSET_ZERO_NS: u64 = MAX_OFFSET_S * 1_000_000_000;
 const SECOND_DIGITS: usize = 10;
 
 /// What a time counts from. Times on different clocks cannot be put in order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::Display)]
 pub(super) enum Clock {
     /// From the start of a run, which is at [`OFFSET_ZERO_NS`].
+    #[default]
     #[strum(to_string = "an offset in seconds")]
     Offset,
     /// From the start of 1970 in UTC.

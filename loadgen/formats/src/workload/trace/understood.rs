@@ -18,7 +18,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// How a file was read.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Understood {
     pub(super) layout: Layout,
     /// The size of a send for which the file has neither a size nor a text.
@@ -73,18 +73,7 @@ impl Understood {
         Understood {
             layout,
             send_bytes,
-            without_user: RowCount::default(),
-            without_room: RowCount::default(),
-            hides_rows: None,
-            dates: None,
-            lowered: 0,
-            may_be_cut_off: false,
-            clock: Clock::Offset,
-            tick: Duration::ZERO,
-            has_ties: false,
-            span: Duration::ZERO,
-            alike: Vec::new(),
-            contents: Vec::new(),
+            ..Understood::default()
         }
     }
 

@@ -53,11 +53,6 @@ impl Weighted {
         })
     }
 
-    /// How many items there are.
-    pub fn items(&self) -> usize {
-        self.columns.len()
-    }
-
     /// One item's place.
     pub fn pick(&self, draws: &mut Draws) -> usize {
         let own = draws.place(self.columns.len());
@@ -132,11 +127,6 @@ impl Zipf {
         (0..n)
             .map(|rank| ((rank + 1) as f64).powf(-exponent))
             .collect()
-    }
-
-    /// How many ranks there are.
-    pub fn ranks(&self) -> usize {
-        self.ranks.items()
     }
 
     /// One rank.

@@ -20,6 +20,7 @@ use crate::jobs::stress::client::PROBE;
 use crate::jobs::stress::course::{Course, LONGEST_SITUATION, Verbs};
 use crate::jobs::stress::live::LiveState;
 use crate::jobs::stress::situations::{Miss, Played, require};
+use crate::jobs::stress::whole_limit;
 
 /// The time that each situation has at least, unless the run is too short for that.
 const SHORTEST_SITUATION: Duration = Duration::from_millis(1_500);
@@ -38,10 +39,7 @@ const FALLING_BEHIND: Duration = Duration::from_secs(3);
 /// The number of reads for a replaced leader. One that wakes up may learn of its successor after the first.
 const OLD_LEADER_READS: usize = 3;
 /// The limits of these reads at a paused leader. If its queue of connections is full, the kernel tries again after a second.
-const WAKING: Limits = Limits {
-    operation: Duration::from_secs(3),
-    attempt: Duration::from_secs(3),
-};
+const WAKING: Limits = whole_limit(Duration::from_secs(3));
 
 impl Nemesis<'_> {
     /// Goes through the course, and notes which situations it has reached.

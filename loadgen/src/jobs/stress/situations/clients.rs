@@ -4,21 +4,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Method;
-use telegraft_cluster::http::api::{MessageSent, NewMessage};
+use telegraft_cluster::http::api::MessageSent;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::Promises;
 use telegraft_formats::workload::Targets;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
-use telegraft_generator::body;
 use telegraft_generator::body::MessageId;
+use telegraft_generator::driver::Tries;
 use telegraft_generator::driver::telegraft::call::{Caller, Request};
 use telegraft_generator::driver::telegraft::connections::Connections;
 use telegraft_generator::driver::telegraft::routes::Routes;
-use telegraft_generator::driver::{Limits, Tries};
 use telegraft_history::{Completion, Op};
 
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::settle::Readers;
+use crate::jobs::stress::whole_limit;
 use crate::jobs::stress::world::set_up;
 use crate::jobs::stress::{RunFailure, pages};
 
@@ -26,13 +26,6 @@ pub(super) struct Clients {
     pub(super) readers: Readers,
     author: u64,
     messages: u32,
-}
-
-fn limits(limit: Duration) -> Limits {
-    Limits {
-        operation: limit,
-        attempt: limit,
-    }
 }
 
 impl Clients {
@@ -64,7 +57,7 @@ impl Clients {
     /// Reads the whole room. The future returns whether the replica has answered.
     pub(super) fn read(&self, id: NodeId, limit: Duration) -> impl Future<Output = bool> + use<> {
         let readers = self.readers.clone();
-        async move { (readers.room_after(id, readers.rooms[0], 0, limits(limit))).await }
+        async move { (readers.room_after(id, readers.rooms[0], 0, whole_limit(limit))).await }
     }
 
     /// Sends a new message once. The future returns whether it was acknowledged.
@@ -81,19 +74,16 @@ impl Clients {
         let (readers, author) = (self.readers.clone(), self.author);
         async move {
             let (room, journal) = (readers.rooms[0], &readers.journal);
-            let mut text = Vec::new();
-            body::write(&mut text, &readers.nonce, message, MIN_BODY_BYTES);
-            let body = String::from_utf8(text).expect("ASCII").into();
-            let body = serde_json::to_vec(&NewMessage { author, body });
+            let body = pages::send_body(&readers.nonce, message, author, MIN_BODY_BYTES);
             let request = Request {
                 method: Method::POST,
                 path: &format!("/v1/rooms/{room}/messages"),
-                body: Some(body.expect("numbers and text have a JSON form").into()),
+                body: Some(body),
                 key: None,
             };
             let place = usize::try_from(id - 1).expect("replicas are few");
             let mut caller = Caller::new(readers.connections, readers.routes, place);
-            caller.limits = limits(limit);
+            caller.limits = whole_limit(limit);
             let op = Op::Send {
                 room,
                 id: pages::id(&readers.nonce, message),

@@ -28,8 +28,6 @@ use telegraft_cluster::local::Links;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
 use telegraft_formats::results::ResultsError;
-use telegraft_formats::settings::Added;
-use telegraft_formats::systems::System;
 use telegraft_generator::engine::Stop;
 use tries::Runner;
 
@@ -53,19 +51,15 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 pub struct Request {
     scripts: Vec<&'static Script>,
     job: Job,
-    system: System,
-    added: Added,
 }
 
 impl Request {
     /// Takes the situations with these [`names`]. The job's replicas are the most that a situation may have.
-    pub fn new(names: &[String], job: Job, system: System, added: Added) -> Request {
+    pub fn new(names: &[String], job: Job) -> Request {
         let is_named = |it: &&Script| names.iter().any(|name| name == EVERY || name == it.name);
         Request {
             scripts: ALL.iter().filter(is_named).collect(),
             job,
-            system,
-            added,
         }
     }
 
@@ -81,11 +75,11 @@ impl Request {
     /// Returns the command that runs some situations again.
     fn command(&self, names: &[&str]) -> String {
         let mut words = vec!["telegraft stress".to_owned()];
-        words.extend(self.system.file().map(|file| file.option()));
+        words.extend(self.job.system.file().map(|file| file.option()));
         if self.job.mailbox != Mailbox::default() {
             words.push(format!("--mailbox {}", self.job.mailbox));
         }
-        words.extend(self.added.node_arguments());
+        words.extend(self.job.added.node_arguments());
         let (replicas, names) = (self.job.replicas, names.join(","));
         format!(
             "{} --replicas {replicas} --situations {names}",
@@ -104,15 +98,15 @@ pub fn run<'a>(
     show: &'a mut dyn FnMut(&str),
 ) -> LocalBoxFuture<'a, Result<Report, StressError>> {
     Box::pin(async move {
-        let (Request { job, system, .. }, stop) = (request, Stop::default());
+        let (job, system, stop) = (&request.job, request.job.system, Stop::default());
         let replicas = request.usual_replicas();
-        let checking = system_files::check(*system, replicas, LINKS, &job.binary, &stop, job.quiet);
+        let checking = system_files::check(system, replicas, LINKS, &job.binary, &stop, job.quiet);
         stop.on(&mut interrupt, checking).await?;
         if stop.is_stopped() {
             return Err(StressError::Interrupted);
         }
         let results = result_dir(job.out.as_deref(), "situations")?;
-        system_files::copy(&[*system], &results)?;
+        system_files::copy(&[system], &results)?;
         let histories = results.path().join("history");
         fs::create_dir(&histories).map_err(ResultsError::io("make", &histories))?;
         let data = create_data_dir(&results)?;
@@ -134,15 +128,12 @@ pub fn run<'a>(
             played = playing => Some(played),
             () = interrupt => None,
         };
-        let mut report = Report::new(request, results.path());
-        report.set(request, outcomes);
-        report.interrupted = played.is_none();
+        let report = Report::new(request, outcomes, played.is_none(), results.path());
         // These stay only if they have something.
         for directory in [data, results.path().join("latency")] {
             let _ = fs::remove_dir(directory);
         }
-        let json = serde_json::to_string_pretty(&report).expect("plain data has a JSON form");
-        results.write("situations.json", format!("{json}\n").as_bytes())?;
+        results.write_json("situations.json", &report)?;
         played.transpose().map(|_| report)
     })
 }

@@ -17,7 +17,9 @@ const NOT_TESTED: &str = "a missing fsync, because the kernel keeps what a kille
                           snapshots, unless your program takes them after a few entries; changes of the members; races that need load (`telegraft stress` without --situations)";
 
 /// How a situation or a whole run has ended, the worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display, Default,
+)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "lowercase")]
 pub enum Standing {
@@ -33,11 +35,12 @@ pub enum Standing {
     /// The situation was reached, and the history is consistent.
     Passed,
     /// It needs more replicas, or the program's design rules it out.
+    #[default]
     Skipped,
 }
 
 /// The outcome of a situation. The steps and the files are those of its last try.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Default)]
 pub(super) struct SituationResult {
     name: &'static str,
     text: &'static str,
@@ -72,17 +75,8 @@ impl SituationResult {
         SituationResult {
             name: script.name,
             text: script.text,
-            standing: Standing::Skipped,
-            reason: None,
-            has_crashed: false,
-            tries: 0,
-            duration_s: 0.0,
-            steps: Vec::new(),
-            violations: Vec::new(),
             exposes: script.exposes,
-            causes: Vec::new(),
-            history: None,
-            data: None,
+            ..SituationResult::default()
         }
     }
 
@@ -158,7 +152,7 @@ pub(super) fn explain(scripts: &[&Script]) -> String {
 pub struct Report {
     schema_version: u32,
     system: String,
-    pub(super) interrupted: bool,
+    interrupted: bool,
     situations: Vec<SituationResult>,
     /// The command that runs the situations that went wrong or did not end.
     again: Option<String>,
@@ -166,24 +160,24 @@ pub struct Report {
 }
 
 impl Report {
-    pub(super) fn new(request: &Request, directory: &Path) -> Report {
+    /// Takes the outcomes of the request's first situations. The others did not end.
+    pub(super) fn new(
+        request: &Request,
+        situations: Vec<SituationResult>,
+        interrupted: bool,
+        directory: &Path,
+    ) -> Report {
+        let rest = request.scripts[situations.len()..].iter().map(|it| it.name);
+        let wrong = situations.iter().filter(|it| it.needs_attention());
+        let names: Vec<&str> = wrong.map(|it| it.name).chain(rest).collect();
         Report {
             schema_version: SCHEMA_VERSION,
-            system: request.system.to_string(),
-            interrupted: false,
-            situations: Vec::new(),
-            again: None,
+            system: request.job.system.to_string(),
+            interrupted,
+            situations,
+            again: (!names.is_empty()).then(|| request.command(&names)),
             directory: directory.display().to_string(),
         }
-    }
-
-    /// Takes the outcomes of the request's first situations. The others did not end.
-    pub(super) fn set(&mut self, request: &Request, outcomes: Vec<SituationResult>) {
-        self.situations = outcomes;
-        let rest = request.scripts[self.situations.len()..].iter();
-        let wrong = self.wrong().map(|it| it.name);
-        let names: Vec<&str> = wrong.chain(rest.map(|it| it.name)).collect();
-        self.again = (!names.is_empty()).then(|| request.command(&names));
     }
 
     fn wrong(&self) -> impl Iterator<Item = &SituationResult> {

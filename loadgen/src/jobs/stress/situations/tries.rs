@@ -68,14 +68,14 @@ impl<'a> Runner<'a> {
         history: &Path,
         data: &Path,
     ) -> Result<IdleCluster, StressError> {
-        let Request { job, system, .. } = self.request;
+        let job = &self.request.job;
         let spec = Spec {
-            system: *system,
+            system: job.system,
             replicas,
             mailbox: job.mailbox,
             links: LINKS,
             byte_proxies: true,
-            added: self.request.added.clone(),
+            added: job.added.clone(),
             ..Spec::default()
         };
         let options = spec.options(&job.binary, None, data);
@@ -83,7 +83,7 @@ impl<'a> Runner<'a> {
         let journal = Journal::create(history, None, Stop::default());
         let journal = Arc::new(journal.map_err(ResultsError::io("write", history))?);
         let urls: Vec<String> = cluster.replicas().into_iter().map(|it| it.url).collect();
-        let clients = Clients::set_up(&urls, system.promises(), &self.nonce, journal).await?;
+        let clients = Clients::set_up(&urls, job.system.promises(), &self.nonce, journal).await?;
         Ok(IdleCluster::new(cluster, clients, self.pace))
     }
 
