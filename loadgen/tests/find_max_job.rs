@@ -187,7 +187,12 @@ fn assert_recorded(outcome: &SearchResult) {
     assert_eq!(read.problems, []);
     let rows: Vec<ProbeRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     let probes = (1..).zip(&outcome.probes);
-    let expected: Vec<ProbeRow> = probes.map(|(nth, probe)| probe.row(nth)).collect();
+    let expected: Vec<ProbeRow> = probes
+        .map(|(nth, probe)| ProbeRow {
+            nth,
+            ..probe.clone()
+        })
+        .collect();
     assert_eq!(rows, expected);
 }
 
@@ -239,7 +244,11 @@ async fn an_slo_that_no_rate_meets_is_reported() {
     let outcome = run(job, pending()).await.unwrap();
     assert_recorded(&outcome);
     let text = outcome.text();
-    let mut rates: Vec<f64> = outcome.probes.iter().map(|probe| probe.rate).collect();
+    let mut rates: Vec<f64> = outcome
+        .probes
+        .iter()
+        .map(|probe| probe.rate_per_s)
+        .collect();
     // A probe that the machine has disturbed is repeated.
     rates.dedup();
     assert_eq!(rates, [4.0, 2.0, 1.0], "{text}");
@@ -340,7 +349,7 @@ async fn an_interrupted_search_keeps_its_probes() {
     assert!(outcome.interrupted && outcome.found.is_none());
     assert!(!outcome.probes.is_empty());
     assert_recorded(&outcome);
-    assert!(outcome.text().contains("the search ended before"));
+    assert!(outcome.text().contains("the search stopped before"));
     let json: serde_json::Value = serde_json::from_str(&outcome.json()).unwrap();
     assert_eq!(json["interrupted"], true);
     assert!(json["max_rate_per_s"].is_null());
@@ -425,7 +434,7 @@ async fn impossible_searches_are_refused_with_a_reason() {
                 max_per_s: Some(0.5),
                 ..bounded
             },
-            "does not end at 0.5",
+            "--max-rate is 0.5",
         ),
     ];
     for (job, why) in cases {

@@ -92,7 +92,8 @@ async fn a_client_must_see_what_another_client_has_seen() {
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
     let text = finding(&other);
-    let expected = "client 1 was told: a page of room 11 ends with seq 2, and 3 was there before";
+    let expected =
+        "client 1 was told: a page of room 11 ends with seq 2, but a client had already seen seq 3";
     assert_eq!(text, expected);
     assert!(one.findings.is_empty());
     assert_eq!(one.perform(&read).await, Ending::Ok);
@@ -104,7 +105,9 @@ async fn a_client_must_see_what_another_client_has_seen() {
     assert_eq!(other.perform(&own).await, Ending::Failed);
     let text = finding(&other);
     assert!(
-        text.contains("inbox of user 101 ends with seq 2 of room 11, and 3 was there before"),
+        text.contains(
+            "inbox of user 101 ends with seq 2 of room 11, but a client had already seen seq 3"
+        ),
         "{text}"
     );
 
@@ -121,7 +124,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
     assert_eq!(one.perform(&read).await, Ending::Ok);
     let send = step(Kind::Send, 3, 0);
     assert_eq!(other.perform(&send).await, Ending::Failed);
-    assert!(finding(&other).contains("got seq 3, and 3 was there before"));
+    assert!(finding(&other).contains("got seq 3, but a client had already seen seq 3"));
     assert_eq!(other.ledger.acknowledged.len(), 1, "the audit looks for it");
 }
 
@@ -203,7 +206,7 @@ async fn two_clients_can_read_an_inbox_at_the_same_time() {
     let (outcomes, ()) = tokio::join!(asked, answering);
     assert_eq!(outcomes, (Ending::Ok, Ending::Failed));
     assert!(one.findings.is_empty());
-    assert!(finding(&other).contains("has seq 3 of room 12 where 2 is due"));
+    assert!(finding(&other).contains("has seq 3 of room 12, but seq 2 should come next"));
     let paths: Vec<String> = held.server.seen().into_iter().map(|it| it.path).collect();
     let at = |after: &str| format!("/v1/users/101/inbox?limit=10{after}");
     assert_eq!(paths, [at(""), at(""), at("&after=9"), at("&after=12")]);
@@ -226,7 +229,7 @@ async fn only_joined_rooms_appear_in_the_inbox() {
     assert_eq!(server.seen()[0].method, "PUT");
     assert_eq!(other.perform(&own).await, Ending::Ok);
     assert_eq!(other.perform(&own).await, Ending::Failed);
-    assert!(finding(&other).contains("has seq 10 of room 13 where 9 is due"));
+    assert!(finding(&other).contains("has seq 10 of room 13, but seq 9 should come next"));
 
     // No user joined this room.
     let (_server, mut one, _) = two(&full(), vec![inbox(&[(13, 1)], "9")]).await;
@@ -245,7 +248,7 @@ async fn only_joined_rooms_appear_in_the_inbox() {
     let (_server, mut one, _) = two(&full(), replies).await;
     assert_eq!(one.perform(&step(Kind::Join, 0, 0)).await, Ending::Ok);
     assert_eq!(one.perform(&own).await, Ending::Failed);
-    assert!(finding(&one).contains("has seq 2 of room 11 where 1 is due"));
+    assert!(finding(&one).contains("has seq 2 of room 11, but seq 1 should come next"));
 }
 
 #[tokio::test]

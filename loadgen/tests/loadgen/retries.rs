@@ -296,7 +296,10 @@ async fn answers_that_contradict_earlier_ones_are_findings() {
         "{text}"
     );
     let (text, _) = contradiction(false, vec![read(0, page(1..=9)), send(sent(9))]).await;
-    assert!(text.contains("got seq 9, and 9 was there before"), "{text}");
+    assert!(
+        text.contains("got seq 9, but a client had already seen seq 9"),
+        "{text}"
+    );
     let elsewhere = r#"{"room_id":12,"seq":1,"index":41,"term":1}"#.to_owned();
     let (text, _) = contradiction(false, vec![send(Reply::Answer(201, elsewhere))]).await;
     assert!(text.contains("room 11 was put into room 12"), "{text}");
@@ -311,7 +314,7 @@ async fn answers_that_contradict_earlier_ones_are_findings() {
     )
     .await;
     assert!(
-        text.contains("has seq 3 of room 12 where 2 is due"),
+        text.contains("has seq 3 of room 12, but seq 2 should come next"),
         "{text}"
     );
     assert_eq!(

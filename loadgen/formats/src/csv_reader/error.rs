@@ -9,7 +9,8 @@ const MAX_SHOWN: usize = 60;
 pub(crate) const USE_ORIGINAL: &str = "use the original file";
 
 /// An error in a line.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}{cause}", in_column(*column))]
 pub(crate) struct Wrong {
     /// The column; none if the whole line is bad.
     pub(crate) column: Option<&'static str>,
@@ -30,7 +31,7 @@ pub(crate) enum Cause {
     #[error("there is no column {0}")]
     NoColumn(&'static str),
     /// None of the first lines has any column name.
-    #[error("there is no column {0}: the first line names the columns, which are {1}")]
+    #[error("there is no column {0}: the first line must name the columns {1}")]
     NoHead(&'static str, String),
     /// Two columns have the same name.
     #[error("there are two columns {0}")]
@@ -59,7 +60,7 @@ pub(crate) enum Cause {
     )]
     StrayQuote,
     /// The row has fewer or more fields than there are column names.
-    #[error("it has {found} fields, and the head of the file has {named}")]
+    #[error("it has {found} fields, but the header has {named}")]
     Fields {
         /// The number of fields.
         found: usize,
@@ -76,7 +77,7 @@ pub(crate) enum Cause {
     #[error("{0:?} is no number")]
     NoNumber(String),
     /// The value is negative or has a fraction.
-    #[error("{0:?} is no whole number from 0 on")]
+    #[error("{0:?} is not a whole number of 0 or more")]
     NotWhole(String),
     /// The number does not fit.
     #[error("{0:?} is too large")]
@@ -111,13 +112,9 @@ pub(crate) fn shown(value: &str) -> String {
     }
 }
 
-impl fmt::Display for Wrong {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(column) = self.column {
-            write!(f, "column {column}: ")?;
-        }
-        self.cause.fmt(f)
-    }
+/// Returns the beginning of a message about `column`, or nothing for a whole row.
+pub(crate) fn in_column(column: Option<&str>) -> String {
+    column.map_or_else(String::new, |column| format!("column {column}: "))
 }
 
 impl From<Cause> for Wrong {
@@ -128,8 +125,6 @@ impl From<Cause> for Wrong {
         }
     }
 }
-
-impl std::error::Error for Wrong {}
 
 impl serde::de::Error for Wrong {
     fn custom<T: fmt::Display>(message: T) -> Self {

@@ -15,9 +15,9 @@ use super::{
 };
 use crate::settings::{Setting, Topic};
 use crate::systems::System;
-use crate::workload::Workload;
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
+use crate::workload::{Workload, counted};
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
 const KEYS: [&str; 12] = [
@@ -110,10 +110,8 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     check_faults(&source, &suite, &offsets, overrides)?;
     let options = overrides.product_options().join(", ");
     let has_lost_stress = suite.stress.take_if(|_| !options.is_empty()).is_some();
-    let tables = match parts_left_out {
-        1 => "the [[also]] tables of the suite (1 part)".to_owned(),
-        parts => format!("the [[also]] tables of the suite ({parts} parts)"),
-    };
+    let parts = counted(parts_left_out, "part");
+    let tables = format!("the [[also]] tables of the suite ({parts})");
     let note = match (parts_left_out, has_lost_stress) {
         (0, false) => None,
         (0, true) => Some(format!(
@@ -186,7 +184,7 @@ pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, Suit
     overrides::check(overrides)?;
     let mut lists = overrides.sweep.lists();
     if lists.any(|(setting, list)| list.len() > 1 || !setting.is_added()) {
-        let message = "one workload is wanted here: only a suite can sweep a setting";
+        let message = "this command takes one value for each setting: only `telegraft bench` can sweep a setting";
         return Err(SuiteError::Override(message.to_owned()));
     }
     let mut workload = match &overrides.trace {
@@ -233,7 +231,7 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
             .map(|workload| workload.name.as_str());
         let offset = table.get("workloads").map_or(0, |item| item.offset);
         let message = format!(
-            "this is a suite of {} workloads, and one is wanted: {}",
+            "this is a suite of {} workloads, but only one can be used here: {}",
             suite.workloads.len(),
             names.collect::<Vec<_>>().join(", ")
         );
@@ -301,7 +299,7 @@ fn workload_as_suite(
     let workload = workload(source, table)?;
     if overrides.workloads.is_some() {
         return Err(SuiteError::Override(format!(
-            "{} is a workload already: name a suite to run --workload with, or none",
+            "{} is a workload already: use --workload with a suite, or leave one of them out",
             workload.name
         )));
     }
@@ -388,7 +386,9 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         }
     };
     // The nonce of an earlier run is only checked. Every run gets a new one.
-    table.read("nonce", |item| item.text("text: a run notes its own in it"))?;
+    table.read("nonce", |item| {
+        item.text("a string (Telegraft writes this key itself)")
+    })?;
     let description = table.read("description", |item| {
         item.text("text, as \"What it is for\"")
     })?;
@@ -465,7 +465,7 @@ fn check_workload_faults(
     };
     if last >= duration {
         return Err(SuiteError::Override(format!(
-            "workload {name} has a fault at {last:?}, and its run counts for {duration:?} only"
+            "workload {name} has a fault at {last:?}, but its run measures only {duration:?}"
         )));
     }
     let has_cluster = systems
@@ -473,7 +473,7 @@ fn check_workload_faults(
         .any(|system| system.promises().missing_for(workload).is_none());
     if has_cluster && replicas.iter().any(|replicas| *replicas < THREE) {
         return Err(SuiteError::Override(format!(
-            "workload {name} stops a replica: fewer than {THREE} could not go on without it"
+            "workload {name} stops a replica: a cluster needs at least {THREE} replicas to go on without it"
         )));
     }
     Ok(())

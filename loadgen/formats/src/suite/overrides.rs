@@ -65,7 +65,7 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
 }
 
 const TRACE_HAS_NO_RATE: &str =
-    "a trace has its own times: its speed (--speed) makes it faster or slower, not a rate";
+    "a trace has its own times, so it takes no rate: use --speed to make it faster or slower";
 
 /// Checks that a list has at least one value and no duplicates.
 fn distinct<T: PartialEq>(what: &str, values: Option<&[T]>) -> Result<(), SuiteError> {
@@ -93,14 +93,7 @@ fn within<T: PartialOrd>(
 }
 
 fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
-    let mut rest = values;
-    while let Some((first, others)) = rest.split_first() {
-        if others.contains(first) {
-            return true;
-        }
-        rest = others;
-    }
-    false
+    (1..values.len()).any(|at| values[..at].contains(&values[at]))
 }
 
 /// Applies the overrides to a suite. [`check`] must have accepted them.
@@ -137,9 +130,10 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         part.conditions = overrides.conditions.applied_to(part.conditions);
         part.sweep.apply(overrides);
         // The part's workloads have these overrides now. Its own settings must not replace them again.
-        clear_if(&mut part.consistency, overrides.consistency.is_some());
-        clear_if(&mut part.targets, overrides.targets.is_some());
-        clear_if(&mut part.rate, overrides.rate.is_some());
+        part.consistency
+            .take_if(|_| overrides.consistency.is_some());
+        part.targets.take_if(|_| overrides.targets.is_some());
+        part.rate.take_if(|_| overrides.rate.is_some());
         if overrides.clients.is_some() {
             // A rate would drop the number from a closed workload.
             let has_rate = part.rate.is_some() || part.sweep.has(Setting::Rate);
@@ -147,12 +141,6 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         }
     }
     Ok(())
-}
-
-fn clear_if<T>(value: &mut Option<T>, overridden: bool) {
-    if overridden {
-        *value = None;
-    }
 }
 
 /// Replaces a value if there is an override for it.
@@ -191,7 +179,7 @@ fn check_replay_options<'a>(
     ];
     match options.into_iter().find(|(_, is_given)| *is_given) {
         Some((option, _)) if !workloads.any(is_trace) => Err(SuiteError::Override(format!(
-            "{option} is for a recording, and no workload is one: say --replay FILE"
+            "{option} is for a recording, but no workload replays one: add --replay FILE"
         ))),
         _ => Ok(()),
     }
@@ -257,7 +245,7 @@ fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     };
     if workload.operations == Operations::default() {
         return Err(SuiteError::Override(format!(
-            "workload {name} does nothing but poll, so a rate has nothing to do more often"
+            "workload {name} does nothing but poll, so it has no operations that a rate could apply to"
         )));
     }
     workload.arrival = Arrival::Open {
@@ -280,7 +268,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
     let path = path::absolute(file).map_err(|error| refused(error.to_string()))?;
     if path.to_str().is_none() {
         return Err(refused(
-            "the path is not UTF-8, so that no file could name it".to_owned(),
+            "the path is not UTF-8, so it cannot be written to suite.toml".to_owned(),
         ));
     }
     Ok(Workload {

@@ -36,13 +36,13 @@ impl InboxSoFar<'_> {
                 None if world.users_are_shared || has_joined() => seq,
                 None => {
                     return Err(format!(
-                        "the inbox of user {user_id} has a message of room {room_id}"
+                        "the inbox of user {user_id} has a message of room {room_id}, which the user has not joined"
                     ));
                 }
             };
             if seq != next {
                 return Err(format!(
-                    "the inbox of user {user_id} has seq {seq} of room {room_id} where {next} is due"
+                    "the inbox of user {user_id} has seq {seq} of room {room_id}, but seq {next} should come next"
                 ));
             }
             ids.extend(id.filter(|_| is_own));

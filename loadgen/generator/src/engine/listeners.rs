@@ -38,7 +38,7 @@ pub enum ListenError {
     #[error("cannot start the listeners' threads: {0}")]
     Threads(#[from] io::Error),
     /// No replica has the role that the workload asks for.
-    #[error("[listening] has on = \"{0}\", and none of these replicas is one")]
+    #[error("[listening] has on = \"{0}\", but no replica of the target has that role")]
     NoReplica(ListenOn),
     /// A first page did not come.
     #[error("a listener cannot subscribe: {0}")]

@@ -319,7 +319,7 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
             waited = timer.until(shared.moment(due)) => {
                 if let Err(error) = waited {
                     // Tokio's timer is too coarse, but not wrong. The recorded lag will show it.
-                    tracing::warn!(%error, "the exact timer does not work");
+                    tracing::warn!(%error, "the high-resolution timer failed");
                     sleep_until(shared.moment(due)).await;
                 }
             }

@@ -1,20 +1,21 @@
 //! Errors of recordings.
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fmt, io};
 
 use super::columns::{COLUMNS, UnknownOperation};
 use super::layout::LayoutError;
 use super::other_format::OtherFormat;
 use super::time::TimeError;
 use super::{MAX_LINES, MAX_NAME_BYTES, MAX_NAMES};
-use crate::csv_reader::{Cause, Failure};
+use crate::csv_reader::{Cause, Failure, in_column};
 use crate::workload::printable;
 
 /// An error in reading a recording.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum TraceError {
     /// The file cannot be read.
+    #[error("cannot read {}: {source}", path.display())]
     Io {
         /// The file.
         path: PathBuf,
@@ -22,6 +23,7 @@ pub enum TraceError {
         source: io::Error,
     },
     /// A line is wrong.
+    #[error("{}:{line}: {}{reason}", path.display(), in_column(*column))]
     Line {
         /// The file.
         path: PathBuf,
@@ -32,37 +34,6 @@ pub enum TraceError {
         /// What is wrong, and what is allowed.
         reason: String,
     },
-}
-
-impl fmt::Display for TraceError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            TraceError::Io { path, source } => {
-                write!(f, "cannot read {}: {source}", path.display())
-            }
-            TraceError::Line {
-                path,
-                line,
-                column,
-                reason,
-            } => {
-                write!(f, "{}:{line}: ", path.display())?;
-                if let Some(column) = column {
-                    write!(f, "column {column}: ")?;
-                }
-                f.write_str(reason)
-            }
-        }
-    }
-}
-
-impl std::error::Error for TraceError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            TraceError::Io { source, .. } => Some(source),
-            TraceError::Line { .. } => None,
-        }
-    }
 }
 
 /// A [`TraceError`] without the file's path.
@@ -119,7 +90,7 @@ pub(super) enum LineError {
     Field(String, FieldError),
     #[error("a recording has at most {0} lines")]
     TooManyLines(u64),
-    #[error("there are no lines below the head of the file")]
+    #[error("there are no lines below the header")]
     NoLines,
     #[error("no row has a user: name another column with --columns user=NAME")]
     NoUsers,
@@ -138,7 +109,7 @@ pub(super) enum FieldError {
     NoRoom,
     #[error("it has {0} bytes, and a name has at most {MAX_NAME_BYTES} (is a quote left open?)")]
     LongName(usize),
-    #[error("there are more than {MAX_NAMES} of them")]
+    #[error("it has more than {MAX_NAMES} different names")]
     TooManyNames,
     #[error("{size} is out of range: {what} from {min} to {max}, or it is left empty")]
     SizeOutOfRange {
@@ -166,7 +137,7 @@ pub enum RecordError {
     /// The disk was too slow for the load, so operations are missing.
     #[error(
         "{lost} of {steps} operations were not recorded, because the disk was slower than the \
-         load; a recording with holes is none, so {} was not written",
+         load; the recording would have gaps, so {} was not written",
         path.display()
     )]
     Lost {
@@ -178,7 +149,7 @@ pub enum RecordError {
         steps: u64,
     },
     /// There are more operations than [`Trace::read`](super::Trace::read) accepts.
-    #[error("more than {MAX_LINES} operations were to be recorded in {}", path.display())]
+    #[error("a recording holds at most {MAX_LINES} operations, so {} was not written", path.display())]
     TooMany {
         /// The recording.
         path: PathBuf,

@@ -20,7 +20,7 @@ impl Client {
         if sent.seq <= seen && self.world.checked() {
             return Err(self.wrong(|| {
                 format!(
-                    "a new message of room {room_id} got seq {}, and {seen} was there before",
+                    "a new message of room {room_id} got seq {}, but a client had already seen seq {seen}",
                     sent.seq
                 )
             }));
@@ -62,7 +62,7 @@ impl Client {
         if seqs.is_empty() && known > after {
             return Err(self.wrong(|| {
                 format!(
-                    "room {room_id} has nothing after seq {after}, and {known} was there before"
+                    "room {room_id} has nothing after seq {after}, but a client had already seen seq {known}"
                 )
             }));
         }
@@ -109,7 +109,7 @@ impl Client {
         if self.world.fresh() && complete && last < seen {
             return Err(self.wrong(|| {
                 format!(
-                    "a page of room {room_id} ends with seq {last}, and {seen} was there before"
+                    "a page of room {room_id} ends with seq {last}, but a client had already seen seq {seen}"
                 )
             }));
         }

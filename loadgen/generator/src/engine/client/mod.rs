@@ -269,7 +269,7 @@ impl Client {
                     return Err(self.wrong(|| {
                         format!(
                             "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
-                             and {seen} was there before"
+                             but a client had already seen seq {seen}"
                         )
                     }));
                 }

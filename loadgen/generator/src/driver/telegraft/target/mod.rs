@@ -26,7 +26,7 @@ pub enum TargetError {
     /// A target does not report its status.
     #[error(
         "{url} cannot be used: {reason}{}",
-        if *is_only_one { "" } else { ". Without it in --target, the other replicas can be loaded" }
+        if *is_only_one { "" } else { ". Remove it from --target to load the other replicas" }
     )]
     Unusable {
         /// The target.
