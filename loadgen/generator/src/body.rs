@@ -4,6 +4,8 @@
 //! A body is `5f3a9c21-17-204-128-` (the run's nonce, the client, the client's number for the
 //! message, the size in bytes), filled up with letters to that size. JSON escapes none of it.
 
+use bytes::BufMut;
+
 /// The text that fills bodies up.
 const FILLING: &[u8; 64] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.";
 
@@ -37,9 +39,9 @@ pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
 
 /// Appends a text and a number. This is several times faster than `write!`.
 #[inline]
-pub(crate) fn put_field(out: &mut Vec<u8>, text: &str, number: u64) {
-    out.extend_from_slice(text.as_bytes());
-    out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
+pub(crate) fn put_field(out: &mut impl BufMut, text: &str, number: u64) {
+    out.put_slice(text.as_bytes());
+    out.put_slice(itoa::Buffer::new().format(number).as_bytes());
 }
 
 /// Returns which message of the run `nonce` a body claims to be, and the size that it claims.

@@ -228,22 +228,29 @@ impl Caller {
     ) -> Result<Bytes, FailedTry> {
         tries.attempts += 1;
         let on_socket = (self.transport == Transport::WebSocket).then(|| Operation::of(request));
-        // Each layer of futures costs a miss of the processor's cache, so a request on a socket has none below this one.
-        let reply = if let Some(operation) = on_socket.flatten() {
-            travel(self.delay).await;
-            let (sockets, until) = (&self.connections.sockets, retry.until() - self.delay);
-            let answer = match sockets
-                .send(&self.routes, place, self.client, &operation, until)
-                .await
-            {
-                Ok(awaited) => awaited.await,
+        let (sockets, routes) = (&self.connections.sockets, &self.routes);
+        let send = |operation| sockets.send(routes, place, self.client, operation, retry.until());
+        let reply = match on_socket.flatten() {
+            // Each layer of futures costs a miss of the processor's cache, so the usual request on a socket has no further one.
+            Some(operation) if self.delay.is_zero() => match send(operation).await {
+                Ok(answer) => answer.await.map(|it| self.reply_on_socket(place, it)),
                 Err(trouble) => Err(trouble),
-            };
-            travel(self.delay).await;
-            answer.map(|answer| self.reply_on_socket(place, answer))
-        } else {
-            // This future is large. Without the box, every operation on a socket would copy it.
-            Box::pin(retry.limit(self.over_http(request, place))).await
+            },
+            // This future is large. Without the box, every operation would copy it.
+            on_socket => {
+                Box::pin(retry.limit(async {
+                    travel(self.delay).await;
+                    let reply = match on_socket {
+                        Some(operation) => {
+                            self.reply_on_socket(place, send(operation).await?.await?)
+                        }
+                        None => self.over_http(request, place).await?,
+                    };
+                    travel(self.delay).await;
+                    Ok(reply)
+                }))
+                .await
+            }
         };
         let reply = reply.inspect_err(|trouble| tries.troubles.push(*trouble))?;
         let Some(trouble) = reply.trouble else {
@@ -279,7 +286,6 @@ impl Caller {
         request: &Request<'_>,
         place: ReplicaIndex,
     ) -> Result<Reply, Trouble> {
-        travel(self.delay).await;
         let (method, mut sent) = match request.route {
             Route::Send(room_id) => (
                 &Method::POST,
@@ -303,9 +309,7 @@ impl Caller {
             .exchange(self.routes.server(place), sent)
             .await?;
         let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
-        let reply = self.reply(place, head.status.as_u16(), leader, body);
-        travel(self.delay).await;
-        Ok(reply)
+        Ok(self.reply(place, head.status.as_u16(), leader, body))
     }
 }
 

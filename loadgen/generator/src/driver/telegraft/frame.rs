@@ -1,6 +1,6 @@
 //! The texts of requests and answers on a WebSocket.
 
-use bytes::Bytes;
+use bytes::{BufMut as _, Bytes, BytesMut};
 use hyper::Method;
 use serde::Deserialize;
 use telegraft_cluster::http::api::MessageSent;
@@ -127,7 +127,7 @@ impl<'a> Operation<'a> {
     }
 
     /// Appends the text of the frame. Nothing in our own paths and keys needs escaping.
-    pub(super) fn write(&self, id: u64, frame: &mut Vec<u8>) {
+    pub(super) fn write(&self, id: u64, frame: &mut BytesMut) {
         put_field(frame, r#"{"id":"#, id);
         put_field(frame, self.op, self.subject);
         if !self.query.is_empty() {
@@ -144,14 +144,14 @@ impl<'a> Operation<'a> {
         if let Some(key) = self.request.key {
             put_field(frame, r#","key":""#, key.session_id);
             put_field(frame, "/", key.sequence);
-            frame.push(b'"');
+            frame.put_u8(b'"');
         }
         match self.request.body.as_deref() {
             Some([b'{', fields @ ..]) => {
-                frame.push(b',');
+                frame.put_u8(b',');
                 frame.extend_from_slice(fields);
             }
-            _ => frame.push(b'}'),
+            _ => frame.put_u8(b'}'),
         }
     }
 }
@@ -164,9 +164,9 @@ mod tests {
     #[test]
     fn a_frame_has_the_fields_and_parameters_of_its_route() {
         let frame = |request: Request<'_>| {
-            let mut frame = Vec::new();
+            let mut frame = BytesMut::new();
             Operation::of(&request)?.write(7, &mut frame);
-            Some(String::from_utf8(frame).unwrap())
+            Some(String::from_utf8(frame.to_vec()).unwrap())
         };
         let body = r#"{"author":1,"body":"hi"}"#.into();
         let send = r#"{"id":7,"op":"send","room_id":5,"key":"2/3","author":1,"body":"hi"}"#;

@@ -1,8 +1,9 @@
 //! Requests on a WebSocket that the clients of a thread share.
 //!
-//! A client writes its request into the socket's buffer. One task flushes all requests that wait, hands each answer to its
+//! A client writes its request into the socket's buffer. One task sends all requests that wait, hands each answer to its
 //! client, and keeps one timer for the request that times out first.
 
+use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -53,7 +54,6 @@ pub(super) async fn open(
     headers.extend(authorization.map(|value| (AUTHORIZATION, value)));
     let config = WebSocketConfig::default()
         .read_buffer_size(read_bytes)
-        .max_write_buffer_size(MAX_UNWRITTEN_BYTES)
         .max_frame_size(Some(MAX_ANSWER_BYTES))
         .max_message_size(Some(MAX_ANSWER_BYTES));
     let stream = routes
@@ -106,7 +106,7 @@ impl Sockets {
         routes: &Routes,
         to: ReplicaIndex,
         client: usize,
-        operation: &Operation<'_>,
+        operation: Operation<'_>,
         until: Instant,
     ) -> Result<AwaitedAnswer, Trouble> {
         let socket = match self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
@@ -120,7 +120,7 @@ impl Sockets {
                 Arc::clone(&opening.await.map_err(|_| Trouble::Timeout)??.0)
             }
         };
-        let place = locked(&socket).send(operation, until)?;
+        let place = locked(&socket).send(&operation, until)?;
         Ok(AwaitedAnswer { socket, place })
     }
 
@@ -133,7 +133,7 @@ impl Sockets {
         {
             match slots[at].socket.get() {
                 None => return Err(Arc::clone(&slots[at])),
-                Some((socket, _)) if locked(socket).stream.is_some() => {
+                Some((socket, _)) if !locked(socket).has_ended => {
                     return Ok(Arc::clone(socket));
                 }
                 Some(_) => drop(slots.swap_remove(at)),
@@ -155,20 +155,21 @@ async fn start(
     routes: &Routes,
     to: ReplicaIndex,
 ) -> Result<(Arc<Mutex<Socket>>, AbortHandle), Trouble> {
+    let mut stream = open(routes, to, READ_BYTES).await?;
     let socket = Arc::new(Mutex::new(Socket {
-        stream: Some(open(routes, to, READ_BYTES).await?),
+        has_ended: false,
+        unwritten: BytesMut::new(),
+        lengths: VecDeque::new(),
         open: Slab::new(),
         sent: 0,
         next_timeout: Instant::now(),
         task: None,
-        text: Vec::new(),
-        frame: BytesMut::new(),
     }));
     let served = Served(Arc::clone(&socket));
     let task = tokio::spawn(async move {
         let mut timer = pin!(sleep_until(Instant::now()));
         poll_fn(
-            |context| match locked(&served.0).turn(context, timer.as_mut()) {
+            |context| match locked(&served.0).turn(context, &mut stream, timer.as_mut()) {
                 Some(()) => Poll::Pending,
                 None => Poll::Ready(()),
             },
@@ -185,7 +186,7 @@ struct Served(Arc<Mutex<Socket>>);
 impl Drop for Served {
     fn drop(&mut self) {
         let mut socket = locked(&self.0);
-        socket.stream = None;
+        socket.has_ended = true;
         for (_, request) in &mut socket.open {
             request.end(Err(Trouble::Reset));
         }
@@ -193,6 +194,7 @@ impl Drop for Served {
 }
 
 /// A request whose client has not taken the answer yet.
+#[derive(Debug)]
 struct OpenRequest {
     id: u64,
     until: Instant,
@@ -236,9 +238,12 @@ impl Drop for AwaitedAnswer {
 }
 
 /// What the clients of a socket share with its task.
+#[derive(Debug)]
 struct Socket {
-    /// None once the socket has ended.
-    stream: Option<Stream>,
+    has_ended: bool,
+    /// The texts of the requests that the WebSocket has not taken yet, and the length of each.
+    unwritten: BytesMut,
+    lengths: VecDeque<usize>,
     open: Slab<OpenRequest>,
     /// The number of requests so far. It is part of each id, so that a late answer fits no later request.
     sent: u64,
@@ -246,36 +251,20 @@ struct Socket {
     next_timeout: Instant,
     /// Wakes the task; none if it is woken already.
     task: Option<Waker>,
-    /// The text of the last request, and its frame. The crate copies a frame at once, so each request takes the same memory.
-    text: Vec<u8>,
-    frame: BytesMut,
-}
-
-impl std::fmt::Debug for Socket {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "a socket with {} open requests", self.open.len())
-    }
 }
 
 impl Socket {
     /// Writes a request into the buffer, and returns its place.
     fn send(&mut self, operation: &Operation<'_>, until: Instant) -> Result<usize, Trouble> {
-        let stream = self.stream.as_mut().ok_or(Trouble::Refused)?;
+        let before = self.unwritten.len();
+        if self.has_ended || before >= MAX_UNWRITTEN_BYTES {
+            return Err(Trouble::Refused);
+        }
         self.sent += 1;
         let id = self.sent * PLACES + self.open.vacant_key() as u64;
-        self.text.clear();
-        operation.write(id, &mut self.text);
-        self.frame.extend_from_slice(&self.text);
-        let frame = Frame::message(self.frame.split().freeze(), OpCode::Data(Data::Text), true);
+        operation.write(id, &mut self.unwritten);
+        self.lengths.push_back(self.unwritten.len() - before);
         wake(&mut self.task);
-        match stream.start_send_unpin(Message::Frame(frame)) {
-            Ok(()) => {}
-            Err(Error::WriteBufferFull(_)) => return Err(Trouble::Refused),
-            Err(_) => {
-                self.stream = None;
-                return Err(Trouble::Reset);
-            }
-        }
         self.next_timeout = self.next_timeout.min(until);
         Ok(self.open.insert(OpenRequest {
             id,
@@ -286,8 +275,12 @@ impl Socket {
     }
 
     /// Reads and writes as far as that is possible without waiting. Returns `None` if the socket ends.
-    fn turn(&mut self, context: &mut Context<'_>, mut timer: Pin<&mut Sleep>) -> Option<()> {
-        let stream = self.stream.as_mut()?;
+    fn turn(
+        &mut self,
+        context: &mut Context<'_>,
+        stream: &mut Stream,
+        mut timer: Pin<&mut Sleep>,
+    ) -> Option<()> {
         while let Poll::Ready(frame) = stream.poll_next_unpin(context) {
             // The client may have given up.
             if let Some(answer) = Answer::of(frame).ok()?
@@ -296,6 +289,14 @@ impl Socket {
             {
                 request.end(Ok(answer));
             }
+        }
+        while let Poll::Ready(ready) = stream.poll_ready_unpin(context)
+            && let Some(length) = self.lengths.pop_front()
+        {
+            ready.ok()?;
+            let text = self.unwritten.split_to(length).freeze();
+            let frame = Frame::message(text, OpCode::Data(Data::Text), true);
+            stream.start_send_unpin(Message::Frame(frame)).ok()?;
         }
         if let Poll::Ready(Err(_)) = stream.poll_flush_unpin(context) {
             return None;
@@ -323,5 +324,75 @@ impl Socket {
                 self.next_timeout = self.next_timeout.min(request.until);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use serde_json::{Value, json};
+    use telegraft_formats::workload::Targets;
+    use tokio::net::{TcpListener, TcpStream};
+    use tokio_tungstenite::accept_async;
+
+    use super::*;
+    use crate::driver::telegraft::call::Request;
+
+    type Replica = WebSocketStream<TcpStream>;
+
+    async fn accept(listener: &TcpListener) -> Replica {
+        let (stream, _) = listener.accept().await.unwrap();
+        accept_async(stream).await.unwrap()
+    }
+
+    async fn next_id(replica: &mut Replica) -> Value {
+        let text = replica.next().await.unwrap().unwrap().into_text().unwrap();
+        serde_json::from_str::<Value>(&text).unwrap()["id"].take()
+    }
+
+    async fn answer(replica: &mut Replica, id: Value, status: u16) {
+        let text = json!({"id": id, "status": status}).to_string();
+        replica.send(Message::text(text)).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn each_request_gets_its_own_answer_its_timeout_or_the_end_of_the_socket() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let routes = Routes::new(&[url], Targets::Leader).unwrap();
+        let (sockets, request) = (Sockets::default(), Request::get("/v1/users/1/inbox"));
+        let send = async |limit_ms| {
+            let until = Instant::now() + Duration::from_millis(limit_ms);
+            let operation = Operation::of(&request).unwrap();
+            sockets.send(&routes, 0, 0, operation, until).await.unwrap()
+        };
+        let status = async |answer: AwaitedAnswer| answer.await.map(|it| it.status);
+
+        let (patient, mut replica) = tokio::join!(send(600_000), accept(&listener));
+        let patient_id = next_id(&mut replica).await;
+        assert_eq!(status(send(5).await).await, Err(Trouble::Timeout));
+        let late_id = next_id(&mut replica).await;
+
+        // This request takes the place of the one that has timed out.
+        let next = send(600_000).await;
+        let id = next_id(&mut replica).await;
+        answer(&mut replica, late_id, 500).await;
+        answer(&mut replica, id, 200).await;
+        answer(&mut replica, patient_id, 404).await;
+        assert_eq!(status(next).await, Ok(200));
+        assert_eq!(status(patient).await, Ok(404));
+
+        let broken = send(600_000).await;
+        drop(replica);
+        assert_eq!(status(broken).await, Err(Trouble::Reset));
+
+        let (again, mut replica) = tokio::join!(send(600_000), accept(&listener));
+        let id = next_id(&mut replica).await;
+        answer(&mut replica, id, 200).await;
+        assert_eq!(status(again).await, Ok(200));
+
+        drop(sockets);
+        assert!(!matches!(replica.next().await, Some(Ok(_))));
     }
 }
