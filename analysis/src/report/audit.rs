@@ -70,6 +70,13 @@ impl Serialize for Audit {
     }
 }
 
+/// Returns what the audit of a run found; empty if it passed.
+pub(super) fn finding(run: &Run) -> &str {
+    let mut audits = run.rows.iter().map(|row| &row.audit);
+    let found = audits.find(|audit| !audit.is_known());
+    found.map_or("", |audit| audit.as_str())
+}
+
 /// Names the systems whose audits read only some replicas, if the runs have other systems too.
 pub(super) fn systems_audited_in_part<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
     let audited: Vec<&Run> = runs.filter(|run| run.audited()).collect();

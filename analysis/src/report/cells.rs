@@ -7,6 +7,7 @@ use super::text::Text;
 use crate::groups::group::{Group, Pooled};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::Difference;
+use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::number::{Number, spread};
 use crate::plots::{Heading, Latency};
@@ -34,6 +35,12 @@ pub(super) fn system(group: &Group<'_>) -> Cell {
     } else {
         cell
     }
+}
+
+/// Returns the cells that say what a row is about: workload, operation and system.
+pub(super) fn names(group: &Group<'_>, op: &Op) -> Vec<Cell> {
+    let workload = Cell::text(&group.any().workload);
+    vec![workload, Cell::text(op), system(group)]
 }
 
 /// Returns a run's name, with a mark if it does not count.
@@ -91,6 +98,20 @@ pub(super) fn pooled(pooled: Option<&Pooled>, per_mille: u64) -> Cell {
     match (latency(pooled.at(per_mille)), pooled.left_out) {
         (cell, 0) | (cell @ Cell::Unknown, _) => cell,
         (cell, _) => cell.marked(),
+    }
+}
+
+/// Returns a percentile of the response times of all trials together.
+pub(super) fn response(group: &Group<'_>, op: &Op, per_mille: u64) -> LatencyUs {
+    let pooled = group.latencies(op, "");
+    pooled.map_or(LatencyUs::None, |it| it.at(per_mille))
+}
+
+/// Returns the same in milliseconds, if it is known.
+pub(super) fn response_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<f64> {
+    match response(group, op, per_mille) {
+        LatencyUs::Known(us) => Some(ms(us)),
+        LatencyUs::BeyondTimeout | LatencyUs::None => None,
     }
 }
 
@@ -158,15 +179,10 @@ pub(super) fn own_figures(found: Option<Difference>) -> Cell {
     own.map_or(Cell::Unknown, |it| Cell::Text(figures(it)))
 }
 
-#[allow(
-    clippy::cast_precision_loss,
-    reason = "latencies stay far below 2^52 microseconds"
-)]
 pub(super) fn ms(us: u64) -> f64 {
     us as f64 / 1000.0
 }
 
-#[allow(clippy::cast_precision_loss, reason = "no run has 2^52 operations")]
 pub(super) fn count_f64(count: u64) -> f64 {
     count as f64
 }
@@ -196,11 +212,11 @@ pub(super) fn heading(name: impl Into<String>, title: impl Into<String>) -> Head
 }
 
 /// Converts a percentile for a plot.
-pub(super) fn latency_in_plot(latency: Option<LatencyUs>) -> Latency {
+pub(super) fn latency_in_plot(latency: LatencyUs) -> Latency {
     match latency {
-        Some(LatencyUs::Known(us)) => Latency::Ms(ms(us)),
-        Some(LatencyUs::BeyondTimeout) => Latency::BeyondTimeout,
-        Some(LatencyUs::None) | None => Latency::Unknown,
+        LatencyUs::Known(us) => Latency::Ms(ms(us)),
+        LatencyUs::BeyondTimeout => Latency::BeyondTimeout,
+        LatencyUs::None => Latency::Unknown,
     }
 }
 

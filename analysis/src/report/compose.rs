@@ -4,6 +4,7 @@ use super::cells::warning;
 use super::conditions;
 use super::context::Context;
 use super::document::{Block, Document, Section};
+use super::lists::distinct;
 use super::results::{consistency, stress};
 use super::summary::Summary;
 use super::text::Text;
@@ -23,20 +24,13 @@ fn title(data: &Data) -> String {
         (None, None) => None,
     };
     let mut title = "Telegraft".to_owned();
-    let mut suites: Vec<&str> = Vec::new();
     // A suite may end with a stress run.
     let is_named = |run: &&Run| {
-        !run.is_stress()
-            || data
-                .runs
-                .iter()
-                .all(|it| it.source != run.source || it.is_stress())
+        let mut beside = data.runs.iter().filter(|it| it.source == run.source);
+        !run.is_stress() || beside.all(Run::is_stress)
     };
-    for run in data.runs.iter().filter(is_named) {
-        if !suites.contains(&run.any().suite.as_str()) {
-            suites.push(&run.any().suite);
-        }
-    }
+    let named = data.runs.iter().filter(is_named);
+    let suites = distinct(named.map(|run| run.any().suite.as_str()));
     match suites.as_slice() {
         [] => {}
         [one] => title += &format!(": suite {one}"),

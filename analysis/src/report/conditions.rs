@@ -4,10 +4,11 @@ use telegraft_loadgen::results::{Environment, NOTHING};
 use telegraft_loadgen::settings::Setting;
 
 use super::hosts;
-use super::lists::listed;
+use super::lists::{distinct, listed};
+use super::phrases::counted;
 use super::text::one_line;
 use crate::groups::settings::Aspect;
-use crate::input::data::{Data, Source};
+use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::has_proxies;
 use crate::number::sig3;
@@ -44,13 +45,9 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
     }
     // If the cluster was started elsewhere, the generator's disk does not matter.
     let fresh = |at: usize| runs.iter().any(|run| run.source == at && !run.standing());
-    let sources: Vec<(usize, &Source)> = data
-        .sources
-        .iter()
-        .enumerate()
-        .filter(|(at, _)| runs.iter().any(|run| run.source == *at))
-        .collect();
-    let machine = each_once(sources.into_iter().filter_map(|(at, source)| {
+    let sources = data.sources.iter().enumerate();
+    let sources = sources.filter(|(at, _)| runs.iter().any(|run| run.source == *at));
+    let machine = each_once(sources.filter_map(|(at, source)| {
         let e = source.environment.as_ref()?;
         let build = match e.profile.as_str() {
             "release" => String::new(),
@@ -75,13 +72,8 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
 
 /// Returns all values of a setting.
 fn of_runs(runs: &[&Run], value: impl Fn(&Run) -> String) -> String {
-    let mut found: Vec<String> = Vec::new();
-    for run in runs {
-        let value = value(run);
-        if value != NOTHING && !found.contains(&value) {
-            found.push(value);
-        }
-    }
+    let mut found = distinct(runs.iter().map(|run| value(run)));
+    found.retain(|value| value != NOTHING);
     listed(&found, "or")
 }
 
@@ -108,8 +100,7 @@ pub(super) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> 
 }
 
 pub(super) fn processor(e: &Environment) -> String {
-    let cpus = if e.cpus == 1 { "CPU" } else { "CPUs" };
-    format!("{}, {} {cpus} usable", e.cpu, e.cpus)
+    format!("{}, {} usable", e.cpu, counted(e.cpus, "CPU"))
 }
 
 fn fdatasync_short(e: &Environment) -> String {

@@ -13,7 +13,7 @@ use super::trials;
 use super::varied::{Varied, varied};
 use crate::groups::group::{Group, groups};
 use crate::groups::settings::Aspect;
-use crate::input::data::Data;
+use crate::input::data::{Data, Source};
 use crate::input::run::Run;
 use crate::input::system::{has_system_file, is_default};
 
@@ -39,7 +39,7 @@ impl<'a> Context<'a> {
     pub(crate) fn new(data: &'a Data) -> Self {
         let groups = groups(data);
         let mut varied_loads = Vec::new();
-        for similar in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
+        for similar in by_workload(&groups) {
             let varies = |it: &Setting| it.is_load() && it.varies(similar.iter().map(Group::any));
             let workload = similar[0].any().workload.as_str();
             varied_loads.extend(Setting::further().filter(varies).map(|it| (workload, it)));
@@ -111,10 +111,14 @@ impl<'a> Context<'a> {
         varied.curves.iter().map(groups).collect()
     }
 
+    /// Returns the first directory that has one of a group's runs.
+    pub(crate) fn source(&self, group: &Group<'_>) -> &'a Source {
+        &self.data.sources[group.directory()]
+    }
+
     /// Returns a group's workload as `suite.toml` describes it, if it does.
     pub(crate) fn workload(&self, group: &Group<'_>) -> Option<&'a Workload> {
-        let source = self.data.sources.get(group.runs[0].source)?;
-        let mut workloads = source.workloads.iter();
+        let mut workloads = self.source(group).workloads.iter();
         workloads.find(|workload| workload.name == group.any().workload)
     }
 
@@ -170,44 +174,35 @@ impl<'a> Context<'a> {
     /// Returns the configuration of each workload that the findings describe: the user's own program or else
     /// the default system, with the usual number of replicas if it was measured. Stress runs have none, because they do not
     /// measure what a workload can reach.
-    pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
-        let mut workloads: Vec<&str> = Vec::new();
-        let mut found: Vec<&Group<'_>> = Vec::new();
-        let has_others = self
-            .groups
-            .iter()
-            .any(|it| !it.is_stress() && !self.has_own_section(it));
-        let compared = |group: &&Group<'_>| {
-            !(group.is_baseline() || group.is_stress() || has_others && self.has_own_section(group))
+    pub(crate) fn usual_groups<'c>(&'c self) -> Vec<&'c Group<'a>> {
+        let is_plain = |it: &Group<'_>| !it.is_stress() && !self.has_own_section(it);
+        let has_plain = self.groups.iter().any(is_plain);
+        let is_compared =
+            |it: &&Group<'_>| !it.is_baseline() && !it.is_stress() && (is_plain(it) || !has_plain);
+        let rank = |group: &&Group<'_>| {
+            let row = group.any();
+            (
+                group.directory(),
+                !has_system_file(row),
+                !is_default(row),
+                row.replicas != USUAL_REPLICAS,
+                Setting::further().any(|it| it.is_added() && it.is_unusual(row)),
+            )
         };
-        for group in self.groups.iter().filter(compared) {
-            let workload = group.any().workload.as_str();
-            if workloads.contains(&workload) {
-                continue;
-            }
-            workloads.push(workload);
-            let of_workload = |g: &&&Group<'_>| g.any().workload == workload && !g.is_baseline();
-            let rank = |g: &Group<'_>| {
-                let row = g.any();
-                (
-                    g.directory(),
-                    !has_system_file(row),
-                    !is_default(row),
-                    row.replicas != USUAL_REPLICAS,
-                    Setting::further().any(|it| it.is_added() && it.is_unusual(row)),
-                )
-            };
+        let usual = |same: &'c [Group<'a>]| {
+            same.iter().find(is_compared)?;
             // The first one of equal rank.
-            let all: Vec<&Group<'_>> = self.groups.iter().collect();
-            found.extend(
-                all.iter()
-                    .filter(of_workload)
-                    .copied()
-                    .min_by_key(|g| rank(g)),
-            );
-        }
-        found
+            same.iter().filter(|it| !it.is_baseline()).min_by_key(rank)
+        };
+        by_workload(&self.groups).filter_map(usual).collect()
     }
+}
+
+/// Splits the groups of a report, in which those of a workload follow each other.
+pub(crate) fn by_workload<'c, 'a>(
+    groups: &'c [Group<'a>],
+) -> impl Iterator<Item = &'c [Group<'a>]> {
+    groups.chunk_by(|one, other| one.any().workload == other.any().workload)
 }
 
 /// Keeps the items from the first directory that has any. That directory decides the answers of a report.

@@ -6,14 +6,15 @@ use telegraft_loadgen::results::{Environment, NOTHING};
 
 use super::conditions::{each_once, processor};
 use super::context::Context;
-use super::lists::{distinct, listed};
+use super::lists::{distinct, listed, span};
+use super::phrases::{counted, sized};
 use super::table::{Cell, Column, Table};
 use super::text::Text;
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
-use crate::number::{plain, sig3, spread};
+use crate::number::{plain, sig3};
 
 /// The properties of a directory's environment.
 const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
@@ -42,22 +43,14 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
     let mut table = Table::new("configurations", Text::default(), &columns);
     for group in &context.groups {
         let row = group.any();
-        let system = match row.replicas {
-            0 => row.system.to_string(),
-            n => format!("{} ×{n}", row.system),
-        };
         let replicas = (row.replicas > 0).then_some(row.replicas as u64);
-        let mut cells = vec![Cell::text(&row.workload), Cell::System(system, replicas)];
+        let mut cells = vec![
+            Cell::text(&row.workload),
+            Cell::System(sized(row), replicas),
+        ];
         cells.extend(group.settings.iter().map(|(_, value)| Cell::text(value)));
-        let durations = spread(group.runs.iter().map(|run| run.any().duration_s));
-        cells.push(Cell::Text(durations.map_or(String::new(), |durations| {
-            let (min, max) = (plain(durations.min), plain(durations.max));
-            if min == max {
-                min
-            } else {
-                format!("{min} to {max}")
-            }
-        })));
+        let durations = group.runs.iter().map(|run| run.any().duration_s);
+        cells.push(Cell::Text(span(durations, plain).unwrap_or_default()));
         cells.push(Cell::text(group.runs.len().to_string()));
         table.row(cells);
     }
@@ -108,13 +101,9 @@ fn take_common(table: &mut Table) -> Vec<String> {
     let mut at = 2;
     while at < table.columns.len() {
         let column = table.columns[at];
-        let mut values: Vec<String> = Vec::new();
-        for cell in table.rows.iter().map(|row| row[at].shown()) {
-            if cell != NOTHING && !values.contains(&cell) {
-                values.push(cell);
-            }
-        }
-        let clients = table.columns.iter().position(|c| c.key == "clients");
+        let mut values = distinct(table.rows.iter().map(|row| row[at].shown()));
+        values.retain(|value| value != NOTHING);
+        let clients = table.position("clients");
         let own = column.key == "connections"
             && clients.is_some_and(|other| table.rows.iter().all(|row| row[at] == row[other]));
         let optional = Aspect::all().find(|it| it.is_optional() && it.key() == column.key);
@@ -168,17 +157,9 @@ pub(super) fn environment(data: &Data) -> Table {
 /// Describes the number of runs and configurations in one sentence.
 pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
     let runs = &context.data.runs;
-    let mut workloads: Vec<&str> = Vec::new();
-    let mut counts = BTreeSet::new();
-    for run in runs {
-        let row = run.any();
-        if !workloads.contains(&row.workload.as_str()) {
-            workloads.push(&row.workload);
-        }
-        if row.replicas > 0 {
-            counts.insert(row.replicas);
-        }
-    }
+    let workloads = distinct(runs.iter().map(|run| run.any().workload.as_str()));
+    let counts = runs.iter().map(|run| run.any().replicas);
+    let counts: BTreeSet<usize> = counts.filter(|replicas| *replicas > 0).collect();
     let counts: Vec<String> = counts.iter().map(usize::to_string).collect();
     let seconds: f64 = runs.iter().map(|run| run.any().duration_s).sum();
     let replicas = match counts.as_slice() {
@@ -186,16 +167,12 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
         [one] if one == "1" => ", of 1 replica".to_owned(),
         counts => format!(", of {} replicas", listed(counts, "and")),
     };
-    let plural = |n: usize, what: &str| match n {
-        1 => format!("1 {what}"),
-        n => format!("{n} {what}s"),
-    };
     (!runs.is_empty()).then(|| {
         Text::plain(format!(
             "{} of {}{replicas}, with {} ({}): {} s of measured load.",
-            plural(runs.len(), "run"),
-            plural(context.groups.len(), "configuration"),
-            plural(workloads.len(), "workload"),
+            counted(runs.len(), "run"),
+            counted(context.groups.len(), "configuration"),
+            counted(workloads.len(), "workload"),
             workloads.join(", "),
             plain(seconds),
         ))
@@ -208,10 +185,6 @@ fn by_directory(data: &Data, value: impl Fn(&Environment) -> String) -> String {
     each_once(sources.filter_map(|s| Some((value(s.environment.as_ref()?), &*s.name))))
 }
 
-#[allow(
-    clippy::cast_precision_loss,
-    reason = "memory is given with three digits"
-)]
 pub(super) fn memory(e: &Environment) -> String {
     format!("{} GiB", sig3(e.memory_bytes as f64 / f64::from(1 << 30)))
 }

@@ -81,18 +81,20 @@ pub(crate) struct Picture {
 impl Figure {
     /// Creates the figure of a plot. The caption says `what` the plot shows, and how it is drawn.
     pub(crate) fn from_plot(plot: Plot, what: &str) -> Figure {
-        let rules = match plot.caption.as_str() {
-            "" => String::new(),
-            rules => format!(" {rules}"),
-        };
         Figure {
-            caption: Text::parse(&format!("{what}{rules}")),
+            caption: Text::parse(format!("{what} {}", plot.caption).trim_end()),
             name: plot.name,
             title: plot.title,
             alt: plot.alt,
             svg: plot.svg,
             pdf: plot.pdf,
         }
+    }
+
+    /// Appends to the caption.
+    pub(crate) fn noting(mut self, note: Text) -> Figure {
+        self.caption = self.caption.then(note);
+        self
     }
 }
 
@@ -202,6 +204,11 @@ impl Document {
             }
         });
         found
+    }
+
+    /// Returns the table with this name.
+    pub(crate) fn table(&self, name: &str) -> Option<&Table> {
+        self.tables().into_iter().find(|table| table.name == name)
     }
 
     /// Returns all figures, in order.

@@ -1,15 +1,15 @@
 //! The plots of a report that compare configurations.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use telegraft_loadgen::settings::Setting;
 
-use super::cells::{count_f64, heading, latency_in_plot, ms, numbered};
+use super::cells::{count_f64, heading, latency_in_plot, ms, numbered, response};
 use super::colours;
-use super::context::Context;
+use super::context::{Context, by_workload};
 use super::document::Figure;
 use super::lists::evenly;
-use super::phrases::whole;
+use super::phrases::{sized, whole};
 use super::results::stages;
 use crate::groups::differences::differing;
 use crate::groups::group::Group;
@@ -27,21 +27,9 @@ const MOST_OFFERED: usize = MOST_LINES / 2;
 
 /// Plots latency by percentile, with one plot per workload.
 pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
-    let mut by_workload: BTreeMap<usize, (String, Vec<&Group<'_>>)> = BTreeMap::new();
-    let mut order: Vec<&str> = Vec::new();
-    for group in &context.groups {
-        let workload = group.any().workload.as_str();
-        let at = order.iter().position(|name| *name == workload);
-        let at = at.unwrap_or_else(|| {
-            order.push(workload);
-            order.len() - 1
-        });
-        let entry = by_workload.entry(at);
-        let entry = entry.or_insert_with(|| (workload.to_owned(), Vec::new()));
-        entry.1.push(group);
-    }
     let mut figures = Vec::new();
-    for (workload, groups) in by_workload.into_values().take(MAX_PERCENTILES) {
+    for groups in by_workload(&context.groups).take(MAX_PERCENTILES) {
+        let workload = &groups[0].any().workload;
         let series = groups.iter().filter_map(|group| {
             let pooled = group.latencies(whole(group), "")?;
             let points = pooled.latencies.steps(pooled.missed);
@@ -94,18 +82,13 @@ fn system(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
     let named = context.named_in_label(group).into_iter();
     let named = named.filter(|setting| *setting != Setting::Rate);
-    let system = match row.replicas {
-        0 => row.system.to_string(),
-        replicas => format!("{} ×{replicas}", row.system),
-    };
-    named.fold(system, |text, setting| text + ", " + &setting.label(row))
+    named.fold(sized(row), |text, it| text + ", " + &it.label(row))
 }
 
 /// Plots response time by offered load: for configurations that differ only in the rate, and for
 /// the probes of searches for the highest rate.
 pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
-    let is_probe =
-        |group: &&Group<'_>| !context.data.sources[group.runs[0].source].probes.is_empty();
+    let is_probe = |group: &&Group<'_>| !context.source(group).probes.is_empty();
     let others = context.groups.iter().filter(|group| !is_probe(group));
     let curves = curves(&others.collect::<Vec<_>>());
     let workloads: BTreeSet<&str> = curves.iter().map(RateCurve::workload).collect();
@@ -166,8 +149,7 @@ fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<RateCurve<'c, 'a>> {
         let Some(rate) = group.any().target_rate_per_s else {
             continue;
         };
-        let pooled = group.latencies(whole(group), "");
-        let at = |per_mille| latency_in_plot(pooled.as_ref().map(|pooled| pooled.at(per_mille)));
+        let at = |per_mille| latency_in_plot(response(group, whole(group), per_mille));
         let point = plots::offered::Point {
             offered_per_s: rate,
             p50: at(500),
@@ -216,8 +198,8 @@ fn searches(context: &Context<'_>) -> impl Iterator<Item = plots::offered::Serie
             .iter()
             .map(|probe| plots::offered::Point {
                 offered_per_s: probe.rate_per_s,
-                p50: latency_in_plot(Some(probe.p50_us)),
-                p99: latency_in_plot(Some(probe.p99_us)),
+                p50: latency_in_plot(probe.p50_us),
+                p99: latency_in_plot(probe.p99_us),
                 valid: probe.valid,
             })
             .collect(),
@@ -225,27 +207,13 @@ fn searches(context: &Context<'_>) -> impl Iterator<Item = plots::offered::Serie
 }
 
 /// Plots the stages of a write in the leader.
-pub(super) fn stage_means(context: &Context<'_>) -> Vec<Figure> {
+pub(super) fn stage_means(context: &Context<'_>) -> Option<Figure> {
     let groups = stages::with_stages(context);
-    let configurations = groups.iter().map(|group| {
-        let means = stages::means(group);
-        plots::stages::StageMeans {
-            label: format!("{}, {}", group.any().workload, group.system()),
-            queue_ms: means.queue_ms,
-            commit_ms: means.commit_ms,
-            apply_ms: means.apply_ms,
-            log_write_ms: means.log_write_ms,
-        }
-    });
     let input = plots::stages::Stages {
         heading: heading("stages", "Where a write's time goes in the leader"),
-        configurations: configurations.collect(),
+        configurations: groups.iter().map(|it| stages::means(it)).collect(),
     };
     let what = "Mean times over all writes of the trials; of the own log write, over its appends, each of \
                 which may carry many writes.";
-    if input.configurations.is_empty() {
-        Vec::new()
-    } else {
-        vec![Figure::from_plot(plots::stages::draw(&input), what)]
-    }
+    (!groups.is_empty()).then(|| Figure::from_plot(plots::stages::draw(&input), what))
 }

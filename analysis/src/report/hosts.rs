@@ -4,12 +4,13 @@ use telegraft_loadgen::results::{Testbed, TestbedHost};
 
 use super::conditions::processor;
 use super::design::memory;
-use super::lists::{distinct, listed};
+use super::lists::{distinct, listed, span};
+use super::phrases::counted;
 use super::table::{Cell, Column, Table};
 use super::text::Text;
 use crate::input::data::Data;
 use crate::input::hosts::names;
-use crate::number::{sig3, spread};
+use crate::number::sig3;
 
 const CAPTION: &str = "\
 Medians, measured before the first run on the idle hosts. A round trip is that of one byte over TCP.";
@@ -26,24 +27,22 @@ fn sync_ms(host: &TestbedHost) -> f64 {
     e.fdatasync_overwrite.unwrap_or(e.fdatasync).p50_us / 1e3
 }
 
-/// Returns `1.20 to 3.40`, or one number if all are equal.
-fn range(values: impl Iterator<Item = f64>) -> Option<String> {
-    let found = spread(values)?;
-    Some(distinct([found.min, found.max].into_iter().map(sig3)).join(" to "))
-}
-
 /// Describes the hosts in one line.
 pub(super) fn in_short(testbed: &Testbed) -> String {
     let hosts = || testbed.hosts.iter();
-    let plural = if hosts().len() == 1 { "" } else { "s" };
     let processors = distinct(hosts().map(|host| processor(&host.environment)));
     let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
     let mut parts = vec![
-        format!("{} host{plural}: {}", hosts().len(), processors.join("; ")),
+        format!(
+            "{}: {}",
+            counted(hosts().len(), "host"),
+            processors.join("; ")
+        ),
         listed(&file_systems, "and"),
     ];
-    parts.extend(range(hosts().map(sync_ms)).map(|ms| format!("fdatasync p50 {ms} ms")));
-    parts.extend(range(hosts().flat_map(round_trips_ms)).map(|ms| format!("round trip {ms} ms")));
+    parts.extend(span(hosts().map(sync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
+    let round_trips = span(hosts().flat_map(round_trips_ms), sig3);
+    parts.extend(round_trips.map(|ms| format!("round trip {ms} ms")));
     parts.join(" · ")
 }
 

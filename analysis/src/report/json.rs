@@ -12,7 +12,7 @@ use crate::input::data::Data;
 use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::report::document::{Document, Section};
-use crate::report::summary::Summary;
+use crate::report::summary::{Summary, milliseconds};
 use crate::report::table::{Table, TableJson};
 use crate::report::text::Text;
 
@@ -67,8 +67,8 @@ struct OperationJson<'a> {
     op: &'a str,
     /// The number of latencies in the valid runs that have histograms.
     latencies: Option<u64>,
-    response_ms: Option<Named<Value>>,
-    service_ms: Option<Named<Value>>,
+    response_ms: Option<Named<Milliseconds>>,
+    service_ms: Option<Named<Milliseconds>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -78,6 +78,9 @@ struct FigureJson<'a> {
     alt: &'a str,
     caption: String,
 }
+
+#[derive(Debug, Serialize)]
+struct Milliseconds(#[serde(serialize_with = "milliseconds")] LatencyUs);
 
 /// A JSON object that keeps its order.
 #[derive(Debug)]
@@ -212,7 +215,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
 }
 
 /// Returns the percentiles as `p50`, `p99_9`, …, `max`.
-fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Value>> {
+fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Milliseconds>> {
     let found = group.latencies(op, suffix)?;
     let of = |per_mille: u64| {
         let name = match (per_mille / 10, per_mille % 10) {
@@ -220,16 +223,7 @@ fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Value>>
             (percent, 0) => format!("p{percent}"),
             (percent, tenth) => format!("p{percent}_{tenth}"),
         };
-        #[allow(
-            clippy::cast_precision_loss,
-            reason = "latencies stay far below 2^52 microseconds"
-        )]
-        let value = match found.at(per_mille) {
-            LatencyUs::Known(us) => Value::from(us as f64 / 1000.0),
-            LatencyUs::BeyondTimeout => Value::from(">timeout"),
-            LatencyUs::None => Value::Null,
-        };
-        (name, value)
+        (name, Milliseconds(found.at(per_mille)))
     };
     Some(Named(PER_MILLE.map(of).into()))
 }

@@ -1,5 +1,7 @@
 //! Lists without repetitions, in parts, and as text.
 
+use crate::number::spread;
+
 /// Returns each item once, in the order of their first appearance.
 pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
@@ -24,4 +26,13 @@ pub(crate) fn listed(items: &[String], and: &str) -> String {
         [one] => one.clone(),
         [head @ .., last] => format!("{} {and} {last}", head.join(", ")),
     }
+}
+
+/// Returns `1.20 to 3.40`, or one number if the least and the greatest value read the same. `None` without values.
+pub(super) fn span(
+    values: impl IntoIterator<Item = f64>,
+    digits: fn(f64) -> String,
+) -> Option<String> {
+    let found = spread(values)?;
+    Some(distinct([found.min, found.max].map(digits)).join(" to "))
 }

@@ -173,10 +173,7 @@ fn ours(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
     let all: Vec<_> = runs.iter().filter_map(|run| row_of_all(run)).collect();
     let op = all.first().map_or(ALL, |row| &row.op);
     let latencies = pooled(runs, op, "");
-    let at = |per_mille| match &latencies {
-        Some(latencies) => cells::pooled(Some(latencies), per_mille),
-        None => Cell::Unknown,
-    };
+    let at = |per_mille| cells::pooled(latencies.as_ref(), per_mille);
     let waited_ms = |row: &&RunRow| {
         let ok = cells::count_f64(row.ok);
         Some((row.response_mean_us? / 1e3 * ok, ok))

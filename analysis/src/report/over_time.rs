@@ -32,18 +32,13 @@ fn over_time<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     let drawn = |run: &&&Run| {
         run.timeline.is_some() && (run.any().duration_s >= LEAST_DURATION_S || run.has_faults())
     };
-    let of_groups = context.groups.iter();
-    let with_faults = of_groups
-        // Stress runs have their own plots.
-        .filter(|group| !group.is_stress())
-        .filter_map(|group| group.runs.iter().filter(happened).find(drawn))
-        .copied();
+    // Stress runs have their own plots.
+    let groups = context.groups.iter().filter(|group| !group.is_stress());
+    let with_faults = groups.filter_map(|group| group.runs.iter().filter(happened).find(drawn));
     let usual = context.usual_groups().into_iter();
-    let usual = usual
-        .filter_map(|group| group.runs.iter().find(drawn))
-        .copied();
+    let usual = usual.filter_map(|group| group.runs.iter().find(drawn));
     let mut found: Vec<&Run> = Vec::new();
-    for run in with_faults.chain(usual) {
+    for &run in with_faults.chain(usual) {
         if found.len() < MAX_RUNS_OVER_TIME && !found.iter().any(|other| std::ptr::eq(*other, run))
         {
             found.push(run);
@@ -106,7 +101,7 @@ pub(super) fn timelines(context: &Context<'_>) -> Vec<Figure> {
                     .map(|second| plots::timeline::Second {
                         at_s: f64::from(second.second),
                         ops_per_s: second.ok_per_s(run.any().duration_s),
-                        p99: latency_in_plot(Some(second.p99())),
+                        p99: latency_in_plot(second.p99()),
                     })
                     .collect(),
             });
@@ -125,12 +120,10 @@ pub(super) fn timelines(context: &Context<'_>) -> Vec<Figure> {
         } else {
             "Second by second, from when measuring began, with faults."
         };
-        let mut figure = Figure::from_plot(plots::timeline::draw(&input), what);
-        if let Some(timeout) = election_timeout(run.any()).filter(|_| run.has_faults()) {
-            let text = format!(" {}: {timeout}.", run.any().system);
-            figure.caption = figure.caption.then(Text::plain(text));
-        }
-        figures.push(figure);
+        let timeout = election_timeout(run.any()).filter(|_| run.has_faults());
+        let note = timeout.map(|it| Text::plain(format!(" {}: {it}.", run.any().system)));
+        let figure = Figure::from_plot(plots::timeline::draw(&input), what);
+        figures.push(figure.noting(note.unwrap_or_default()));
     }
     figures
 }

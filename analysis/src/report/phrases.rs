@@ -1,7 +1,7 @@
 //! Phrases that the sentences of a report share.
 
 use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{Operation, OrOther};
+use telegraft_loadgen::results::{Operation, OrOther, RunRow};
 use telegraft_loadgen::settings::Setting;
 use telegraft_loadgen::suite::Workload;
 
@@ -9,7 +9,7 @@ use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
-use crate::number::{TIMES, percent_off, times};
+use crate::number::{TIMES, count, percent_off, times};
 use crate::report::cells;
 use crate::report::context::Context;
 pub(crate) use crate::report::english::setting;
@@ -29,6 +29,20 @@ pub(crate) fn number(n: usize) -> String {
         .map_or_else(|| n.to_string(), |word| (*word).to_owned())
 }
 
+/// For example `1 run` or `1,200 runs`.
+pub(crate) fn counted(number: usize, noun: &str) -> String {
+    let plural = if number == 1 { "" } else { "s" };
+    format!("{} {noun}{plural}", count(number as u64))
+}
+
+/// Names a row's system with its replicas, if it has any: `telegraft ×3`.
+pub(crate) fn sized(row: &RunRow) -> String {
+    match row.replicas {
+        0 => row.system.to_string(),
+        replicas => format!("{} ×{replicas}", row.system),
+    }
+}
+
 /// Returns the plural of an operation's name.
 pub(crate) fn several(op: &Op) -> String {
     match op {
@@ -41,12 +55,8 @@ pub(crate) fn several(op: &Op) -> String {
 /// Names a configuration: `three replicas`. It names the system too, unless all clusters of the report are Telegraft's.
 pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
-    let noun = if row.replicas == 1 {
-        "replica"
-    } else {
-        "replicas"
-    };
-    let replicas = format!("{} {noun}", number(row.replicas));
+    let plural = if row.replicas == 1 { "" } else { "s" };
+    let replicas = format!("{} replica{plural}", number(row.replicas));
     let mut clusters = context.groups.iter().map(Group::any);
     let is_obvious = is_default(row) && clusters.all(|row| is_default(row) || is_baseline(row));
     match (row.replicas, is_obvious) {

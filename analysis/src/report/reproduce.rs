@@ -3,8 +3,10 @@
 use super::context::Context;
 use super::document::{Block, Section};
 use super::lists::distinct;
+use super::phrases::counted;
 use super::text::{Text, one_line};
 use crate::input::data::Source;
+use crate::input::run::Run;
 use crate::input::system::has_system_file;
 use crate::number::plain;
 
@@ -12,31 +14,31 @@ use crate::number::plain;
 pub(super) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::new("reproduce", "How to reproduce");
     let data = context.data;
-    let mut suites: Vec<(&Source, Vec<&str>)> = Vec::new();
-    for source in &data.sources {
-        match suites
-            .iter_mut()
-            .find(|(other, _)| other.suite == source.suite)
-        {
-            Some((_, names)) => names.push(&source.name),
-            None => suites.push((source, vec![&source.name])),
-        }
-    }
     let runs = data.runs.iter().map(|run| run.any());
     let seconds: f64 = runs.map(|row| row.warmup_s + row.duration_s).sum();
     section.paragraph(Text::plain(format!(
-        "This takes {} s of load in {} run{}, plus the time to start and audit each cluster.",
+        "This takes {} s of load in {}, plus the time to start and audit each cluster.",
         plain(seconds),
-        data.runs.len(),
-        if data.runs.len() == 1 { "" } else { "s" }
+        counted(data.runs.len(), "run")
     )));
     let mut stressed: Vec<String> = Vec::new();
-    for (source, names) in &suites {
+    for (at, source) in data.sources.iter().enumerate() {
+        let has_suite = |other: &&Source| other.suite == source.suite;
+        if data.sources[..at].iter().any(|other| has_suite(&other)) {
+            continue;
+        }
+        let names: Vec<&str> = data
+            .sources
+            .iter()
+            .filter(has_suite)
+            .map(|it| &*it.name)
+            .collect();
+        let runs: Vec<&Run> = data.runs.iter().filter(|run| run.source == at).collect();
         let of = match data.sources.len() {
             1 => String::new(),
             _ => format!("{}: ", names.join(", ")),
         };
-        if let Some(commands) = stress_commands(context, source) {
+        if let Some(commands) = stress_commands(context, at, &runs) {
             // The commands of all stress runs share one block.
             let of = of.trim_end_matches([':', ' ']);
             stressed.extend((!of.is_empty()).then(|| format!("# {}", one_line(of))));
@@ -57,15 +59,15 @@ pub(super) fn section(context: &Context<'_>) -> Section {
                 e.version, e.rustc
             )
         });
-        let command = command(context, source);
+        let (preface, command) = command(source, &runs);
         section.paragraph(Text::plain(format!("{of}Use the same build{built}.")));
-        let options = system_options(context, source);
+        let options = system_options(&runs);
         if !options.is_empty() {
             section.paragraph(Text::parse(SYSTEM_FILES));
         }
-        section.paragraph(Text::parse(command.preface));
+        section.paragraph(Text::parse(preface));
         let hosts = source.testbed.as_ref().map_or("", |_| " --hosts HOSTS");
-        section.code("sh", format!("{}{options}{hosts}", command.text));
+        section.code("sh", format!("{command}{options}{hosts}"));
         let suite = Block::Code {
             language: "toml",
             text: suite.trim_end().to_owned(),
@@ -91,12 +93,9 @@ The result directory has a copy of each system file, but not its program. Read t
 beside that program.";
 
 /// Returns the options that name the systems of a directory, if one of them has a system file.
-fn system_options(context: &Context<'_>, source: &Source) -> String {
-    let runs = context.data.runs.iter();
-    let runs = runs.filter(|run| std::ptr::eq(&context.data.sources[run.source], source));
-    let (files, built_in): (Vec<_>, Vec<_>) = runs
-        .map(|run| run.any())
-        .partition(|row| has_system_file(row));
+fn system_options(runs: &[&Run]) -> String {
+    let rows = runs.iter().map(|run| run.any());
+    let (files, built_in): (Vec<_>, Vec<_>) = rows.partition(|row| has_system_file(row));
     // A name from someone else's results must not add to the command.
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
     let [files, built_in] = [files, built_in].map(|rows| {
@@ -120,62 +119,32 @@ directory, checks the recorded history again.";
 
 /// Returns the commands of a directory's stress runs. Returns `None` if the directory has other
 /// runs, or a verdict is missing.
-fn stress_commands(context: &Context<'_>, source: &Source) -> Option<Vec<String>> {
-    let sources = &context.data.sources;
-    let at = sources
-        .iter()
-        .position(|other| std::ptr::eq(other, source))?;
-    let stress = context
+fn stress_commands(context: &Context<'_>, directory: usize, runs: &[&Run]) -> Option<Vec<String>> {
+    let mut lines = Vec::new();
+    for stress in context
         .data
         .stress
         .iter()
-        .filter(|stress| stress.source == at);
-    let mut lines = Vec::new();
-    for stress in stress {
-        let command = &stress.verdict.as_ref()?.command;
-        let check = format!("telegraft check history/{}.jsonl", stress.run_id);
-        for line in [one_line(command), check] {
-            if !lines.contains(&line) {
-                lines.push(line);
-            }
-        }
+        .filter(|it| it.source == directory)
+    {
+        lines.push(one_line(&stress.verdict.as_ref()?.command));
+        lines.push(format!("telegraft check history/{}.jsonl", stress.run_id));
     }
-    let mut runs = context.data.runs.iter().filter(|run| run.source == at);
-    (!lines.is_empty() && runs.all(crate::input::run::Run::is_stress)).then_some(lines)
+    (!lines.is_empty() && runs.iter().all(|run| run.is_stress())).then(|| distinct(lines))
 }
 
-/// A command, and the text before it.
-struct Command {
-    preface: &'static str,
-    text: &'static str,
-}
-
-/// Returns the command that produced a directory's results.
-fn command(context: &Context<'_>, source: &Source) -> Command {
-    let sources = &context.data.sources;
-    let at = sources.iter().position(|other| std::ptr::eq(other, source));
-    let mut runs = context
-        .data
-        .runs
-        .iter()
-        .filter(|run| Some(run.source) == at);
+/// Returns the text before the command that produced a directory's runs, and that command.
+fn command(source: &Source, runs: &[&Run]) -> (&'static str, &'static str) {
     if !source.probes.is_empty() {
-        return Command {
-            preface: "This was a search for the highest rate. Save the suite.toml below and run single rates in its \
-                      directory. The files do not have the limits and steps of the search.",
-            text: "telegraft bench suite.toml --rate RATE",
-        };
+        let preface = "This was a search for the highest rate. Save the suite.toml below and run single rates in its \
+                       directory. The files do not have the limits and steps of the search.";
+        return (preface, "telegraft bench suite.toml --rate RATE");
     }
-    if runs.any(|run| run.standing()) {
-        Command {
-            preface: "This load ran on a cluster that was already running (`telegraft load --target`). To put the same load \
-                  on a fresh cluster, save the suite.toml below and run in its directory:",
-            text: "telegraft bench suite.toml",
-        }
+    let preface = if runs.iter().any(|run| run.standing()) {
+        "This load ran on a cluster that was already running (`telegraft load --target`). To put the same load \
+         on a fresh cluster, save the suite.toml below and run in its directory:"
     } else {
-        Command {
-            preface: "Save the suite.toml below, and run in its directory:",
-            text: "telegraft bench suite.toml",
-        }
-    }
+        "Save the suite.toml below, and run in its directory:"
+    };
+    (preface, "telegraft bench suite.toml")
 }

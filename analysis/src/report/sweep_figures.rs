@@ -1,9 +1,9 @@
 //! The plots of throughput and response time by a varied setting.
 
-use telegraft_loadgen::results::{LatencyUs, SettingValue};
+use telegraft_loadgen::results::SettingValue;
 use telegraft_loadgen::settings::Setting;
 
-use super::cells::{heading, ms};
+use super::cells::{heading, response_ms};
 use super::colours;
 use super::context::{Context, USUAL_REPLICAS};
 use super::document::Figure;
@@ -104,13 +104,10 @@ pub(super) fn saturation(context: &Context<'_>) -> Option<Figure> {
     let curves = client_curves(context);
     let first = curves.first()?[0];
     let point = |group: &&Group<'_>| {
-        let LatencyUs::Known(p50_us) = group.latencies(whole(group), "")?.at(500) else {
-            return None;
-        };
         Some(saturation::Point {
             clients: group.any().clients,
             ok_per_s: group.ok_per_s(whole(group))?,
-            p50_ms: ms(p50_us),
+            p50_ms: response_ms(group, whole(group), 500)?,
         })
     };
     let series = curves.iter().map(|curve| saturation::Series {
@@ -134,12 +131,8 @@ pub(super) fn saturation(context: &Context<'_>) -> Option<Figure> {
         load.join(", "),
         transports::phrase(first)
     );
-    let mut figure = Figure::from_plot(plot, what);
-    figure.caption = figure
-        .caption
-        .then(Text::plain(load))
-        .then(trials::in_caption(&curves.concat()));
-    Some(figure)
+    let note = Text::plain(load).then(trials::in_caption(&curves.concat()));
+    Some(Figure::from_plot(plot, what).noting(note))
 }
 
 /// The curves of a plot, with their panels and labels.
@@ -304,17 +297,12 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
             series: self.series,
             quantities,
         };
-        let mut figure = Figure::from_plot(sweep::draw(&input), what);
-        figure.caption = figure
-            .caption
-            .then(trials::in_caption(&self.curves.concat()));
+        let mut note = trials::in_caption(&self.curves.concat());
         let common = self.facets.common(self.curves[0][0]);
         if !common.is_empty() {
-            figure.caption = figure
-                .caption
-                .then(Text::plain(format!(" Common to all: {common}.")));
+            note = note.then(Text::plain(format!(" Common to all: {common}.")));
         }
-        figure
+        Figure::from_plot(sweep::draw(&input), what).noting(note)
     }
 }
 
@@ -337,7 +325,7 @@ fn percentile(group: &Group<'_>, metric: Metric) -> Point {
     }
 }
 
-fn value(estimate: Option<stats::Estimate>) -> sweep::PointValue {
+pub(super) fn value(estimate: Option<stats::Estimate>) -> sweep::PointValue {
     estimate.map_or(sweep::PointValue::Unknown, |estimate| {
         sweep::PointValue::Known(DrawnEstimate {
             value: estimate.value,

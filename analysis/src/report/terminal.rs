@@ -4,7 +4,7 @@ use super::cells::{marked, why_not};
 use super::context::Context;
 use super::document::Document;
 use super::results::{consistency, stress};
-use super::table::{MARK, Table};
+use super::table::MARK;
 use super::text::{Text, one_line};
 use super::{conditions, threats, topics};
 
@@ -45,12 +45,8 @@ pub(super) fn terminal(context: &Context<'_>, document: &Document) -> String {
     part(conditions::line(context.data, &context.data.runs.iter().collect::<Vec<_>>()).join("\n"));
     // The answer comes first.
     part(bullets(stress::short(context).iter().map(Text::terminal)));
-    let tables = document.tables();
-    for name in SHOWN {
-        let found: Option<&&Table> = tables.iter().find(|table| table.name == name);
-        part(found.map_or(String::new(), |table| {
-            format!("{}\n{}", table.title(), table.terminal())
-        }));
+    for table in SHOWN.into_iter().filter_map(|name| document.table(name)) {
+        part(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = threats::warnings(context);
     findings.extend(threats::left_out(context).map(Text::plain));

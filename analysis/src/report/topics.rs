@@ -306,6 +306,6 @@ fn plots(context: &Context<'_>, is_wanted: fn(&Varied) -> bool) -> Vec<Figure> {
         .collect()
 }
 
-fn blocks(figures: Vec<Figure>) -> Vec<Block> {
+fn blocks(figures: impl IntoIterator<Item = Figure>) -> Vec<Block> {
     figures.into_iter().map(Block::Figure).collect()
 }

@@ -4,31 +4,26 @@
 
 use super::cells::{ms, warning};
 use super::context::Context;
-use super::lists::{distinct, listed};
+use super::lists::{distinct, listed, span};
 use super::text::Text;
 use crate::groups::group::Group;
 use crate::groups::stalls::Waits;
 use crate::input::run::Run;
-use crate::number::{plain, sig3, spread};
+use crate::number::{plain, sig3};
 
 /// The most kinds of trials that a sentence tells apart.
 const MOST_EXTENTS: usize = 3;
 
 /// For example `20 trials of 0.35 s`; `None` if no trial counts.
 pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
-    let counts = groups.iter().map(|group| group.counted.len());
-    let (least, most) = (counts.clone().filter(|n| *n > 0).min()?, counts.max()?);
-    let runs = groups.iter().flat_map(|group| &group.counted);
-    let seconds = spread(runs.map(|run| seconds(run)))?;
-    let range = |ends: [String; 2]| distinct(ends).join(" to ");
-    let trials = match most {
-        1 => "one trial".to_owned(),
-        _ => format!("{} trials", range([least, most].map(|n| n.to_string()))),
+    let counts = groups.iter().map(|group| group.counted.len() as f64);
+    let trials = match span(counts.filter(|count| *count > 0.0), plain)?.as_str() {
+        "1" => "one trial".to_owned(),
+        counts => format!("{counts} trials"),
     };
-    Some(format!(
-        "{trials} of {} s",
-        range([seconds.min, seconds.max].map(plain))
-    ))
+    let runs = groups.iter().flat_map(|group| &group.counted);
+    let seconds = span(runs.map(|run| seconds(run)), plain)?;
+    Some(format!("{trials} of {seconds} s"))
 }
 
 /// Like [`extent`], and tells workloads apart: `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.

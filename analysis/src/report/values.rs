@@ -41,7 +41,7 @@ const RATIOS: &[(&str, &str)] = &[
 pub(super) fn values(context: &Context<'_>, summary: &Summary, document: &Document) -> String {
     let mut text = of_summary(summary);
     for (name, columns) in FROM_TABLES {
-        for table in document.tables().into_iter().filter(|it| it.name == name) {
+        if let Some(table) = document.table(name) {
             define(&mut text, table.title(), of_table(table, columns));
         }
     }

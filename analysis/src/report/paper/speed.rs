@@ -2,9 +2,7 @@
 
 use telegraft_loadgen::settings::Setting;
 
-use crate::groups::differences::differing;
 use crate::groups::group::{Group, ceiling};
-use crate::groups::settings::Aspect;
 use crate::number::sig3;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
@@ -12,6 +10,7 @@ use crate::report::cells::{self, estimate, heading};
 use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::phrases::{self, mix, replicas, verb_ending, whole};
+use crate::report::results::settings::not_synced;
 use crate::report::results::transports;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::{sweep_figures, trials};
@@ -176,12 +175,6 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
         usual.retain(|group| !group.is_open());
     }
     usual.sort_by_key(|group| transports::is_socket(group));
-    let not_synced = |usual: &Group<'_>| {
-        context.groups.iter().find(|group| {
-            let changed = differing(group, usual).unwrap_or_default();
-            matches!(changed.as_slice(), [(Aspect::Of(Setting::Durability), own, _)] if own == "none")
-        })
-    };
     let mut series = vec![
         (replicas(context, usual.first()?), Colour::Hue(0)),
         ("without syncs".to_owned(), Colour::Hue(1)),
@@ -192,7 +185,7 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
         for (place, group) in same.iter().copied().enumerate() {
             let bars = [
                 Some(group),
-                not_synced(group),
+                not_synced(context, group),
                 ceiling(group, &context.groups),
             ];
             for (points, bar) in points.iter_mut().zip(bars) {
@@ -232,7 +225,5 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
         ..sweep::Sweep::default()
     });
     let what = "A ceiling is the rate of the same server without consensus and log.";
-    let mut figure = Figure::from_plot(plot, what);
-    figure.caption = figure.caption.then(trials::in_caption(&usual));
-    Some(figure)
+    Some(Figure::from_plot(plot, what).noting(trials::in_caption(&usual)))
 }

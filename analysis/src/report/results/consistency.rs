@@ -5,7 +5,7 @@ use crate::input::cluster::{OverSeconds, ReplicaTotals};
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::report::audit::{Audit, systems_audited_in_part};
+use crate::report::audit::{Audit, finding, systems_audited_in_part};
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, MARK, Table};
@@ -18,13 +18,8 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let wrong: Vec<_> = runs().filter(|run| !run.audit_fine()).collect();
     let mut found: Vec<Text> = Vec::new();
     for run in &wrong {
-        let mut audits = run.rows.iter().map(|row| &row.audit);
-        let audit = audits.find(|audit| !audit.is_known());
-        found.push(Text::plain(format!(
-            "{MARK} The audit of {} found: {}",
-            run.name,
-            audit.map_or("", |audit| audit.as_str())
-        )));
+        let text = format!("The audit of {} found: {}", run.name, finding(run));
+        found.push(cells::warning(text));
     }
     let plural = |count| if count == 1 { "run" } else { "runs" };
     let in_part: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
@@ -106,17 +101,8 @@ fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("consistency", CAPTION, &clusters(context), &COLUMNS);
     for group in clusters(context) {
-        let clusters: Vec<_> = group
-            .counted
-            .iter()
-            .copied()
-            .filter_map(|run| run.cluster.as_ref())
-            .collect();
-        let replicas = || {
-            clusters
-                .iter()
-                .flat_map(|cluster| cluster.replicas.values())
-        };
+        let clusters: Vec<_> = group.counted.iter().flat_map(|run| &run.cluster).collect();
+        let replicas = || clusters.iter().flat_map(|it| it.replicas.values());
         let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
         let worst = |of: fn(&ReplicaTotals) -> Option<OverSeconds>, at: fn(OverSeconds) -> u64| {
             followers().filter_map(of).map(at).max()
@@ -125,13 +111,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let stale = |at| worst(|replica| replica.stale_entries, at);
         let cell = |entries: Option<u64>| entries.map_or(Cell::Unknown, Cell::count);
         let sends_per_s = group.ok_per_s(SEND).filter(|rate| *rate > 0.0);
-        let stale_ms = stale(|over| over.max)
-            .zip(sends_per_s)
-            .map(|(entries, rate)| {
-                #[allow(clippy::cast_precision_loss, reason = "no log has 2^52 entries")]
-                let entries = entries as f64;
-                entries / rate * 1000.0
-            });
+        let stalest = stale(|over| over.max).zip(sends_per_s);
+        let stale_ms = stalest.map(|(entries, rate)| entries as f64 / rate * 1000.0);
         let audited = group.runs.iter().filter(|run| run.audited()).count();
         let changes = group.counted.iter().map(|run| run.leader_changes());
         table.row(vec![

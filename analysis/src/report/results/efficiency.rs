@@ -57,7 +57,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Returns the mean of `done` per second over the replicas, divided by the messages sent per
 /// second. Returns `None` if the rate of a replica is unknown or nothing was sent.
-#[allow(clippy::cast_precision_loss, reason = "replicas are few")]
 fn per_message(run: &Run, done: impl Fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
     let sends_per_s = run.row(SEND)?.ok_per_s;
     let replicas = run.cluster.as_ref()?.replicas.values();

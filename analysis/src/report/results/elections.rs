@@ -92,7 +92,6 @@ fn percentile(ascending: &[f64], percent: usize) -> f64 {
     ascending[(ascending.len() * percent).div_ceil(100) - 1]
 }
 
-#[allow(clippy::cast_precision_loss, reason = "elections are few")]
 fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
@@ -246,7 +245,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     };
     for it in &all {
         let elected = it.elected();
-        #[allow(clippy::cast_precision_loss, reason = "terms are few")]
         let terms: Vec<f64> = it.rows.iter().map(|row| row.terms as f64).collect();
         let mut late = it.times(|row| row.uncertainty_ms);
         late.retain(|ms| ms.is_finite());

@@ -6,7 +6,7 @@ use telegraft_loadgen::settings::Setting;
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::number::{Number, count, sig3};
-use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
+use crate::plots::sweep::{self, Point, PointValue, Quantity};
 use crate::report::cells::{self, estimate, heading, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS, of_first_directory};
 use crate::report::document::Figure;
@@ -14,6 +14,7 @@ use crate::report::facets::Facets;
 use crate::report::lists::{distinct, listed};
 use crate::report::phrases::{self, ended, replicas, verb_ending};
 use crate::report::results::systems::side_by_side;
+use crate::report::sweep_figures;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
@@ -90,17 +91,10 @@ fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 
 /// Describes the faults as far as the files name them, for example `a kill of the leader`.
 fn faults(group: &Group<'_>) -> String {
-    let mut known: Vec<String> = Vec::new();
-    for event in group.counted.iter().copied().flat_map(|run| &run.events) {
-        // Events that end a fault have no detail.
-        if !event.event.is_fault() || event.detail.is_empty() {
-            continue;
-        }
-        let fault = format!("a {} of the {}", event.event, event.detail);
-        if !known.contains(&fault) {
-            known.push(fault);
-        }
-    }
+    let events = group.counted.iter().flat_map(|run| &run.events);
+    // Events that end a fault have no detail.
+    let faults = events.filter(|it| it.event.is_fault() && !it.detail.is_empty());
+    let known = distinct(faults.map(|it| format!("a {} of the {}", it.event, it.detail)));
     match known.as_slice() {
         [] => "a fault".to_owned(),
         known => listed(known, "or"),
@@ -241,27 +235,21 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
                 .iter()
                 .position(|name| name == group.any().system.as_str())?,
             value: match unended(group) {
-                0 => PointValue::Known(DrawnEstimate {
-                    value: outage.value,
-                    interval: outage.interval.map(|it| (it.low, it.high)),
-                }),
+                0 => sweep_figures::value(Some(outage)),
                 _ => PointValue::MoreThan(outage.value),
             },
             trials: by_trial(group),
         })
     };
     let panel = |set: &Vec<&Group<'_>>| {
-        let title = [
+        let mut title = vec![
             facets.panel(set[0]),
             facets.line(set[0]),
             faults(set[0]).trim_start_matches("a ").to_owned(),
         ];
+        title.retain(|part| !part.is_empty());
         Quantity {
-            title: title
-                .into_iter()
-                .filter(|part| !part.is_empty())
-                .collect::<Vec<_>>()
-                .join(", "),
+            title: title.join(", "),
             axis: "time without a write (ms)".to_owned(),
             points: vec![set.iter().filter_map(point).collect()],
             ..Quantity::default()
@@ -287,7 +275,5 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         places,
     };
     let what = "The longest time without a successful write, as the mean of the trials.";
-    let mut figure = Figure::from_plot(sweep::draw(&input), what);
-    figure.caption = figure.caption.then(Text::plain(timeouts.concat()));
-    Some(figure)
+    Some(Figure::from_plot(sweep::draw(&input), what).noting(Text::plain(timeouts.concat())))
 }

@@ -1,6 +1,5 @@
 //! The probes of a search for the highest rate.
 
-use crate::groups::group::Group;
 use crate::number::{Number, plain};
 use crate::report::cells;
 use crate::report::context::Context;
@@ -36,9 +35,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// All probes, by rate.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let of_search =
-        |group: &&Group<'_>| !context.data.sources[group.runs[0].source].probes.is_empty();
-    let groups: Vec<_> = context.groups.iter().filter(of_search).collect();
+    let mut groups = context.all();
+    groups.retain(|group| !context.source(group).probes.is_empty());
     let mut table = context.table("find-max", CAPTION, &groups, &COLUMNS);
     for source in &context.data.sources {
         let mut probes: Vec<_> = source.probes.iter().collect();

@@ -1,6 +1,6 @@
 //! Writes beside the time that network and disk take at least.
 
-use telegraft_loadgen::results::{LatencyUs, LogStorage, Promise};
+use telegraft_loadgen::results::{LogStorage, Promise};
 use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::differing;
@@ -12,7 +12,7 @@ use crate::report::cells::{self, heading, ms, numbered};
 use crate::report::context::{Context, of_first_directory};
 use crate::report::document::Figure;
 use crate::report::facets::Facets;
-use crate::report::lists::evenly;
+use crate::report::lists::{evenly, span};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::{phrases, trials};
 
@@ -49,7 +49,7 @@ fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
     let (network_us, sync_us) = if row.hosts.is_some() {
         run.write_path.map(|path| (path.network_us, path.sync_us))?
     } else {
-        let environment = context.data.sources[run.source].environment.as_ref()?;
+        let environment = context.source(group).environment.as_ref()?;
         (0.0, environment.fdatasync_overwrite?.p50_us)
     };
     let peers = if row.replicas > 1 { row.rtt_us? } else { 0 };
@@ -59,10 +59,7 @@ fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
 
 /// Returns the median response time of sends over all trials, in milliseconds.
 fn p50_ms(group: &Group<'_>) -> Option<f64> {
-    match group.latencies(SEND, "")?.at(500) {
-        LatencyUs::Known(us) => Some(ms(us)),
-        LatencyUs::BeyondTimeout | LatencyUs::None => None,
-    }
+    cells::response_ms(group, SEND, 500)
 }
 
 /// Configurations with their floors, if they ran on hosts or under several conditions.
@@ -156,15 +153,13 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let alone = of_first_directory(alone.collect(), |(group, _)| group.directory()).into_iter();
     let above = alone.filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
     let above = spread(above).filter(|above| above.max > 0.0)?;
-    let mut ends = vec![sig3(above.min), sig3(above.max)];
-    ends.dedup();
     // The disk was timed before the runs, and may have been slower then.
-    if above.min < 0.0 {
-        ends = vec![format!("at most {}", sig3(above.max))];
-    }
+    let more = match above.min {
+        ..0.0 => format!("at most {}", sig3(above.max)),
+        least => span([least, above.max], sig3)?,
+    };
     Some(format!(
-        "With a single client, a send takes {} ms more than the round trip and the sync that it needs.",
-        ends.join(" to ")
+        "With a single client, a send takes {more} ms more than the round trip and the sync that it needs."
     ))
 }
 
@@ -216,9 +211,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             heading: heading(numbered("floor", nth), "Sends on slower networks and disks"),
             series: series.to_vec(),
         };
-        let mut figure = Figure::from_plot(plots::floor::draw(&input), what);
-        figure.caption = figure.caption.then(trials::in_caption(&bases));
-        figure
+        Figure::from_plot(plots::floor::draw(&input), what).noting(trials::in_caption(&bases))
     };
     evenly(&series, MOST_LINES)
         .enumerate()

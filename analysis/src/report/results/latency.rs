@@ -69,14 +69,9 @@ pub(crate) fn response(context: &Context<'_>) -> Table {
 /// Pooled percentiles of service time for open loops. In closed loops, service time equals response
 /// time.
 pub(crate) fn service(context: &Context<'_>) -> Table {
-    let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| g.is_open()).collect();
-    pooled(
-        context,
-        "service-time",
-        SERVICE_CAPTION,
-        &open,
-        SERVICE_SUFFIX,
-    )
+    let (name, mut open) = ("service-time", context.all());
+    open.retain(|group| group.is_open());
+    pooled(context, name, SERVICE_CAPTION, &open, SERVICE_SUFFIX)
 }
 
 fn pooled(
@@ -90,11 +85,7 @@ fn pooled(
     let mut lacking = false;
     for group in groups {
         for op in group.operations() {
-            let mut cells = vec![
-                Cell::text(&group.any().workload),
-                Cell::text(op),
-                cells::system(group),
-            ];
+            let mut cells = cells::names(group, op);
             let found = group.latencies(op, suffix);
             cells.extend(SHOWN.map(|q| cells::pooled(found.as_deref(), q)));
             let some = !group.counted.is_empty();
@@ -132,11 +123,7 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
     );
     for group in &context.groups {
         for op in group.operations() {
-            let mut cells = vec![
-                Cell::text(&group.any().workload),
-                Cell::text(op),
-                cells::system(group),
-            ];
+            let mut cells = cells::names(group, op);
             for metric in [Metric::P50, Metric::P99] {
                 cells.extend(match &*group.figure(op, metric) {
                     Figure::BeyondTimeout => [Cell::BeyondTimeout, Cell::Unknown],
@@ -193,17 +180,15 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
             }
             let at =
                 |found: &Option<Rc<Pooled>>, per_mille| cells::pooled(found.as_deref(), per_mille);
-            table.row(vec![
-                Cell::text(&group.any().workload),
-                Cell::text(*op),
-                cells::system(group),
+            let figures = vec![
                 offered.map_or(Cell::Unknown, |rate| Cell::Number(Number::setting(rate))),
                 Cell::number(group.ok_per_s(op)),
                 at(&response, 500),
                 at(&service, 500),
                 at(&response, 990),
                 at(&service, 990),
-            ]);
+            ];
+            table.row([cells::names(group, op), figures].concat());
         }
     }
     table.notes.extend(cells::left_out_note(lacking));
@@ -214,8 +199,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
 /// response times include this delay.
 pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
     let is_late = |group: &&&Group<'_>| {
-        let p99 = group.latencies(whole(group), "").map(|it| it.at(990));
-        let Some(LatencyUs::Known(p99_us)) = p99 else {
+        let LatencyUs::Known(p99_us) = cells::response(group, whole(group), 990) else {
             return false;
         };
         let late = group.per_trial(|run| {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use telegraft_loadgen::places::{Even, Places};
-use telegraft_loadgen::results::{LatencyUs, LogStorage, Operation, OrOther};
+use telegraft_loadgen::results::{LogStorage, Operation, OrOther};
 use telegraft_loadgen::settings::Setting;
 use telegraft_loadgen::workload::Targets;
 use telegraft_loadgen::workload::plan::Kind;
@@ -12,12 +12,13 @@ use crate::groups::differences::differing;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::number::{plain, sig3};
-use crate::report::cells::ms;
+use crate::report::cells::response_ms;
 use crate::report::context::Context;
 use crate::report::english::place;
-use crate::report::lists::listed;
+use crate::report::lists::{distinct, listed};
 use crate::report::phrases;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
@@ -61,16 +62,11 @@ impl<'c, 'a> Row<'c, 'a> {
     fn of(context: &Context<'_>, group: &'c Group<'a>, kind: Kind) -> Option<Self> {
         let row = group.any();
         let places = row.places()?;
-        if !group
-            .counted
-            .iter()
-            .all(|run| has_kept_leader(run, &places))
-        {
+        let mut runs = group.counted.iter();
+        if !runs.all(|run| has_kept_leader(run, &places)) {
             return None;
         }
-        let environment = context.data.sources[group.runs[0].source]
-            .environment
-            .as_ref();
+        let environment = context.source(group).environment.as_ref();
         let disk = environment.and_then(|it| it.fdatasync_overwrite);
         let is_synced = row.durability == LogStorage::Fsync;
         let disk_us = disk.filter(|_| is_synced).map_or(0, |it| it.p50_us as u64);
@@ -87,16 +83,13 @@ impl<'c, 'a> Row<'c, 'a> {
             _ => places.read_floor(row.consistency.as_str().parse().ok()?, targets, even)?,
         };
         let op = OrOther::Known(Operation::Kind(kind));
-        let LatencyUs::Known(p50_us) = group.latencies(&op, "")?.at(500) else {
-            return None;
-        };
         Some(Row {
             group,
             kind,
             entry: places.entry(targets)?.0,
             floor_ms: to_ms(floor),
             slowest: places.slowest(even),
-            p50_ms: ms(p50_us),
+            p50_ms: response_ms(group, &op, 500)?,
             places,
         })
     }
@@ -135,16 +128,11 @@ impl<'c, 'a> Row<'c, 'a> {
 }
 
 fn rows<'c, 'a>(context: &'c Context<'a>) -> Vec<Row<'c, 'a>> {
-    let mut rows = Vec::new();
-    for kind in [Kind::Send, Kind::Read] {
-        rows.extend(
-            context
-                .groups
-                .iter()
-                .filter_map(|it| Row::of(context, it, kind)),
-        );
-    }
-    rows
+    let of_kind = |kind| {
+        let groups = context.groups.iter();
+        groups.filter_map(move |group| Row::of(context, group, kind))
+    };
+    of_kind(Kind::Send).chain(of_kind(Kind::Read)).collect()
 }
 
 /// Returns the sets of several rows of one kind that differ only in these settings, and are `alike`.
@@ -195,8 +183,7 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
         let worst = others
             .iter()
             .max_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms))?;
-        let send = OrOther::Known(Operation::Kind(Kind::Send));
-        let found = difference(worst.group, base.group, &send, Metric::P50)?;
+        let found = difference(worst.group, base.group, SEND, Metric::P50)?;
         let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
         Some(format!(
             "With a far or slow minority, the median of a send is {}{}. It is {} ms if the slowest replica needs {} ms to store an entry, and {}.",
@@ -320,13 +307,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::number("slowest_ms", "slowest replica", "ms"),
     ];
     let rows = rows(context);
-    let mut pairs: Vec<String> = Vec::new();
-    for ([one, other], time) in rows.iter().flat_map(|row| row.places.pairs()) {
-        let pair = format!("{}–{} {} ms", place(one), place(other), plain(to_ms(time)));
-        if !pairs.contains(&pair) {
-            pairs.push(pair);
-        }
-    }
+    let pairs = rows.iter().flat_map(|row| row.places.pairs());
+    let pairs = distinct(pairs.map(|([one, other], time)| {
+        format!("{}–{} {} ms", place(one), place(other), plain(to_ms(time)))
+    }));
     let mut caption = CAPTION.to_owned();
     if !pairs.is_empty() {
         caption += &format!(" Round trips: {}.", pairs.join(", "));

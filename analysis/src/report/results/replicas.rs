@@ -59,14 +59,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             if ratios.iter().all(|ratio| *ratio == Cell::Unknown) {
                 continue;
             }
-            let mut cells = vec![
-                Cell::text(&group.any().workload),
-                Cell::text(op),
-                cells::system(group),
-                cells::system(base),
-            ];
-            cells.extend(ratios);
-            table.row(cells);
+            table.row([cells::names(group, op), vec![cells::system(base)], ratios].concat());
         }
     }
     table.without_empty_columns()
@@ -174,26 +167,16 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Pairs each group with the one that differs only in the number of replicas and has the usual
 /// number, or else the smallest one.
 pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)> {
-    let mut found = Vec::new();
-    let compared = |group: &&Group<'_>| !group.is_baseline() && !group.is_stress();
-    for group in context.groups.iter().filter(compared) {
-        let similar: Vec<&Group<'_>> = context
-            .groups
-            .iter()
-            .filter(|other| same_but_replicas(group, other))
-            .collect();
-        let usual = similar
-            .iter()
-            .find(|other| other.any().replicas == USUAL_REPLICAS);
-        let least = || similar.iter().min_by_key(|other| other.any().replicas);
-        let Some(base) = usual.or_else(least) else {
-            continue;
-        };
-        if base.any().replicas != group.any().replicas {
-            found.push((group, *base));
-        }
-    }
-    found
+    let with_base = |group: &'c Group<'a>| {
+        let groups = context.groups.iter();
+        let similar = groups.filter(|other| same_but_replicas(group, other));
+        let size = |it: &Group<'_>| it.any().replicas;
+        let base = similar.min_by_key(|it| (size(it) != USUAL_REPLICAS, size(it)))?;
+        (size(base) != size(group)).then_some((group, base))
+    };
+    let mut groups = context.all();
+    groups.retain(|group| !group.is_baseline() && !group.is_stress());
+    groups.into_iter().filter_map(with_base).collect()
 }
 
 /// Returns a sentence for each workload and number of replicas.

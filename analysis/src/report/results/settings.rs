@@ -93,13 +93,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     );
     for pair in pairs {
         for op in pair.group.operations() {
-            let row = pair.group.any();
-            let mut cells = vec![
-                Cell::text(&row.workload),
-                Cell::text(op),
-                cells::system(pair.base),
-                Cell::text(&pair.change),
-            ];
+            let mut cells = cells::names(pair.base, op);
+            cells.push(Cell::text(&pair.change));
             cells.extend(ratio_cells(pair.group, pair.base, op));
             table.row(cells);
         }
@@ -166,13 +161,21 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
+/// Returns the configuration that differs from `synced` only in that it does not wait for its disks.
+pub(crate) fn not_synced<'c, 'a>(
+    context: &'c Context<'a>,
+    synced: &Group<'_>,
+) -> Option<&'c Group<'a>> {
+    context.groups.iter().find(|group| {
+        let changed = differing(group, synced).unwrap_or_default();
+        matches!(changed.as_slice(), [(Aspect::Of(Setting::Durability), own, _)] if own == "none")
+    })
+}
+
 /// Compares a cluster that does not wait for its disks with the usual one.
 pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
     context.usual_closed().into_iter().find_map(|usual| {
-        let not_synced = context.groups.iter().find(|group| {
-            let changed = differing(group, usual).unwrap_or_default();
-            matches!(changed.as_slice(), [(Aspect::Of(Setting::Durability), own, _)] if own == "none")
-        })?;
+        let not_synced = not_synced(context, usual)?;
         let found = difference(not_synced, usual, phrases::whole(usual), Metric::OkPerS)?;
         let text = format!(
             "Without syncs, {} handle{} {}",
@@ -182,7 +185,11 @@ pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
         );
         let mut common = phrases::load(context, usual, &[]);
         common.insert(0, phrases::mix(context, usual));
-        Some(phrases::ended_comparison(&text, &common, found.ratio.trials))
+        Some(phrases::ended_comparison(
+            &text,
+            &common,
+            found.ratio.trials,
+        ))
     })
 }
 

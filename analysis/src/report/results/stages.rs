@@ -4,6 +4,7 @@ use telegraft_loadgen::results::StageRow;
 
 use crate::groups::group::Group;
 use crate::input::run::Run;
+use crate::plots::stages::StageMeans;
 use crate::report::cells::{self, ms};
 use crate::report::context::Context;
 use crate::report::table::{Cell, Column, Table};
@@ -25,18 +26,10 @@ const COLUMNS: [Column; 7] = [
     Column::interval("commit_p99_ms", "commit p99", "ms"),
 ];
 
-/// Mean times of a write's stages in the leader, in milliseconds.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Means {
-    pub(crate) queue_ms: Option<f64>,
-    pub(crate) log_write_ms: Option<f64>,
-    pub(crate) commit_ms: Option<f64>,
-    pub(crate) apply_ms: Option<f64>,
-}
-
 /// Returns the mean times of a group's valid trials.
-pub(crate) fn means(group: &Group<'_>) -> Means {
-    Means {
+pub(crate) fn means(group: &Group<'_>) -> StageMeans {
+    StageMeans {
+        label: format!("{}, {}", group.any().workload, group.system()),
         queue_ms: mean_ms(group, "queue"),
         log_write_ms: mean_ms(group, "log_write"),
         commit_ms: mean_ms(group, "commit"),
@@ -53,7 +46,6 @@ fn leader(stages: &[StageRow]) -> Option<u64> {
 
 /// Returns the mean time of a stage over all writes and all leaders. Log writes happen on every
 /// replica, so only those of the replica that led the longest count.
-#[allow(clippy::cast_precision_loss, reason = "no run has 2^52 operations")]
 fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
     let (mut sum, mut count) = (0.0, 0.0);
     for run in &group.counted {

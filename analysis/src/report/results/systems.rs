@@ -1,7 +1,7 @@
 //! Several systems side by side.
 
 use telegraft_loadgen::plan::Kind;
-use telegraft_loadgen::results::{LatencyUs, Operation, Promise, ReadConsistency};
+use telegraft_loadgen::results::{Operation, Promise, ReadConsistency};
 use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::same_but_system;
@@ -12,9 +12,9 @@ use crate::input::system::is_default;
 use crate::number::{Number, spread};
 use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
-use crate::report::lists::listed;
+use crate::report::lists::{distinct, listed};
 use crate::report::phrases::{self, PER_SECOND, mix, whole};
-use crate::report::table::{Cell, Column, Table};
+use crate::report::table::{Cell, Column, Table, are_unknown};
 use crate::report::text::Text;
 use crate::report::trials;
 
@@ -167,22 +167,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
     let groups = side_by_side(&groups).concat();
     let mut table = context.table("systems", CAPTION, &groups, &columns);
-    let mut versions: Vec<String> = Vec::new();
+    let others = groups
+        .iter()
+        .map(|it| it.any())
+        .filter(|row| !is_default(row));
+    let versions = distinct(
+        others.filter_map(|row| Some(format!("{} {}", row.system, row.system_version.as_ref()?))),
+    );
     for group in groups {
         let row = group.any();
-        if let Some(version) = row.system_version.as_ref().filter(|_| !is_default(row)) {
-            let version = format!("{} {version}", row.system);
-            if !versions.contains(&version) {
-                versions.push(version);
-            }
-        }
         let op = whole(group);
         let [rate, interval] = estimate(group.throughput(op));
-        let latencies = group.latencies(op, "");
-        let at = |per_mille| {
-            let found = latencies.as_ref().map(|found| found.at(per_mille));
-            cells::latency(found.unwrap_or(LatencyUs::None))
-        };
+        let at = |per_mille| cells::latency(cells::response(group, op, per_mille));
         let ours = reference(context, group);
         let found = ours.and_then(|ours| difference(group, ours, op, Metric::OkPerS));
         let [ratio, ratio_interval] = cells::ratio(found, Number::sig3);
@@ -211,17 +207,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             .notes
             .push(Text::plain(format!("Versions: {versions}.")));
     }
-    // The columns of the ratios come last, and may be empty.
-    while table
-        .columns
-        .last()
-        .is_some_and(|it| it.key.starts_with("ops_per_s_ratio"))
-        && table
-            .rows
-            .iter()
-            .all(|row| row.last() == Some(&Cell::Unknown))
-    {
-        table.remove_column(table.columns.len() - 1);
-    }
-    table
+    table.without_columns(|column, cells| {
+        column.key.starts_with("ops_per_s_ratio") && are_unknown(cells)
+    })
 }

@@ -24,7 +24,7 @@ use super::{threats, topics};
 
 pub use answers::{Answer, Question};
 pub use rows::Row;
-pub(super) use rows::percent;
+pub(super) use rows::{milliseconds, percent};
 
 /// The answer of a report in short: a verdict, a table, and one sentence for each question.
 ///

@@ -5,7 +5,6 @@ use telegraft_loadgen::settings::Setting;
 
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
-use crate::groups::settings::CLOSED;
 use crate::input::system::has_system_file;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
@@ -70,7 +69,7 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
     let text = |setting: Setting, group: &Group<'_>| {
         let row = group.any();
         match setting {
-            Setting::Clients if row.arrival != CLOSED => None,
+            Setting::Clients if group.is_open() => None,
             // Nobody can tell such a program to sync. `syncs` says what it does.
             Setting::Durability if groups.iter().any(|it| has_system_file(it.any())) => None,
             Setting::Durability => match row.durability.known()? {

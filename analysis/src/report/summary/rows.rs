@@ -8,7 +8,6 @@ use telegraft_loadgen::suite::System;
 
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
-use crate::groups::settings::CLOSED;
 use crate::input::op::seen;
 use crate::number::Number;
 use crate::report::audit::Audit;
@@ -87,7 +86,10 @@ fn is_unknown(latency: &LatencyUs) -> bool {
     *latency == LatencyUs::None
 }
 
-fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn milliseconds<S: Serializer>(
+    latency: &LatencyUs,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     match latency {
         LatencyUs::Known(us) => serializer.serialize_f64(ms(*us)),
         LatencyUs::BeyondTimeout => serializer.serialize_str(BEYOND_TIMEOUT),
@@ -142,12 +144,6 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let columns: Vec<Setting> = Setting::further().filter(varies).collect();
     let row = |&(group, rank): &(&Group<'_>, usize)| {
         let op = whole(group);
-        let pooled = group.latencies(op, "");
-        let at = |per_mille| {
-            pooled
-                .as_ref()
-                .map_or(LatencyUs::None, |pooled| pooled.at(per_mille))
-        };
         let setting = |setting: &Setting| RowSetting {
             setting: *setting,
             value: setting.of(group.any()),
@@ -158,14 +154,12 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             workload: group.any().workload.clone(),
             system: group.any().system.to_string(),
             replicas: group.any().replicas,
-            open_loop: group.any().arrival != CLOSED,
+            open_loop: group.is_open(),
             ops_per_s: group.throughput(op),
             of_ceiling: share_of_ceiling(group, op, context).map(|it| it.ratio),
-            p50: at(500),
-            p99: at(990),
-            seen_p50: group
-                .latencies(&seen(), "")
-                .map_or(LatencyUs::None, |it| it.at(500)),
+            p50: cells::response(group, op, 500),
+            p99: cells::response(group, op, 990),
+            seen_p50: cells::response(group, &seen(), 500),
             trials: group.counted.len(),
             audit: Audit::of(group),
             settings: columns.iter().map(setting).collect(),

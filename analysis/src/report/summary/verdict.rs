@@ -3,8 +3,9 @@
 use telegraft_loadgen::results::AuditResult;
 
 use crate::input::run::Run;
-use crate::report::audit::systems_audited_in_part;
+use crate::report::audit::{finding, systems_audited_in_part};
 use crate::report::context::Context;
+use crate::report::phrases::counted;
 use crate::report::results::stress;
 use crate::report::table::MARK;
 
@@ -31,16 +32,11 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
     }
     let wrong: Vec<&Run> = clusters().filter(|run| !run.audit_fine()).collect();
     let audited = clusters().filter(|run| run.audited()).count();
-    let mut failures: Vec<(bool, &Run, &str)> = Vec::new();
-    for run in &wrong {
-        let mut audits = run.rows.iter().map(|row| &row.audit);
-        let found = audits.find(|audit| !audit.is_known());
-        let found = found.map_or("", |audit| audit.as_str());
-        failures.push((found.starts_with(AuditResult::IMPOSSIBLE), run, found));
-    }
+    let is_impossible = |run: &Run| finding(run).starts_with(AuditResult::IMPOSSIBLE);
     // What an audit has found matters more than that another could not be made.
-    if let Some((is_impossible, run, found)) = failures.iter().min_by_key(|failure| failure.0) {
-        let (answer, word) = if *is_impossible {
+    if let Some(run) = wrong.iter().min_by_key(|run| is_impossible(run)) {
+        let found = finding(run);
+        let (answer, word) = if is_impossible(run) {
             (None, "Unknown")
         } else {
             (Some(false), "Inconsistent")
@@ -63,10 +59,7 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
             None => format!("each audited replica ({read} of {all})"),
         },
     };
-    let runs = match audited {
-        1 => "1 audited run".to_owned(),
-        n => format!("{n} audited runs"),
-    };
+    let runs = counted(audited, "audited run");
     let skipped = clusters().count() - audited;
     let skipped = match skipped {
         0 => String::new(),

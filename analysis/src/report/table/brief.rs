@@ -1,6 +1,6 @@
 //! The part of a table that a report shows. The files in `tables/`, JSON and write-ups have all of it.
 
-use super::{Cell, ColumnKind, Table};
+use super::{Cell, ColumnKind, Table, are_unknown};
 use crate::input::op::ALL;
 
 impl Table {
@@ -18,22 +18,11 @@ impl Table {
             }
         }
         table.keep_all_operations();
-        for at in (0..table.columns.len()).rev() {
-            let has_values = |table: &Table, at: usize| {
-                let mut cells = table.rows.iter().map(|row| &row[at]);
-                cells.any(|cell| *cell != Cell::Unknown)
-            };
-            let column = table.columns[at];
-            let is_interval = column.kind == ColumnKind::Interval;
-            let is_all = |row: &Vec<Cell>| row[at] == Cell::text(ALL);
-            if column.file_only
-                || is_interval && !has_values(&table, at)
-                || column.key == "op" && table.rows.iter().all(is_all)
-            {
-                table.remove_column(at);
-            }
-        }
-        table
+        table.without_columns(|column, cells| {
+            column.file_only
+                || column.kind == ColumnKind::Interval && are_unknown(cells)
+                || column.key == "op" && cells.iter().all(|cell| **cell == Cell::text(ALL))
+        })
     }
 
     /// Removes the rows of single kinds of operations from each configuration that has a row for all of them.

@@ -260,17 +260,26 @@ impl Table {
         }
     }
 
-    /// Removes the columns without any known value.
-    pub(crate) fn without_empty_columns(mut self) -> Self {
-        let known = |at: usize| self.rows.iter().any(|row| row[at] != Cell::Unknown);
-        let keep: Vec<bool> = (0..self.columns.len()).map(known).collect();
-        let kept = |at: usize| keep.get(at).copied().unwrap_or(true);
-        let mut at = 0..;
-        self.columns.retain(|_| at.next().is_some_and(kept));
-        for row in &mut self.rows {
-            let mut at = 0..;
-            row.retain(|_| at.next().is_some_and(kept));
+    /// Removes the columns for which `is_unwanted` holds, given the column and its cells.
+    pub(crate) fn without_columns(
+        mut self,
+        is_unwanted: impl Fn(&Column, &[&Cell]) -> bool,
+    ) -> Self {
+        for at in (0..self.columns.len()).rev() {
+            let cells: Vec<&Cell> = self.rows.iter().map(|row| &row[at]).collect();
+            if is_unwanted(&self.columns[at], &cells) {
+                self.remove_column(at);
+            }
         }
         self
     }
+
+    /// Removes the columns without any known value.
+    pub(crate) fn without_empty_columns(self) -> Self {
+        self.without_columns(|_, cells| are_unknown(cells))
+    }
+}
+
+pub(crate) fn are_unknown(cells: &[&Cell]) -> bool {
+    cells.iter().all(|cell| **cell == Cell::Unknown)
 }

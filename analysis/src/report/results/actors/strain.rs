@@ -66,9 +66,7 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
     }
     let mut reasons: BTreeMap<&str, f64> = BTreeMap::new();
     for row in group.counted.iter().flat_map(|run| &run.refusals) {
-        #[allow(clippy::cast_precision_loss, reason = "only the shares are shown")]
-        let requests = row.requests as f64;
-        *reasons.entry(&row.reason).or_default() += requests;
+        *reasons.entry(&row.reason).or_default() += row.requests as f64;
     }
     text += &shares(&reasons);
     let depth = overall(group, DEPTH)?;
@@ -112,7 +110,6 @@ pub(super) fn far_behind(groups: &[&Group<'_>]) -> Option<String> {
         for run in &group.counted {
             // Even a replica that keeps up may lack the entries of all open requests.
             let entries = lag(run).filter(|entries| *entries > group.any().clients as u64);
-            #[allow(clippy::cast_precision_loss, reason = "three digits are shown")]
             let behind = entries.map(|entries| (entries, entries as f64 / run.ok_per_s()));
             let behind = behind.filter(|(_, seconds)| (FAR_BEHIND_S..f64::MAX).contains(seconds));
             far.extend(behind.map(|(entries, seconds)| (*group, entries, seconds)));

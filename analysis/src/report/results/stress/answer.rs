@@ -1,6 +1,9 @@
 //! Whether the cluster was consistent under stress, in sentences.
 
+use std::collections::BTreeSet;
+
 use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
+use telegraft_loadgen::jobs::stress::{FaultKind, StressVerdict};
 
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressAnswer};
@@ -9,6 +12,7 @@ use crate::report::cells::count_f64;
 use crate::report::conditions;
 use crate::report::context::Context;
 use crate::report::lists::listed;
+use crate::report::phrases::counted;
 use crate::report::table::{Cell, MARK};
 use crate::report::text::Text;
 
@@ -76,49 +80,43 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     found
 }
 
+/// Returns the verdicts that could be read.
+pub(crate) fn verdicts(stress: &[Stress]) -> impl Iterator<Item = &StressVerdict> + Clone {
+    stress.iter().filter_map(|stress| stress.verdict.as_ref())
+}
+
+/// Returns the kinds of faults that had an effect in any run.
+pub(crate) fn effective_faults(stress: &[Stress]) -> BTreeSet<FaultKind> {
+    let faults = verdicts(stress).flat_map(|verdict| &verdict.faults);
+    let effective = faults.filter(|(_, tally)| tally.happened > 0);
+    effective.map(|(kind, _)| *kind).collect()
+}
+
 fn runs(n: usize) -> String {
-    match n {
-        1 => "1 stress run".to_owned(),
-        n => format!("{n} stress runs"),
-    }
+    counted(n, "stress run")
 }
 
 /// Describes how much was checked.
 fn extent(stress: &[Stress]) -> String {
-    let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    let distinct = |of: &mut dyn Iterator<Item = u64>| {
-        let mut values: Vec<u64> = of.collect();
-        values.sort_unstable();
-        values.dedup();
-        let values: Vec<String> = values.iter().map(u64::to_string).collect();
-        listed(&values, "and")
-    };
-    let replicas = distinct(&mut verdicts().map(|verdict| verdict.replicas as u64));
-    let seconds: f64 = verdicts().map(|verdict| verdict.duration_s).sum();
-    let acknowledged = sum(verdicts().map(|verdict| verdict.check.acknowledged));
-    let faults = verdicts().flat_map(|verdict| verdict.faults.values());
+    let sizes: BTreeSet<usize> = verdicts(stress).map(|it| it.replicas).collect();
+    let replicas = listed(&Vec::from_iter(sizes.iter().map(usize::to_string)), "and");
+    let seconds: f64 = verdicts(stress).map(|verdict| verdict.duration_s).sum();
+    let acknowledged = sum(verdicts(stress).map(|verdict| verdict.check.acknowledged));
+    let faults = verdicts(stress).flat_map(|verdict| verdict.faults.values());
     let happened = sum(faults.map(|tally| tally.happened));
-    let mut kinds: Vec<_> = verdicts()
-        .flat_map(|verdict| &verdict.faults)
-        .filter(|(_, tally)| tally.happened > 0)
-        .map(|(kind, _)| *kind)
-        .collect();
-    kinds.sort_unstable();
-    kinds.dedup();
     let of_one = match replicas.as_str() {
         "1" => "1 replica".to_owned(),
         replicas => format!("{replicas} replicas"),
     };
     format!(
-        "The check covers {} on {of_one}: {} s with {} operations and {} acknowledged messages, and {} faults of {} {} \
+        "The check covers {} on {of_one}: {} s with {} operations and {} acknowledged messages, and {} faults of {} \
          that had an effect.",
         runs(stress.len()),
         plain(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),
         count(acknowledged),
         count(happened),
-        kinds.len(),
-        if kinds.len() == 1 { "kind" } else { "kinds" },
+        counted(effective_faults(stress).len(), "kind"),
     )
 }
 
@@ -225,20 +223,12 @@ fn broken(stress: &Stress) -> String {
 }
 
 fn violated(stress: &[Stress], rule: &str) -> u64 {
-    let verdicts = stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    sum(verdicts.filter_map(|verdict| verdict.check.violated.get(rule).copied()))
-}
-
-fn any_violated(stress: &[Stress]) -> bool {
-    stress
-        .iter()
-        .any(|stress| stress.answer() == StressAnswer::Violated)
+    sum(verdicts(stress).filter_map(|verdict| verdict.check.violated.get(rule).copied()))
 }
 
 /// Describes the reads that must not be stale.
 fn fresh(stress: &[Stress]) -> Option<Text> {
-    let verdicts = stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    let operations = verdicts.flat_map(|verdict| &verdict.check.operations);
+    let operations = verdicts(stress).flat_map(|verdict| &verdict.check.operations);
     let answered = |consistency| {
         let of = operations.clone();
         let of = of.filter(move |of| of.kind != Kind::Send && of.consistency == Some(consistency));
@@ -246,9 +236,7 @@ fn fresh(stress: &[Stress]) -> Option<Text> {
     };
     let linearizable = answered(Consistency::Linearizable);
     let lease = answered(Consistency::Lease);
-    if stress.iter().all(|stress| stress.verdict.is_none()) {
-        return None;
-    }
+    verdicts(stress).next()?;
     if linearizable.saturating_add(lease) == 0 {
         return Some(Text::plain(format!(
             "{MARK} No linearizable read and no lease read was answered, so the run says nothing about them."
@@ -260,7 +248,8 @@ fn fresh(stress: &[Stress]) -> Option<Text> {
         count(lease)
     );
     let stale = violated(stress, STALE);
-    Some(Text::plain(match (stale, any_violated(stress)) {
+    let is_violated = of(stress, StressAnswer::Violated).next().is_some();
+    Some(Text::plain(match (stale, is_violated) {
         (0, false) => {
             format!("{reads}. Each had every message that was acknowledged before it began.")
         }
@@ -284,8 +273,7 @@ fn time(ms: u64) -> String {
 
 /// Returns how far local reads were behind: the highest value of each percentile over all runs.
 fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Option<Percentiles> {
-    let verdicts = stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    let all = verdicts.map(|verdict| &verdict.check.staleness);
+    let all = verdicts(stress).map(|verdict| &verdict.check.staleness);
     let all = all.filter(|staleness| staleness.reads > 0).map(measure);
     // Percentiles of different runs cannot be combined into one of all reads.
     all.reduce(|one, other| Percentiles {
@@ -298,10 +286,9 @@ fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Optio
 
 /// Describes the reads that may be stale.
 fn local(stress: &[Stress]) -> Option<Text> {
-    let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    let reads = sum(verdicts().map(|verdict| verdict.check.staleness.reads));
+    let reads = sum(verdicts(stress).map(|verdict| verdict.check.staleness.reads));
     if reads == 0 {
-        return verdicts().next().is_some().then(|| {
+        return verdicts(stress).next().is_some().then(|| {
             Text::plain(format!(
                 "{MARK} No local read of a room was answered: how far such reads are behind is not known."
             ))
@@ -335,11 +322,10 @@ fn local(stress: &[Stress]) -> Option<Text> {
 /// Returns the main figures of all stress runs, with their names in `values.tex`.
 pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
     let stress = &context.data.stress;
-    let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    let Some(outage_ns) = verdicts().map(|it| it.check.longest_outage_ns).max() else {
+    let Some(outage_ns) = verdicts(stress).map(|it| it.check.longest_outage_ns).max() else {
         return Vec::new();
     };
-    let faults = verdicts().flat_map(|verdict| verdict.faults.values());
+    let faults = verdicts(stress).flat_map(|verdict| verdict.faults.values());
     let behind = staleness(stress, |it| it.milliseconds);
     let counts = [
         (
@@ -348,7 +334,7 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
         ),
         (
             "Acknowledged",
-            Some(sum(verdicts().map(|it| it.check.acknowledged))),
+            Some(sum(verdicts(stress).map(|it| it.check.acknowledged))),
         ),
         ("Faults", Some(sum(faults.map(|tally| tally.happened)))),
         (
@@ -358,7 +344,7 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
         ("Outage", Some(outage_ns / 1_000_000)),
         (
             "LocalReads",
-            Some(sum(verdicts().map(|it| it.check.staleness.reads))),
+            Some(sum(verdicts(stress).map(|it| it.check.staleness.reads))),
         ),
         ("BehindPNinetyNine", behind.map(|ms| ms.p99)),
         ("BehindMax", behind.map(|ms| ms.max)),
@@ -370,11 +356,10 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
 
 /// Describes the sends whose outcome is unknown.
 fn unknown(stress: &[Stress]) -> Option<Text> {
-    let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    let sends = sum(verdicts().map(|verdict| verdict.check.unknown_sends));
-    let appeared = sum(verdicts().map(|verdict| verdict.check.unknown_appeared));
-    let implied = sum(verdicts().map(|verdict| verdict.check.unknown_implied));
-    verdicts().next()?;
+    let sends = sum(verdicts(stress).map(|verdict| verdict.check.unknown_sends));
+    let appeared = sum(verdicts(stress).map(|verdict| verdict.check.unknown_appeared));
+    let implied = sum(verdicts(stress).map(|verdict| verdict.check.unknown_implied));
+    verdicts(stress).next()?;
     if sends == 0 {
         return Some(Text::plain("Every send had a known outcome."));
     }
@@ -390,9 +375,8 @@ fn unknown(stress: &[Stress]) -> Option<Text> {
 
 /// Describes the comparison of the replicas' digests.
 fn digests(stress: &[Stress]) -> Option<Text> {
-    let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    verdicts().next()?;
-    let compared = sum(verdicts().map(|verdict| verdict.check.digests_compared));
+    verdicts(stress).next()?;
+    let compared = sum(verdicts(stress).map(|verdict| verdict.check.digests_compared));
     Some(Text::plain(match (compared, violated(stress, DIGEST)) {
         (0, _) => format!("{MARK} The states of the replicas were never compared."),
         (compared, 0) => format!(
@@ -409,11 +393,10 @@ fn digests(stress: &[Stress]) -> Option<Text> {
 
 /// Describes the longest outage, and the time to heal.
 fn outage(stress: &[Stress]) -> Option<Text> {
-    let verdicts = || stress.iter().filter_map(|stress| stress.verdict.as_ref());
-    let longest = verdicts()
+    let longest = verdicts(stress)
         .map(|verdict| verdict.check.longest_outage_ns)
         .max()?;
-    let healed = verdicts()
+    let healed = verdicts(stress)
         .filter_map(|verdict| verdict.heal_ms)
         .reduce(f64::max);
     let healed = healed.map_or(String::new(), |ms| {
@@ -422,7 +405,6 @@ fn outage(stress: &[Stress]) -> Option<Text> {
             sig3(ms / 1e3)
         )
     });
-    #[allow(clippy::cast_precision_loss, reason = "no outage has 2^52 nanoseconds")]
     let seconds = longest as f64 / 1e9;
     Some(Text::plain(format!(
         "Writes stopped for {} s at most. Some faults stop a majority, and then no write can succeed.{healed}",

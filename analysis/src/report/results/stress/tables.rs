@@ -6,7 +6,7 @@ use telegraft_history::{Consistency, Kind, Percentiles};
 use telegraft_loadgen::jobs::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
 use telegraft_loadgen::results::EventKind;
 
-use super::answer::conditions;
+use super::answer::{self, conditions};
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressAnswer};
 use crate::number::count;
@@ -37,8 +37,7 @@ the first of these messages was acknowledged. Reads that missed nothing count as
 are exact (nearest rank).";
 
 fn verdicts<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a StressVerdict> {
-    let stress = context.data.stress.iter();
-    stress.filter_map(|stress| stress.verdict.as_ref())
+    answer::verdicts(&context.data.stress)
 }
 
 /// Returns an empty table with the conditions of all stress runs.
@@ -55,14 +54,6 @@ pub(super) fn marked(stress: &Stress) -> String {
         StressAnswer::Consistent => stress.name.clone(),
         _ => format!("{MARK} {}", stress.name),
     }
-}
-
-#[allow(
-    clippy::cast_precision_loss,
-    reason = "times stay below 2^52 nanoseconds"
-)]
-fn seconds(ns: u64) -> f64 {
-    ns as f64 / 1e9
 }
 
 /// A row for each run.
@@ -108,12 +99,8 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
             number(|verdict| verdict.check.unknown_sends),
             number(|verdict| verdict.check.unknown_appeared),
             number(unread),
-            Cell::number(verdict.map(|verdict| seconds(verdict.check.longest_outage_ns))),
-            Cell::number(
-                verdict
-                    .and_then(|verdict| verdict.heal_ms)
-                    .map(|ms| ms / 1e3),
-            ),
+            Cell::number(verdict.map(|it| it.check.longest_outage_ns as f64 / 1e9)),
+            Cell::number(verdict.and_then(|it| Some(it.heal_ms? / 1e3))),
         ]);
         let notes = verdict.into_iter().flat_map(|verdict| {
             let check = verdict.check.notes.iter();

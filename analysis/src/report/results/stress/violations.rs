@@ -151,7 +151,6 @@ fn lines(violation: &Violation) -> String {
 
 /// For example `   4,711   12.345678 s  process 3   ok      read of room 7: …`.
 fn of_excerpt(line: &Excerpt) -> String {
-    #[allow(clippy::cast_precision_loss, reason = "a run has no 2^52 nanoseconds")]
     let seconds = line.at_ns as f64 / 1e9;
     let who = match line.process {
         Some(process) => format!("process {process}"),
