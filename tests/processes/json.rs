@@ -39,7 +39,7 @@ fn documented() -> BTreeSet<String> {
         }
         let described = match line.split_once("](files.md#") {
             Some((before, _)) => columns(before.rsplit('[').next().unwrap_or_default()),
-            None => key(line).into_iter().collect(),
+            None => keys_of(line).collect(),
         };
         for object in &objects {
             for key in &described {
@@ -51,10 +51,12 @@ fn documented() -> BTreeSet<String> {
     keys
 }
 
-/// Returns the key that a row of a table describes.
-fn key(line: &str) -> Option<&str> {
-    let (key, _) = line.strip_prefix("| `")?.split_once('`')?;
-    Some(key)
+/// Returns the keys that a row of a table describes: those in its first cell.
+fn keys_of(line: &str) -> impl Iterator<Item = &str> {
+    let cell = line.strip_prefix("| `").and_then(|it| it.split_once(" |"));
+    cell.into_iter()
+        .flat_map(|it| it.0.split('`').step_by(2))
+        .filter(|key| !key.is_empty())
 }
 
 /// Returns the columns or fields of a file.
@@ -63,7 +65,7 @@ fn columns(file: &str) -> Vec<&'static str> {
         .split_once(&format!("# {file}\n"))
         .expect("the link leads to a heading");
     let section = section.split("\n#").next().unwrap_or_default();
-    section.lines().filter_map(key).collect()
+    section.lines().flat_map(keys_of).collect()
 }
 
 /// Adds the path of each key in a JSON document.
@@ -141,8 +143,9 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
         let document: Value = serde_json::from_str(&text).expect("it is JSON");
         add_keys(&document, "", &mut found);
     }
-    // The samples are older than some members.
-    for name in ["20261224T082505Z-conditions", "20261228T090434Z-delivery"] {
+    // The samples are older than some members, and vary few settings.
+    let links = include_str!("../../results/README.md").split("](");
+    for name in links.filter_map(|link| Some(link.split_once("/report.md)")?.0)) {
         let committed = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("results")
             .join(name);
