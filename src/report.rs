@@ -149,10 +149,11 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 /// Runs `--paper`.
 fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
     let paper = write_paper(&args.directories, out)?;
+    if !args.quiet || args.directories.len() > 1 {
+        say!("{}", paper.origin);
+    }
     if args.directories.len() > 1 {
-        say!(
-            "note: if several directories have a configuration, the answers use the first, and some macros get the directory's name."
-        );
+        say!("note: with several directories, some macros get the directory's name.");
     }
     if !paper.unanswered.is_empty() {
         say!(

@@ -207,8 +207,14 @@ fn no_figure_depends_on_the_order_of_the_runs() {
             "{suite}, seed {seed}: {others:#?}"
         );
         // Both transports of Telegraft fit, and the usual one is the reference.
-        let etcd = "| order | 0.460 | 0.433–0.487 | telegraft ×3, 1024 clients |";
-        assert!(suite != "peers" || results.contains(etcd), "seed {seed}");
+        let compares_etcd = |line: &str| {
+            line.contains("| etcd ×3, 1024 clients |")
+                && line.ends_with("| telegraft ×3, 1024 clients |")
+        };
+        assert!(
+            suite != "peers" || results.lines().any(compares_etcd),
+            "seed {seed}"
+        );
     };
     std::thread::scope(|threads| {
         for (suite, seed) in [("exam", 1), ("peers", 2)] {

@@ -26,8 +26,7 @@ const OUTLYING: f64 = 1.5;
 const LOGARITHMIC: f64 = 40.0;
 
 /// A sentence of the caption, if a point has no interval.
-pub(crate) const NO_WHISKER: &str =
-    "Where there is no whisker, there were too few trials for an interval.";
+const NO_WHISKER: &str = "Where there is no whisker, there were too few trials for an interval.";
 
 /// The input.
 #[derive(Clone, Debug, Default)]
@@ -413,10 +412,12 @@ impl SeriesLayout<'_> {
             canvas.marker((x, top - 7.0), Marker::Up, solid, true, 6.0);
         }
         let beside = self.bar.map_or(8.0, |bar| (bar / 3.0).min(8.0));
+        // A dot in the colour of its bar would vanish there.
+        let dot = self.bar.map_or(solid.faint(0.4), |_| Role::Ink.into());
         // A hundred trials show their distribution well enough.
         for trial in point.trials.iter().filter(|it| y.contains(**it)).take(100) {
             let place = (x + beside, self.at(point, *trial).1);
-            canvas.marker(place, Marker::Circle, solid.faint(0.4), false, 2.3);
+            canvas.marker(place, Marker::Circle, dot, false, 2.3);
         }
         let thick = line(solid, 1.8);
         let whisker: Vec<(f64, f64)> = point.ends().map(|end| self.at(point, end)).collect();

@@ -10,6 +10,7 @@ use super::summary::Summary;
 use super::text::Text;
 use super::{
     design, hosts, not_counted, over_time, reproduce, runs, sweep_figures, threats, topics,
+    warnings,
 };
 use crate::input::data::Data;
 use crate::input::run::Run;
@@ -121,8 +122,8 @@ pub(super) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     document.section(experiments(context));
 
     let mut threats = Section::new("threats", "Threats to validity");
-    threats.warnings(threats::warnings(context));
-    threats.list(threats::limits(context));
+    threats.warnings(warnings::all(context));
+    threats.list(threats::threats(context));
     let mut missing = Section::new("missing", "What is missing");
     let problems = data.problems.iter();
     missing.warnings(problems.map(|p| warning(p.to_string())).collect());

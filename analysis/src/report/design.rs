@@ -203,10 +203,8 @@ fn fdatasync(e: &Environment) -> String {
 }
 
 fn version(e: &Environment) -> String {
-    let revision = match &e.git_revision {
-        Some(revision) => format!("revision {revision}"),
-        None => "revision unknown".to_owned(),
-    };
-    let warning = if e.profile == "release" { "" } else { "⚠ " };
-    format!("{}, {revision}, {warning}{} build", e.version, e.profile)
+    let revision = e.git_revision.as_deref().unwrap_or("unknown");
+    let (version, profile) = (&e.version, &e.profile);
+    let warning = if profile == "release" { "" } else { "⚠ " };
+    format!("{version}, revision {revision}, {warning}{profile} build")
 }

@@ -82,7 +82,7 @@ pub(super) fn table(data: &Data) -> Table {
 }
 
 /// Says what the hosts share, because it makes them less than separate machines.
-pub(super) fn limits(data: &Data) -> Vec<Text> {
+pub(super) fn limits(data: &Data) -> Vec<String> {
     let mut found = Vec::new();
     let shared = data.runs.iter().map(|run| names(run.any()));
     let shared = shared.filter(|names| distinct(names.iter()).len() < names.len());
@@ -112,5 +112,5 @@ pub(super) fn limits(data: &Data) -> Vec<Text> {
             }
         }
     }
-    distinct(found).into_iter().map(Text::plain).collect()
+    distinct(found)
 }

@@ -10,7 +10,8 @@
 //! | `topics.rs` | the questions in their order, each with its answers and its section |
 //! | `varied.rs` | which settings were varied, which decides what a report begins with |
 //! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
-//! | `phrases.rs`, `english.rs` | the words that the parts share |
+//! | `warnings.rs` | problems that readers must not overlook |
+//! | `phrases.rs`, `english.rs`, `site.rs` | the words that the parts share |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
 //! | `precision.rs` | how wide the intervals still are, for `bench --precision` |
@@ -44,6 +45,7 @@ pub(crate) mod precision;
 mod reproduce;
 mod results;
 mod runs;
+mod site;
 mod summary;
 mod sweep_figures;
 pub(crate) mod table;
@@ -54,6 +56,7 @@ mod topics;
 mod trials;
 mod values;
 mod varied;
+mod warnings;
 
 use std::path::{Path, PathBuf};
 

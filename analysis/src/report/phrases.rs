@@ -219,12 +219,6 @@ pub(crate) fn unseen(difference: Difference) -> Option<String> {
     })
 }
 
-/// Returns ` (−9 to +10 %)` if the interval shows no difference, and otherwise nothing.
-pub(crate) fn range(difference: Option<Difference>) -> String {
-    let range = difference.and_then(|it| it.unseen_range());
-    range.map_or(String::new(), |range| format!(" ({range})"))
-}
-
 /// Follows a ratio whose figures readers cannot tell from the tables: `, at 7.78 against 11.9 ms in a typical trial`.
 /// Empty for all others.
 pub(crate) fn basis(difference: Difference) -> String {

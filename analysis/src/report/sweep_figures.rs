@@ -314,7 +314,7 @@ pub(super) fn throughput(group: &Group<'_>) -> Point {
     }
 }
 
-fn percentile(group: &Group<'_>, metric: Metric) -> Point {
+pub(super) fn percentile(group: &Group<'_>, metric: Metric) -> Point {
     let value = match &*group.figure(whole(group), metric) {
         metric::Figure::BeyondTimeout => sweep::PointValue::BeyondTimeout,
         figure => value(latency::in_ms(figure)),

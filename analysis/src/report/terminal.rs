@@ -6,7 +6,7 @@ use super::document::Document;
 use super::results::{consistency, stress};
 use super::table::MARK;
 use super::text::{Text, one_line};
-use super::{conditions, threats, topics};
+use super::{conditions, topics, warnings};
 
 /// The tables for the terminal.
 const SHOWN: [&str; 22] = [
@@ -48,8 +48,8 @@ pub(super) fn terminal(context: &Context<'_>, document: &Document) -> String {
     for table in SHOWN.into_iter().filter_map(|name| document.table(name)) {
         part(format!("{}\n{}", table.title(), table.terminal()));
     }
-    let mut findings = threats::warnings(context);
-    findings.extend(threats::left_out(context).map(Text::plain));
+    let mut findings = warnings::all(context);
+    findings.extend(warnings::left_out(context).map(Text::plain));
     findings.extend(consistency::findings(context));
     let sections = document.sections.iter().filter(|it| topics::is_topic(it));
     findings.extend(sections.flat_map(|it| it.sentences().cloned()));

@@ -79,7 +79,7 @@ const TOPICS: [Topic; 11] = [
         content: |context, section| {
             section.table(delivery::table(context));
             let mut findings = latency::findings(context);
-            findings.extend(threats::stalling_disk(context));
+            findings.extend(threats::stalling_disk(context).map(Text::plain));
             section.list(findings);
             section.figures(figures::offered(context));
             section.table(latency::response(context));

@@ -2,7 +2,7 @@
 //!
 //! All of these count. The report only says that they occurred.
 
-use super::cells::{ms, warning};
+use super::cells::ms;
 use super::context::Context;
 use super::lists::{distinct, listed, span};
 use super::text::Text;
@@ -60,8 +60,8 @@ pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     Text::plain(extent.map_or(String::new(), |it| format!(" From {it}.")))
 }
 
-/// Returns a warning for each kind of trouble in the runs that count.
-pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
+/// Returns a warning for each kind of trouble in the runs that count. `refer` names an example.
+pub(super) fn warnings(context: &Context<'_>, refer: fn(&str) -> String) -> Vec<String> {
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     let counted: Vec<&Run> = groups.flat_map(|it| it.counted.iter().copied()).collect();
     let of_all = |count: usize| format!("{count} of {} runs", context.data.runs.len());
@@ -71,23 +71,23 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     let stalls: Vec<(&Run, f64)> = stalls.collect();
     if let Some((run, wait_ms)) = stalls.iter().max_by(|a, b| a.1.total_cmp(&b.1)) {
         found.push(format!(
-            "{} stalled, for up to {} ms ({}).",
+            "{} stalled, for up to {} ms{}.",
             of_all(stalls.len()),
             sig3(*wait_ms),
-            run.name
+            refer(&run.name)
         ));
     }
 
     let unsteady: Vec<&&Run> = counted.iter().filter(|run| run.is_unsteady()).collect();
     if let Some(first) = unsteady.first() {
         found.push(format!(
-            "{} did not reach a steady state, so the figures depend on the length of the run ({}).",
+            "{} did not reach a steady state, so the figures depend on the length of the run{}.",
             of_all(unsteady.len()),
-            first.name
+            refer(&first.name)
         ));
     }
 
-    found.into_iter().map(warning).collect()
+    found
 }
 
 /// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.

@@ -13,6 +13,9 @@ use crate::fixtures::{Variant, sweep};
 struct Overload {
     added: Option<(Setting, &'static str)>,
     is_fifo: bool,
+    is_synced: bool,
+    median_us: f64,
+    heartbeat_us: u64,
     sends: u64,
     /// The requests that the leader refuses in the first trial, by their reason. No reason stands for older results.
     refused: &'static [(Option<&'static str>, u32)],
@@ -22,6 +25,9 @@ struct Overload {
 const USUAL: Overload = Overload {
     added: None,
     is_fifo: false,
+    is_synced: true,
+    median_us: 1_000.0,
+    heartbeat_us: 2_000,
     sends: 1_000,
     refused: &[],
     lag_entries: 0,
@@ -31,6 +37,8 @@ fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
     let variant = |&overload: &Overload| -> Variant {
         Box::new(move |row| {
             row.ok = overload.sends;
+            row.response_mean_us = Some(overload.median_us);
+            row.durability = if overload.is_synced { "fsync" } else { "none" }.into();
             row.mailbox = if overload.is_fifo { "fifo" } else { "lanes" }.into();
         })
     };
@@ -85,7 +93,7 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
         mailbox_depth_p99: Some(60),
         batch_mean: Some(20.0),
         refusals_per_s: Some(refused.iter().map(|it| it.1).sum::<u32>().into()),
-        heartbeat_p99_us: Some(if overload.is_fifo { 8_000 } else { 2_000 }),
+        heartbeat_p99_us: Some(overload.heartbeat_us),
         ..follower.clone()
     };
     dir.append_cluster(&[leader, follower]).unwrap();
@@ -117,16 +125,18 @@ fn each_control_is_compared_with_what_differs_only_in_it() {
     };
     let fifo = Overload {
         is_fifo: true,
+        heartbeat_us: 8_000,
         ..USUAL
     };
     let section = report_of(&[USUAL, single, small, fifo]);
     for sentence in [
-        "With 64 clients, a batch of 1 instead of 1,024 gives 90 % fewer operations a second.",
-        "a mailbox size of 64 instead of 4,096 gives 50 % fewer operations a second.",
-        "the trials show no clear effect of the order of the mailbox on the throughput (0 to 0 %).",
-        "The leader refuses 200 against 0 requests a second.",
+        "Group commit pays off: with batches of 1,024 instead of 1 (64 clients), the cluster handles 2,960 operations a second instead of 295.",
+        "A small mailbox backfires: with a mailbox of 64 instead of 4,096 (64 clients), the cluster handles 1,480 operations",
+        "A mailbox with lanes pays off: with lanes instead of one queue (64 clients), the delay of heartbeats is 2.00 ms instead of 8.00.",
+        "operations a second instead of 2,960, which is no difference that matters (0 to 0 %).",
+        "The leader refuses 200 requests a second instead of 0.",
         "The reasons are a state machine that is behind (25.0 %) and a full mailbox (75.0 %).",
-        "The delay of heartbeats is 8.00 against 2.00 ms. Neither",
+        "Neither mailbox causes an election.",
     ] {
         assert!(section.contains(sentence), "{sentence}\n{section}");
     }
@@ -135,50 +145,86 @@ fn each_control_is_compared_with_what_differs_only_in_it() {
     }
 }
 
-#[test]
-fn the_control_with_the_largest_effect_gives_the_lesson_of_the_paper() {
-    let control = |added, sends| Overload {
-        added,
-        is_fifo: added.is_none(),
+fn with(setting: Setting, value: &'static str, sends: u64) -> Overload {
+    Overload {
+        added: Some((setting, value)),
         sends,
         ..USUAL
+    }
+}
+
+#[test]
+fn each_bet_gets_the_verdict_of_its_control_in_abstract_and_conclusions() {
+    let small = |sends, median_us| Overload {
+        median_us,
+        ..with(Setting::MailboxSize, "64", sends)
     };
-    let single = |sends| control(Some((Setting::Batch, "1")), sends);
-    let small = |sends| control(Some((Setting::MailboxSize, "64")), sends);
+    let fifo = |sends, heartbeat_us| Overload {
+        is_fifo: true,
+        sends,
+        heartbeat_us,
+        ..USUAL
+    };
+    let single = |sends| with(Setting::Batch, "1", sends);
     for (controls, lesson) in [
         (
-            [single(100), small(500)],
-            "Batching is what makes an actor fast",
+            [single(100), small(1_000, 4_000.0), fifo(1_000, 2_000)],
+            "group commit pays off; a small mailbox backfires; a mailbox with lanes remains unproven.",
         ),
         (
-            [single(700), small(1_000)],
-            "Batching makes the actors faster.",
+            [single(2_000), small(1_000, 250.0), fifo(1_000, 500)],
+            "group commit backfires; a small mailbox pays off; a mailbox with lanes backfires.",
         ),
         (
-            [single(2_000), small(900)],
-            "Larger batches make the actors slower",
+            [single(1_000), small(1_000, 1_000.0), fifo(1_000, 8_000)],
+            "group commit remains unproven; a small mailbox remains unproven; a mailbox with lanes pays off.",
         ),
-        ([single(700), small(500)], "if it is too small."),
-        ([single(700), small(2_000)], "if it is too large."),
+        // Both improve what they should, but cost throughput.
         (
-            [single(700), control(None, 500)],
-            "Lanes make an actor faster",
-        ),
-        (
-            [single(700), control(None, 2_000)],
-            "One queue makes an actor faster",
-        ),
-        (
-            [single(1_000), small(1_000)],
-            "do not show that batching (0 to 0\\,\\%) or the size of the mailbox (0 to 0\\,\\%) changes",
+            [single(100), small(500, 250.0), fifo(2_000, 8_000)],
+            "a small mailbox backfires; a mailbox with lanes backfires.",
         ),
     ] {
-        let results = results_of(&[USUAL, controls[0], controls[1]]);
+        let results = results_of(&[&[USUAL][..], &controls].concat());
         let generated = crate::paper::paper(&results.path().join("results"));
         for text in ["abstract", "conclusions"].map(generated) {
             assert!(text.contains(lesson), "{lesson} in {text}");
         }
     }
+}
+
+#[test]
+fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
+    let single = |sends| with(Setting::Batch, "1", sends);
+    let unsynced = |overload| Overload {
+        is_synced: false,
+        ..overload
+    };
+    for (sends, name, factors) in [
+        (
+            500,
+            "Group commit pays off",
+            "of 2, and the shared sync a further factor of 5.",
+        ),
+        (
+            200,
+            "Batching pays off",
+            "of 5, and the shared sync a further factor of 2.",
+        ),
+    ] {
+        let section = report_of(&[USUAL, single(100), unsynced(USUAL), unsynced(single(sends))]);
+        assert!(
+            section.contains(name) && section.contains(factors),
+            "{section}"
+        );
+    }
+    let section = report_of(&[USUAL, single(100)]);
+    assert!(section.contains("No run here separates"), "{section}");
+    let section = report_of(&[USUAL, single(100)].map(unsynced));
+    assert!(
+        section.contains("Batching pays off") && !section.contains("shared sync"),
+        "{section}"
+    );
 }
 
 #[test]

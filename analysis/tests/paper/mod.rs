@@ -39,13 +39,13 @@ fn each_transport_has_its_own_ceiling() {
     let generated = paper(&results);
     for (name, expected) in [
         (
-            "abstract",
-            "Three replicas handle up to 8,250 operations a second from 64 clients on a WebSocket",
+            "speed-answer",
+            "up to 8,250 operations a second (95\\,\\% interval 6,580--10,300) from 64 clients on a WebSocket",
         ),
         ("abstract", "No stress run was made."),
         (
             "abstract",
-            "From 64 clients over HTTP (90\\,\\% sends), the cluster handles",
+            "from 64 clients over HTTP (90\\,\\% sends), at a median",
         ),
         (
             "speed-answer",
@@ -54,12 +54,9 @@ fn each_transport_has_its_own_ceiling() {
         ("speed-table", "tab:transports"),
         (
             "conclusions",
-            "keeps 50\\,\\% over HTTP and 25\\,\\% on a WebSocket",
+            "over HTTP (90\\,\\% sends), consensus lowers the throughput by 50\\,\\%.",
         ),
-        (
-            "method",
-            "& 64~clients & HTTP,\\allowbreak{}~WebSocket & 93~\\%~sends",
-        ),
+        ("method", "& 64 clients & HTTP, WebSocket & 93\\,\\% sends"),
     ] {
         let text = generated(name);
         assert!(text.contains(expected), "{expected} in {text}");
@@ -78,6 +75,11 @@ fn paper_of(trials: u32, variants: &[Variant]) -> impl Fn(&str) -> String + use<
     let dir = tempfile::tempdir().unwrap();
     let results = dir.path().join("results");
     sweep(&results, trials, variants);
+    // A floor needs the time of a sync that overwrites.
+    let path = results.join("environment.json");
+    let mut machine: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    machine["fdatasync_overwrite"] = machine["fdatasync"].clone();
+    fs::write(path, machine.to_string()).unwrap();
     paper(&results)
 }
 
@@ -92,11 +94,17 @@ fn the_curve_by_clients_has_a_plot_and_a_table_with_the_highest_rate() {
         &[1, 3, 5].into_iter().flat_map(curve).collect::<Vec<_>>(),
     );
     // One replica is faster, but it is another cluster.
-    let headline =
-        "Three replicas handle up to 27,500 operations a second from 256 clients over HTTP";
-    for name in ["abstract", "speed-answer"] {
-        assert!(generated(name).contains(headline), "{}", generated(name));
-    }
+    let answer = generated("speed-answer");
+    assert!(
+        answer.contains("Three replicas handle up to 27,500 operations"),
+        "{answer}"
+    );
+    // The abstract has the usual load, and not the best of many.
+    let in_short = generated("abstract");
+    assert!(
+        in_short.contains("from 4 clients") && !in_short.contains("27,500"),
+        "{in_short}"
+    );
     let figures = generated("speed-figure");
     assert!(
         figures.contains("Response time against throughput"),
@@ -110,13 +118,6 @@ fn the_curve_by_clients_has_a_plot_and_a_table_with_the_highest_rate() {
 
 #[test]
 fn the_data_select_the_lessons() {
-    let clients = |sends, ms| {
-        vec![
-            load(3, 4, 930, 1.0),
-            load(3, 8, 930, 1.0),
-            load(3, 16, sends, ms),
-        ]
-    };
     let replicas = |replicas, sends| vec![load(1, 64, 930, 1.0), load(replicas, 64, sends, 1.0)];
     let ceiling = |sends| {
         vec![
@@ -124,30 +125,69 @@ fn the_data_select_the_lessons() {
             variant(System::Null, Transport::Http, sends),
         ]
     };
+    let outage = |ms: f64| -> Vec<Variant> {
+        vec![Box::new(move |row| {
+            (row.election_min_ms, row.election_max_ms) = (Some(600), Some(1_200));
+            row.failover_ms = Some(ms);
+        })]
+    };
+    let far = |median_ms: f64| -> Vec<Variant> {
+        let delayed = move |row: &mut RunRow| {
+            (row.rtt_us, row.client_rtt_us) = (Some(80_000), Some(0));
+            row.response_mean_us = Some(median_ms * 1e3);
+        };
+        vec![Box::new(delayed)]
+    };
     for (trials, variants, lesson) in [
-        (
-            3,
-            clients(2_790, 4.0),
-            "raise the throughput, but each of them waits longer.",
-        ),
-        (3, clients(2_790, 1.0), "More clients raise the throughput."),
-        (3, clients(465, 4.0), "Too many clients lower"),
-        (3, clients(930, 4.0), "no clear gain in throughput"),
-        (1, clients(2_790, 4.0), "too few to say what more clients"),
-        (1, replicas(3, 465), "too few to say what more replicas"),
+        (1, replicas(3, 465), "in one trial (too few for a test)."),
         (
             3,
             replicas(3, 465),
-            "survive more failures, but they are slower",
+            "from one replica to three lowers the throughput by 50",
         ),
-        (3, replicas(2, 465), "More replicas are slower."),
-        (3, replicas(3, 1_860), "More replicas are faster"),
-        (3, replicas(3, 930), "no clear loss of throughput"),
-        (3, ceiling(9_300), "take most of"),
-        (3, ceiling(1_860), "take about half of"),
-        (3, ceiling(1_209), "take a part of"),
-        (3, ceiling(465), "do not show that consensus"),
-        (3, vec![load(3, 64, 930, 1.0)], "would hardly notice"),
+        (
+            3,
+            replicas(3, 465),
+            "A cluster of three survives the loss of one.",
+        ),
+        (
+            3,
+            replicas(3, 1_860),
+            "to three raises the throughput by 100",
+        ),
+        (
+            3,
+            replicas(3, 930),
+            "to three shows no clear effect on the throughput (0 to 0",
+        ),
+        (3, ceiling(9_300), "consensus lowers the throughput by 90"),
+        (3, ceiling(930), "consensus shows no clear effect"),
+        (
+            3,
+            outage(1_020.0),
+            "resume within about one election timeout",
+        ),
+        (
+            3,
+            outage(6_000.0),
+            "stop for much longer than an election timeout",
+        ),
+        (3, far(81.0), "In the first simulated case, users would"),
+        (
+            3,
+            far(81.0),
+            "A slow network or disk matters more than the software.",
+        ),
+        (
+            3,
+            far(400.0),
+            "Network and disk alone do not explain the wait.",
+        ),
+        (
+            3,
+            vec![load(3, 64, 930, 1.0)],
+            "Over loopback, users would hardly notice",
+        ),
         (3, vec![load(3, 64, 930, 200.0)], "would notice the slowest"),
         (
             3,
@@ -158,6 +198,63 @@ fn the_data_select_the_lessons() {
         let conclusions = paper_of(trials, &variants)("conclusions");
         assert!(conclusions.contains(lesson), "{lesson} in {conclusions}");
     }
+}
+
+#[test]
+fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_lessons() {
+    let exam = crate::committed("exam");
+    let generated = paper(&exam);
+    let plain = |name| generated(name).replace("\\allowbreak{}", "");
+    let directory = exam.file_name().unwrap().to_str().unwrap();
+    for expected in [
+        directory,
+        "machine with",
+        "over loopback",
+        "95\\,\\% interval",
+    ] {
+        assert!(plain("abstract").contains(expected), "{expected}");
+    }
+    let threats = plain("threats");
+    let titles: Vec<&str> = threats.split("\\item \\emph{").skip(1).collect();
+    assert_eq!(titles.len(), 5, "{threats}");
+    for (title, expected) in titles
+        .iter()
+        .zip(["One machine", "Short trials", "Simulated"])
+    {
+        assert!(title.starts_with(expected), "{threats}");
+    }
+    assert!(!threats.contains("telegraft-"), "a run's name: {threats}");
+    let conclusions = plain("conclusions");
+    assert_eq!(conclusions.matches("\\item").count(), 6, "{conclusions}");
+    for condition in [
+        "After a kill of the leader",
+        "faults of the stress test",
+        "slowest case",
+    ] {
+        assert!(conclusions.contains(condition), "{conclusions}");
+    }
+
+    let method = plain("method");
+    let (before, _) = method.split_once(" workloads (").unwrap();
+    let (_, rows) = method.split_once("\\midrule").unwrap();
+    let rows = rows.split("\\bottomrule").next().unwrap().matches("\\\\\n");
+    assert!(before.ends_with(&format!(" {}", rows.count())), "{method}");
+}
+
+#[test]
+fn the_first_of_several_directories_is_named_as_the_source_of_the_numbers() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = ["ours", "mine"].map(|name| dir.path().join(name));
+    sweep(&paths[0], 3, &[load(3, 64, 930, 1.0)]);
+    sweep(&paths[1], 3, &[load(3, 8, 465, 1.0)]);
+    let origin = write_paper(&paths, &dir.path().join("paper"))
+        .unwrap()
+        .origin;
+    let (first, others) = origin.split_once("where that has no answer").unwrap();
+    assert!(
+        first.contains("ours (host ") && others.contains("mine (host "),
+        "{origin}"
+    );
 }
 
 #[test]

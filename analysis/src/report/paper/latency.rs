@@ -1,6 +1,7 @@
 //! The response times that users of a chat would see.
 
 use crate::groups::group::Group;
+use crate::number::sig3;
 use crate::report::cells;
 use crate::report::context::{Context, of_first_directory};
 use crate::report::phrases::whole;
@@ -33,12 +34,8 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 /// Returns a sentence on each load after the first.
 pub(super) fn further(context: &Context<'_>) -> Vec<String> {
     let sentence = |group: &Group<'_>| {
-        let pooled = group.latencies(whole(group), "")?;
-        let [Cell::Number(half), Cell::Number(most)] =
-            [500, 990].map(|it| cells::latency(pooled.at(it)))
-        else {
-            return None;
-        };
+        let at = |per_mille| cells::response_ms(group, whole(group), per_mille).map(sig3);
+        let (half, most) = (at(500)?, at(990)?);
         Some(format!(
             "In the workload {}, half of all operations take at most {half} ms, and 99 % at most {most} ms.",
             group.any().workload

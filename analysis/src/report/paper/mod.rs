@@ -18,11 +18,12 @@ use super::document::{Block, Document, Figure};
 use super::files::failed;
 use super::lists::listed;
 use super::summary::{Question, Summary};
+use super::table::Table;
 use super::table::latex::escape;
 use super::text::Text;
-use super::{own_files, table, threats, values};
+use super::{own_files, site, threats, values, warnings};
 use crate::AnalysisError;
-use crate::input::data::Data;
+use crate::input::data::{Data, Source};
 use conclusions::Conclusion;
 use questions::{Part, present};
 
@@ -42,6 +43,8 @@ pub struct Paper {
     pub is_new: bool,
     /// The questions that the results do not answer.
     pub unanswered: Vec<&'static str>,
+    /// Says which result directories gave the numbers. The abstract ends with the same words.
+    pub origin: String,
 }
 
 /// Writes the paper on the result directories `paths` into `out`, which is created if necessary.
@@ -65,7 +68,7 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
         ),
         ("abstract".to_owned(), in_short(&context, &summary)),
         ("method".to_owned(), method(&context, &document)),
-        ("threats".to_owned(), list(&limits(&context))),
+        ("threats".to_owned(), limits(&context)),
         (
             "conclusions".to_owned(),
             lessons(&conclusions::conclusions(&context, &summary, &document)),
@@ -73,7 +76,7 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
     ];
     let mut files = Vec::new();
     for part in &parts {
-        let tables = part.tables.iter().map(table::Table::latex_in_full);
+        let tables = part.tables.iter().map(Table::latex_on_wide_page);
         let floats = figures(part).map(|(name, figure)| float(&name, figure));
         texts.extend([
             (format!("{}-answer", part.name), answer(part)),
@@ -92,6 +95,7 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
         .filter(|part| part.answer.is_empty() && part.switch.is_none());
     Ok(Paper {
         is_new: create_main(&out.join("main.tex"))?,
+        origin: origin(&data),
         unanswered: unanswered.map(|part| part.name).collect(),
     })
 }
@@ -153,30 +157,49 @@ fn lessons(conclusions: &[Conclusion]) -> String {
     format!("\\begin{{itemize}}\n{items}\\end{{itemize}}\n")
 }
 
-/// Returns the threats to validity, without the marks and references that only a report explains.
-fn limits(context: &Context<'_>) -> Vec<Text> {
-    let plain = |warning: Text| {
-        let text = warning.terminal().replace(threats::SEE_RUNS, "");
-        Text::plain(text.trim_start_matches(table::MARK).trim_start())
+/// Returns the threats to validity, and then the warnings without their references to a report.
+fn limits(context: &Context<'_>) -> String {
+    let warnings = warnings::sentences(context, |_| String::new());
+    list(&threats::threats(context)) + &paragraph(&Text::plain(warnings.join(" ")))
+}
+
+/// Names the result directories, so that nobody takes another's measurements for their own.
+fn origin(data: &Data) -> String {
+    let named = |source: &Source| match &source.environment {
+        Some(it) => format!("{} (host {}, {})", source.name, it.host, it.started_at),
+        None => source.name.clone(),
     };
-    let warnings = threats::warnings(context).into_iter().map(plain);
-    warnings.chain(threats::limits(context)).collect()
+    match data
+        .sources
+        .iter()
+        .map(named)
+        .collect::<Vec<_>>()
+        .as_slice()
+    {
+        [first, others @ ..] if !others.is_empty() => format!(
+            "The numbers come from the directory {first} and, where that has no answer, from {}.",
+            listed(others, "and")
+        ),
+        one => format!("The numbers come from the directory {}.", one.concat()),
+    }
 }
 
 fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     let answer = |question| summary.answers_to(question).next().map(str::to_owned);
-    let whole = |it: Conclusion| format!("{} {}", it.lesson, it.evidence);
+    let lesson = |it: Conclusion| it.lesson;
     let speed = present([
         speed::answer(context),
-        conclusions::on_latency(context).map(|it| it.evidence),
+        answer(Question::Latency),
         answer(Question::Failover),
     ]);
     let design = present([
         conclusions::on_replicas(context)
-            .map(whole)
+            .map(lesson)
             .or_else(|| answer(Question::Replicas)),
-        conclusions::on_actors(context).map(whole),
+        conclusions::on_bets(context).map(lesson),
     ]);
+    let first = context.data.runs.first();
+    let site = first.map_or(String::new(), |run| site::sentence(context.data, run));
     // An audit after the load says nothing about the time before it.
     let consistency = if context.data.stress.is_empty() {
         "No stress run was made. Do the replicas agree after the load?"
@@ -185,11 +208,12 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     };
     let paragraphs = [
         format!(
-            "This report measures a chat that is replicated with Raft and built from actors. {consistency} {}",
+            "This report measures a chat that is replicated with Raft and built from actors. {site} {consistency} {}",
             summary.verdict
         ),
         speed.join(" "),
         design.join(" "),
+        origin(context.data),
     ];
     let text: String = paragraphs.map(|it| paragraph(&Text::plain(it))).concat();
     format!(
@@ -210,26 +234,21 @@ fn method(context: &Context<'_>, document: &Document) -> String {
     let mut paragraphs: Vec<String> = paragraphs.collect();
     if let Some(extent) = paragraphs.first_mut() {
         *extent = format!("The experiments consist of {}\n", extent.trim_end());
-        let workloads = questions::unbroken(workloads::table(context));
+        let workloads = workloads::table(context);
         if !workloads.is_empty() {
             // Reports have no such table, so it has no title of its own.
             *extent += "Table~\\ref{tab:workloads} describes the workloads.\n\\providecommand{\\WorkloadsCaption}{Workloads}\n\n";
-            *extent += &workloads.latex_in_full();
+            *extent += &workloads.latex_on_wide_page();
         }
         *extent += "\n";
     }
-    let tables = document.tables().into_iter();
-    for table in tables.filter(|table| ["hosts", "environment"].contains(&table.name)) {
-        let what = if table.name == "hosts" {
-            "the hosts"
-        } else {
-            "the machine and the build"
-        };
-        let name = table.name;
-        paragraphs.push(format!(
-            "Table~\\ref{{tab:{name}}} describes {what}.\n\n{}",
-            table.latex_in_full()
-        ));
+    for (name, what) in [
+        ("hosts", "the hosts"),
+        ("environment", "the machine and the build"),
+    ] {
+        let table = document.table(name).map(Table::latex_on_wide_page);
+        paragraphs
+            .extend(table.map(|it| format!("Table~\\ref{{tab:{name}}} describes {what}.\n\n{it}")));
     }
     paragraphs.concat()
 }

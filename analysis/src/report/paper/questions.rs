@@ -64,12 +64,8 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         table
     };
     let table = |names: &[&str]| {
-        let named = |name: &&str| document.tables().into_iter().find(|it| it.name == *name);
-        names
-            .iter()
-            .find_map(named)
-            .map(Table::brief)
-            .map(for_paper)
+        let found = names.iter().find_map(|name| document.table(name));
+        found.map(Table::brief).map(for_paper)
     };
     let own = |table: Table| (!table.is_empty()).then(|| for_paper(table));
     let answers = |questions: &[Question]| {
@@ -77,6 +73,8 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         joined(texts.map(Text::plain))
     };
     let mut stressed = stress::short(context).into_iter();
+    let outage = stress::longest_outage(&context.data.stress);
+    let outage = outage.map(|it| Text::plain(format!("Writes stopped for up to {it}.")));
     let plain = |texts: Vec<String>| texts.into_iter().map(Text::plain);
     let of_section = |name, switch| Part {
         name,
@@ -89,24 +87,25 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     let mut actors = of_section("actors", None);
     if !actors.answer.is_empty() {
         let all = actors.answer.split_off(1);
-        actors.details = results::actors::findings_of_controls(context).unwrap_or(all);
+        let details = results::actors::details(context);
+        actors.details = if details.is_empty() { all } else { details };
         actors.answer.extend(overload(context));
-        actors.tables = vec![unbroken(for_paper(results::actors::table_in_words(
-            context,
-        )))];
+        actors.tables = vec![for_paper(results::actors::table_in_words(context))];
     }
     let mut placed = of_section("places", Some("HasPlaces"));
-    placed
-        .tables
-        .iter_mut()
-        .for_each(|it| name_places(context, it));
+    for table in &mut placed.tables {
+        name_places(context, table);
+    }
+    let mut elections = of_section("elections", Some("HasElections"));
+    elections.answer =
+        joined(plain(Vec::from_iter(results::elections::extent(context))).chain(elections.answer));
     let parts = [
         actors,
         Part {
             name: "consistency",
             answer: [
                 stressed.next().into_iter().collect(),
-                joined(stressed.chain(consistency::findings(context))),
+                joined(stressed.chain(outage).chain(consistency::findings(context))),
             ]
             .concat(),
             details: Vec::new(),
@@ -119,7 +118,10 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         Part {
             name: "speed",
             answer: [
-                joined(speed::answer(context).map(Text::plain)),
+                joined(plain(present([
+                    speed::answer(context),
+                    speed::peak(context),
+                ]))),
                 joined(speed::by_clients(context).map(Text::plain)),
                 joined(plain(transports::ceilings(context)).chain(answers(&[
                     Question::Workload,
@@ -164,7 +166,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
             switch: None,
         },
         placed,
-        of_section("elections", Some("HasElections")),
+        elections,
         Part {
             name: "replicas",
             answer: answers(&[Question::Replicas]),
@@ -212,16 +214,6 @@ fn overload(context: &Context<'_>) -> Option<Text> {
     )
 }
 
-/// Ties the words of each cell, so that the table takes the width of the paper. It would otherwise wrap to fit a narrower page.
-pub(super) fn unbroken(mut table: Table) -> Table {
-    for cell in table.rows.iter_mut().flatten() {
-        if let Cell::Text(text) = cell {
-            *text = text.replace(' ', "\u{a0}");
-        }
-    }
-    table
-}
-
 /// Gives the sites in a table their capitals. A report has them as the suite does, because they are keys for write-ups.
 fn name_places(context: &Context<'_>, table: &mut Table) {
     let places = context.groups.iter().filter_map(|it| it.any().places());
@@ -258,10 +250,8 @@ fn name_transports(table: &mut Table) {
 }
 
 /// Drops the column with the names of the runs if they are all the same.
-fn without_only_run(mut table: Table) -> Table {
-    let is_constant = |at: &usize| table.rows.iter().all(|row| row[*at] == table.rows[0][*at]);
-    if let Some(at) = table.position("run").filter(is_constant) {
-        table.remove_column(at);
-    }
-    table
+fn without_only_run(table: Table) -> Table {
+    table.without_columns(|column, cells| {
+        column.key == "run" && cells.iter().all(|it| *it == cells[0])
+    })
 }

@@ -1,14 +1,12 @@
 //! What each step to more replicas costs.
 
-use super::speed;
-use crate::groups::differences::same_but_replicas;
-use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::number::Number;
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::phrases::whole;
+use crate::report::results::replicas::sizes;
 use crate::report::results::sharing::leader_us;
 use crate::report::table::{Cell, Column, Table};
 
@@ -26,20 +24,10 @@ const COLUMNS: [Column; 7] = [
     Column::number("leader_cpu_us", "leader", "µs"),
 ];
 
-/// Returns the clusters that ran the first closed loop, from the smallest. Returns none unless there are several.
-pub(super) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let usual = speed::usual(context);
-    let mut sizes = context.all();
-    sizes.retain(|it| {
-        usual.is_some_and(|usual| same_but_replicas(it, usual)) && !it.counted.is_empty()
-    });
-    sizes.sort_by_key(|it| it.any().replicas);
-    if sizes.len() > 1 { sizes } else { Vec::new() }
-}
-
-/// Compares each of these clusters with the next smaller one.
+/// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to compare.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let sizes = sizes(context);
+    let mut sizes = sizes(context).unwrap_or_default();
+    sizes.retain(|group| !group.is_open());
     let mut table = context.table("replicas", CAPTION, &sizes, &COLUMNS);
     for (nth, group) in sizes.iter().enumerate() {
         let (row, op) = (group.any(), whole(group));

@@ -34,16 +34,14 @@ fn reached(group: &Group<'_>) -> Option<f64> {
 }
 
 /// Returns the throughput as the tables show it.
-pub(super) fn rate(group: &Group<'_>) -> Option<String> {
+fn rate(group: &Group<'_>) -> Option<String> {
     Some(sig3(group.ok_per_s(whole(group))?))
 }
 
 /// Returns the median response time as the tables show it: `4.82 ms`.
-pub(super) fn median(group: &Group<'_>) -> Option<String> {
-    match cells::latency(group.latencies(whole(group), "")?.at(500)) {
-        Cell::Number(ms) => Some(format!("{ms} ms")),
-        _ => None,
-    }
+fn median(group: &Group<'_>) -> Option<String> {
+    let ms = cells::response_ms(group, whole(group), 500)?;
+    Some(format!("{} ms", sig3(ms)))
 }
 
 pub(super) fn clients(group: &Group<'_>) -> String {
@@ -59,7 +57,7 @@ pub(super) fn transport(group: &Group<'_>) -> &'static str {
 }
 
 /// Returns the first usual configuration with a closed loop.
-pub(super) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
+fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
     context.usual_closed().first().copied()
 }
 
@@ -83,42 +81,40 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<
     })
 }
 
-/// Gives the highest rate of the usual cluster, and its rate under the first workload.
+/// Gives the rate of the usual cluster under the first workload.
 pub(super) fn answer(context: &Context<'_>) -> Option<String> {
+    handles(context, usual(context)?, "")
+}
+
+/// Gives the highest rate of that cluster, if another load reached it. The highest of many rates tends to be a lucky one,
+/// so the abstract leaves it out.
+pub(super) fn peak(context: &Context<'_>) -> Option<String> {
     let usual = usual(context)?;
-    let fastest = fastest(context, usual);
-    let load = |group| {
-        let said = [Setting::Clients, Setting::Transport, Setting::MessageBytes];
-        let mut details = vec![mix(context, group)];
-        details.extend(phrases::settings(context, group, &said));
-        format!(
-            "{} {} ({})",
-            clients(group),
-            transports::phrase(group),
-            details.join(", ")
-        )
+    let fastest = Some(fastest(context, usual)).filter(|it| !std::ptr::eq(*it, usual))?;
+    handles(context, fastest, "up to ")
+}
+
+/// Gives a rate with its interval, its load and its median response time.
+fn handles(context: &Context<'_>, group: &Group<'_>, up_to: &str) -> Option<String> {
+    let said = [Setting::Clients, Setting::Transport, Setting::MessageBytes];
+    let mut load = vec![mix(context, group)];
+    load.extend(phrases::settings(context, group, &said));
+    let interval = match estimate(group.throughput(whole(group))) {
+        [_, Cell::Unknown] => String::new(),
+        [_, interval] => format!(" (95 % interval {})", interval.shown()),
     };
-    let at = |group, name| median(group).map_or(String::new(), |ms| format!(", at {name}{ms}"));
-    let is_usual = std::ptr::eq(usual, fastest);
-    let (who, ending) = (replicas(context, usual), verb_ending(usual));
+    let median = median(group).map(|it| format!(", at a median response time of {it}"));
     let text = format!(
-        "{who} handle{ending} {}{} operations a second from {}{}",
-        if is_usual { "" } else { "up to " },
-        rate(fastest)?,
-        load(fastest),
-        at(fastest, "a median response time of ")
+        "{} handle{} {up_to}{} operations a second{interval} from {} {} ({}){}",
+        replicas(context, group),
+        verb_ending(group),
+        rate(group)?,
+        clients(group),
+        transports::phrase(group),
+        load.join(", "),
+        median.unwrap_or_default()
     );
-    let text = phrases::ended(context, &text, fastest, &Setting::ALL);
-    Some(if is_usual {
-        text
-    } else {
-        format!(
-            "{text} From {}, the cluster handles {}{}.",
-            load(usual),
-            rate(usual)?,
-            at(usual, "")
-        )
-    })
+    Some(phrases::ended(context, &text, group, &Setting::ALL))
 }
 
 /// Says how throughput and response time change from the fewest clients to the most.
@@ -138,7 +134,7 @@ pub(super) fn by_clients(context: &Context<'_>) -> Option<String> {
     ))
 }
 
-/// Has the configurations of the two answers above, and all others of the plot by clients.
+/// Has the configurations of the answers above, and all others of the plot by clients.
 pub(super) fn table(context: &Context<'_>) -> Option<Table> {
     let usual = usual(context)?;
     let mut groups = sweep_figures::client_curves(context).concat();

@@ -29,10 +29,9 @@ const COLUMNS: [Column; 7] = [
     Column::text("message", "message"),
 ];
 
-/// Has a row for each workload. Stress runs have none.
+/// Has a row for each workload.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let mut groups = context.all();
-    groups.retain(|group| !group.is_stress());
+    let groups = context.all();
     let mut table = Table::new("workloads", Text::parse(CAPTION), &COLUMNS);
     for same in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
         let workload = context.workload(same[0]);

@@ -8,6 +8,7 @@ use crate::input::system::has_system_file;
 use crate::report::audit::{Audit, finding, systems_audited_in_part};
 use crate::report::cells;
 use crate::report::context::Context;
+use crate::report::phrases::counted;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::Text;
 
@@ -21,16 +22,15 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let text = format!("The audit of {} found: {}", run.name, finding(run));
         found.push(cells::warning(text));
     }
-    let plural = |count| if count == 1 { "run" } else { "runs" };
     let in_part: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
     let whole = runs().filter(|run| run.audited()).count() - in_part.len();
     if whole > 0 {
         found.push(Text::plain(match wrong.len() {
             0 => format!(
-                "The audit of {whole} {} found every acknowledged message on every replica.",
-                plural(whole)
+                "The audit of {} found every acknowledged message on every replica.",
+                counted(whole, "run")
             ),
-            _ => format!("{whole} other {} passed the audit.", plural(whole)),
+            _ => format!("{} passed the audit.", counted(whole, "other run")),
         }));
     }
     if let Some((read, replicas)) = in_part.iter().min() {
@@ -43,10 +43,9 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             ""
         };
         found.push(Text::plain(format!(
-            "{MARK} {} {}{of} audited in part: every acknowledged message is on the replicas that the audit \
+            "{MARK} {}{of} audited in part: every acknowledged message is on the replicas that the audit \
              read, which were {read} of {replicas}.{why}",
-            in_part.len(),
-            plural(in_part.len())
+            counted(in_part.len(), "run")
         )));
     }
     let of_clusters = runs().filter(|run| run.has_replicas_to_audit());

@@ -10,7 +10,6 @@ use crate::report::cells::{self, ms};
 use crate::report::context::Context;
 use crate::report::lists::listed;
 use crate::report::table::{Cell, Column, Table};
-use crate::report::text::Text;
 
 const CAPTION: &str = "\
 From the moment when a send was due until a member of its room has the message, by polling or by a subscription. Each \
@@ -83,16 +82,16 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
 }
 
 /// Warns if online members never got some messages.
-pub(crate) fn missed(context: &Context<'_>) -> Option<Text> {
+pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
     let op = seen();
     let rows = || context.data.runs.iter().filter_map(|run| run.row(&op));
     let never = sum(rows().map(|row| row.unfinished));
     (never > 0).then(|| {
-        cells::warning(format!(
+        format!(
             "{} of {} deliveries did not arrive in their run. Pollers that fall behind need catch_up = true.",
             count(never),
             count(sum([never, sum(rows().map(|row| row.ok))].into_iter()))
-        ))
+        )
     })
 }
 

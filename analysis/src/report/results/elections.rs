@@ -10,7 +10,7 @@ use crate::plots::cumulative::{self, Series};
 use crate::report::cells::{self, heading};
 use crate::report::context::{Context, of_first_directory};
 use crate::report::document::Figure;
-use crate::report::lists::listed;
+use crate::report::lists::{listed, span};
 use crate::report::phrases::{self, replicas};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
@@ -227,6 +227,18 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     Some(format!(
         "After a kill of the leader{of}{with}, the median election takes {}.{unended}",
         clauses.join("; ")
+    ))
+}
+
+/// Says how the experiment was set up, in the terms in which the authors of Raft describe theirs.
+pub(crate) fn extent(context: &Context<'_>) -> Option<String> {
+    let all = of_first_directory(measured(context), |it| it.group.directory());
+    let rows = all.iter().map(|it| it.group.any());
+    let added = rows.map(|row| row.rtt_us.unwrap_or(0) + row.sync_time_us.unwrap_or(0));
+    Some(format!(
+        "Here, delays of {} ms stand in for that round trip and sync, and each timeout has {} elections.",
+        span(added.map(cells::ms), plain)?,
+        span(all.iter().map(|it| it.rows.len() as f64), plain)?
     ))
 }
 

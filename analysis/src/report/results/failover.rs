@@ -48,7 +48,7 @@ fn by_trial(group: &Group<'_>) -> Vec<f64> {
 }
 
 /// The number of trials in which writes never succeeded again. With any, the group's times are lower bounds.
-fn unended(group: &Group<'_>) -> usize {
+pub(crate) fn unended(group: &Group<'_>) -> usize {
     group
         .per_trial(|run| run.outage().filter(|it| it.is_unended))
         .len()
@@ -61,7 +61,7 @@ fn bound(group: &Group<'_>) -> &'static str {
 
 /// Returns the longest time without a successful write, in milliseconds, as the mean of the trials. A lower bound has no
 /// interval.
-fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
+pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     let trials = by_trial(group).into_iter().map(|ms| (ms, 1.0));
     let mean = stats::rate(&trials.collect::<Vec<_>>())?;
     Some(Estimate {
@@ -71,7 +71,7 @@ fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
 }
 
 /// Returns the shortest and the longest election timeout, in milliseconds.
-fn election_ms(row: &RunRow) -> Option<[Number; 2]> {
+pub(crate) fn election_ms(row: &RunRow) -> Option<[Number; 2]> {
     Some([row.election_min_ms?, row.election_max_ms?].map(Number::count))
 }
 
@@ -90,7 +90,7 @@ fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 }
 
 /// Describes the faults as far as the files name them, for example `a kill of the leader`.
-fn faults(group: &Group<'_>) -> String {
+pub(crate) fn faults(group: &Group<'_>) -> String {
     let events = group.counted.iter().flat_map(|run| &run.events);
     // Events that end a fault have no detail.
     let faults = events.filter(|it| it.event.is_fault() && !it.detail.is_empty());
@@ -181,10 +181,15 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     sets
 }
 
+/// Returns the configurations of the answer: several systems with the same faults, or else the usual cluster.
+pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
+    let sets = of_first_directory(measured(context), |set| set[0].directory()).into_iter();
+    sets.min_by_key(|set| (set.len() == 1, set[0].any().replicas != USUAL_REPLICAS))
+}
+
 /// Says how long the usual cluster accepts no writes after a fault, or how long each system does.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let sets = of_first_directory(measured(context), |set| set[0].directory()).into_iter();
-    let set = sets.min_by_key(|set| (set.len() == 1, set[0].any().replicas != USUAL_REPLICAS))?;
+    let set = usual(context)?;
     let first = set[0];
     let outage = |group: &&Group<'_>| {
         let (row, ms) = (

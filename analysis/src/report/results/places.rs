@@ -23,10 +23,6 @@ use crate::report::phrases;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 
-/// A median is at its floor if it differs by at most this share, or by at most [`NEAR_MS`].
-const NEAR_SHARE: f64 = 0.1;
-const NEAR_MS: f64 = 2.0;
-
 const CAPTION: &str = "\
 The *floor* is the time that network and disks take alone. It has the client's way to its replica, and the way on to the \
 leader. A send then waits for the syncs of the fastest majority, and a linearizable read for the answers of the nearest one. \
@@ -120,10 +116,6 @@ impl<'c, 'a> Row<'c, 'a> {
                 _ => self.replica(id),
             });
         named.collect::<Vec<_>>().join(", ")
-    }
-
-    fn is_near_floor(&self) -> bool {
-        (self.p50_ms - self.floor_ms).abs() <= NEAR_MS.max(self.floor_ms * NEAR_SHARE)
     }
 }
 
@@ -245,21 +237,11 @@ fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
 
 /// Says how close single clients come to their floors.
 fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
-    let alone: Vec<_> = rows
-        .iter()
-        .filter(|row| row.group.any().clients == 1)
-        .collect();
-    let most = alone
-        .iter()
-        .map(|row| row.p50_ms - row.floor_ms)
-        .reduce(f64::max)?;
+    let alone = rows.iter().filter(|row| row.group.any().clients == 1);
+    let above = alone.map(|row| row.p50_ms - row.floor_ms);
+    let most = sig3(above.reduce(f64::max)?.max(0.0));
     Some(format!(
-        "A single client's median is at most {} ms above the floor. It lies within {} % or {} ms of the floor in {} of {} cases.",
-        sig3(most.max(0.0)),
-        plain(NEAR_SHARE * 100.0),
-        plain(NEAR_MS),
-        alone.iter().filter(|row| row.is_near_floor()).count(),
-        alone.len(),
+        "A single client's median is at most {most} ms above the time that network and disks take alone."
     ))
 }
 

@@ -102,7 +102,7 @@ pub(crate) fn comparison(
 }
 
 /// Returns the sizes of the first usual cluster that was measured in several, from the smallest. Closed loops come first.
-fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
+pub(crate) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
     let similar = |usual: &Group<'_>| {
         let groups = context.groups.iter();
         let mut groups: Vec<_> = groups

@@ -20,7 +20,7 @@ use super::context::Context;
 use super::document::{Block, Figure};
 use super::table::Table;
 use super::text::Text;
-use super::{threats, topics};
+use super::{topics, warnings};
 
 pub use answers::{Answer, Question};
 pub use rows::Row;
@@ -48,7 +48,7 @@ pub struct Summary {
 impl Summary {
     pub(super) fn new(context: &Context<'_>) -> Self {
         let (consistent, verdict) = verdict::verdict(context);
-        let warnings = threats::warnings(context).into_iter();
+        let warnings = warnings::all(context).into_iter();
         let rows = rows::rows(context);
         Summary {
             consistent,

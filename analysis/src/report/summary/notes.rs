@@ -11,7 +11,7 @@ use crate::report::lists::{distinct, listed};
 use crate::report::results::latency::{GENERATOR_DELAY, generator_delay};
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems::synced;
-use crate::report::{phrases, threats, trials};
+use crate::report::{phrases, trials, warnings};
 use crate::stats::MIN_TRIALS;
 
 pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
@@ -24,7 +24,7 @@ const SYNCED: &str = "Synced before the answer";
 
 /// Whether the table could mislead without this note.
 pub(super) fn is_caveat(note: &str) -> bool {
-    let caveats = [SYNCED, GENERATOR_DELAY, threats::LEFT_OUT];
+    let caveats = [SYNCED, GENERATOR_DELAY, warnings::LEFT_OUT];
     caveats.iter().any(|it| note.starts_with(it))
 }
 
@@ -51,7 +51,7 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     notes.extend(syncs(&groups));
     notes.extend(exceptions(context, &groups, &columns));
     notes.extend(generator_delay(&groups));
-    notes.extend(threats::left_out(context));
+    notes.extend(warnings::left_out(context));
     notes
 }
 

@@ -1,5 +1,6 @@
-//! The controls of the experiment: pairs of overloaded configurations that differ in one setting of the actors.
+//! The bets of the actors' design. A control tests one: two overloaded configurations that differ only in its setting.
 
+use telegraft_loadgen::results::LogStorage;
 use telegraft_loadgen::settings::Setting;
 
 use super::{
@@ -9,289 +10,269 @@ use super::{
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Difference, Shared, difference};
+use crate::number::times;
 use crate::plots::Colour;
-use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
+use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::cells::heading;
 use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::lists::listed;
 use crate::report::phrases::{self, whole};
-use crate::report::trials;
-use crate::stats::NOISE;
+use crate::report::results::settings::not_synced;
+use crate::report::{english, sweep_figures, trials};
+use crate::stats::{self, NOISE};
 
-/// What a control takes away from the actors.
-#[derive(Clone, Copy)]
-enum Feature {
+/// A measure, with the words before and after its figure.
+type Observation = (&'static str, Measure, &'static str);
+
+const RATE: Observation = (
+    "the cluster handles",
+    Measure::Throughput,
+    "operations a second",
+);
+const TAIL: Observation = ("the p99 is", Measure::P99, "ms");
+const SYNCING: Observation = ("the leader syncs", SYNCS, "times a second");
+const REFUSING: Observation = ("the leader refuses", REFUSALS, "requests a second");
+const DELAY: Observation = ("the delay of heartbeats is", HEARTBEAT, "ms");
+
+#[derive(Clone, Copy, PartialEq)]
+enum Bet {
     Batches,
-    Room,
+    SmallMailbox,
     Lanes,
 }
 
-impl Feature {
-    fn name(self) -> &'static str {
-        match self {
-            Feature::Batches => "batching",
-            Feature::Room => "the size of the mailbox",
-            Feature::Lanes => "the order of the mailbox",
-        }
-    }
-
-    /// Returns what it teaches if the throughput with less of it is seen to have this ratio to that with more.
-    fn lesson(self, ratio: f64) -> &'static str {
-        match (self, ratio) {
-            (Feature::Batches, ..0.5) => "Batching is what makes an actor fast enough for Raft.",
-            (Feature::Batches, ..1.0) => "Batching makes the actors faster.",
-            (Feature::Batches, _) => "Larger batches make the actors slower here.",
-            (Feature::Room, ..1.0) => "An actor's mailbox costs throughput if it is too small.",
-            (Feature::Room, _) => "An actor's mailbox costs throughput if it is too large.",
-            (Feature::Lanes, ..1.0) => "Lanes make an actor faster than one queue does.",
-            (Feature::Lanes, _) => "One queue makes an actor faster than lanes do.",
-        }
-    }
-
+impl Bet {
     fn setting(self) -> Setting {
         match self {
-            Feature::Batches => Setting::Batch,
-            Feature::Room => Setting::MailboxSize,
-            Feature::Lanes => Setting::Mailbox,
+            Bet::Batches => Setting::Batch,
+            Bet::SmallMailbox => Setting::MailboxSize,
+            Bet::Lanes => Setting::Mailbox,
         }
     }
 
-    /// How much of it a configuration has.
-    fn amount(self, group: &Group<'_>) -> f64 {
+    /// How far a configuration follows the bet.
+    fn rank(self, group: &Group<'_>) -> f64 {
         match self {
-            Feature::Lanes => f64::from(u8::from(has_lanes(group))),
-            _ => self.setting().rank(group.any()),
+            Bet::Batches => self.setting().rank(group.any()),
+            Bet::SmallMailbox => -self.setting().rank(group.any()),
+            Bet::Lanes => f64::from(u8::from(has_lanes(group))),
+        }
+    }
+
+    /// Returns what the bet should improve, and then what else it changes.
+    fn observations(self) -> [Observation; 3] {
+        match self {
+            Bet::Batches => [RATE, TAIL, SYNCING],
+            Bet::SmallMailbox => [TAIL, RATE, REFUSING],
+            Bet::Lanes => [DELAY, RATE, TAIL],
         }
     }
 }
 
-/// Two configurations that have less and more of a feature, and are equal otherwise.
-struct Control<'c, 'a> {
-    feature: Feature,
-    less: &'c Group<'a>,
-    more: &'c Group<'a>,
+/// What a control shows about its bet.
+pub(crate) struct Verdict {
+    /// For example `A small mailbox backfires`.
+    pub(crate) judgement: String,
+    /// The sentences with the figures that decide. The first begins in lower case.
+    pub(crate) evidence: String,
+    /// The sentences with the other figures.
+    pub(super) details: String,
 }
 
-/// Returns a control for each feature that was varied: its two extremes, under the load with the longest queue.
+/// A configuration that follows a bet, and one that does not but is equal otherwise.
+struct Control<'c, 'a> {
+    bet: Bet,
+    with: &'c Group<'a>,
+    without: &'c Group<'a>,
+}
+
+/// Returns a control for each bet whose setting was varied: its two extremes, if possible with syncs, under the load with
+/// the longest queue.
 fn controls<'c, 'a>(context: &'c Context<'a>) -> Vec<Control<'c, 'a>> {
     let groups = overloaded(context);
-    let of = |feature: Feature| {
-        let pairs = groups.iter().flat_map(|&less| {
-            groups.iter().map(move |&more| Control {
-                feature,
-                less,
-                more,
-            })
+    let of = |bet: Bet| {
+        let pairs = groups.iter().flat_map(|&with| {
+            let others = groups.iter();
+            others.map(move |&without| Control { bet, with, without })
         });
+        let depth = |it: &Control<'_, '_>| overall(it.with, DEPTH).unwrap_or(0.0);
         pairs
-            .filter(|it| it.span() > 0.0 && differ_only_in(it.less, it.more, &[feature.setting()]))
+            .filter(|it| it.span() > 0.0 && differ_only_in(it.with, it.without, &[bet.setting()]))
             .max_by(|one, other| {
-                let depth = |it: &Control<'_, '_>| overall(it.more, DEPTH).unwrap_or(0.0);
                 let by_span = one.span().total_cmp(&other.span());
-                by_span.then(depth(one).total_cmp(&depth(other)))
+                let by_syncs = by_span.then(one.is_synced().cmp(&other.is_synced()));
+                by_syncs.then(depth(one).total_cmp(&depth(other)))
             })
     };
-    let features = [Feature::Batches, Feature::Room, Feature::Lanes];
-    features.into_iter().filter_map(of).collect()
+    let bets = [Bet::Batches, Bet::SmallMailbox, Bet::Lanes];
+    bets.into_iter().filter_map(of).collect()
 }
 
-impl Control<'_, '_> {
+impl<'c, 'a> Control<'c, 'a> {
     fn span(&self) -> f64 {
-        self.feature.amount(self.more) - self.feature.amount(self.less)
+        self.bet.rank(self.with) - self.bet.rank(self.without)
     }
 
-    /// Returns the setting's two values.
-    fn values(&self) -> [String; 2] {
-        [self.less, self.more].map(|group| self.feature.setting().amount(group.any()))
+    fn is_synced(&self) -> bool {
+        self.with.any().durability != LogStorage::NotSynced
     }
 
-    /// Returns the two figures of a measure.
-    fn figures(&self, measure: Measure) -> Option<[String; 2]> {
-        let [less, more] = [self.less, self.more].map(|group| shown(group, measure));
-        Some([less?, more?].map(|it| it.to_string()))
-    }
-
-    fn difference(&self, metric: Metric) -> Option<Difference> {
-        difference(self.less, self.more, whole(self.more), metric)
-    }
-
-    /// Describes the two configurations, each after `with`.
-    fn sides(&self) -> [String; 2] {
-        self.values()
-            .map(|value| match (self.feature, value.as_str()) {
-                (Feature::Batches, "1") => "one message at a time".to_owned(),
-                (Feature::Batches, _) => format!("batches of up to {value}"),
-                (Feature::Room, _) => format!("a mailbox for {value} requests"),
-                (Feature::Lanes, "lanes") => value,
-                (Feature::Lanes, _) => "one queue".to_owned(),
-            })
-    }
-
-    fn subject(&self) -> String {
-        let [less, more] = self.values();
-        match self.feature {
-            Feature::Batches => format!("a batch of {less} instead of {more}"),
-            Feature::Room => format!("a mailbox size of {less} instead of {more}"),
-            Feature::Lanes => "one queue instead of lanes".to_owned(),
-        }
-    }
-
-    /// Says under which load the control ran, and what it does to the throughput.
-    fn answer(&self) -> Option<String> {
-        let found = self.difference(Metric::OkPerS)?;
-        let (load, subject) = (
-            conditions(self.more, Some(self.feature.setting())),
-            self.subject(),
-        );
-        Some(if let Some(range) = found.unseen_range() {
-            format!(
-                "With {load}, the trials show no clear effect of {} on the throughput ({range}).",
-                self.feature.name()
-            )
-        } else {
-            format!(
-                "With {load}, {subject} gives {}{}.",
-                phrases::operations(found),
-                phrases::untested(found.ratio.trials)
-            )
+    /// Returns the same control without syncs, if it was measured.
+    fn unsynced(&self, context: &'c Context<'a>) -> Option<Self> {
+        Some(Control {
+            bet: self.bet,
+            with: not_synced(context, self.with)?,
+            without: not_synced(context, self.without)?,
         })
     }
 
-    /// Gives the two rates.
-    fn rates(&self) -> Option<String> {
-        let ([less, more], [of_less, of_more]) = (self.sides(), self.figures(Measure::Throughput)?);
-        Some(format!(
-            "The cluster handles {of_less} operations a second with {less}, and {of_more} with {more} ({}).",
-            Setting::Clients.phrase(self.more.any())
-        ))
-    }
-
-    /// Gives the figures that clients see, and then says what the leader does differently.
-    fn finding(&self) -> Option<String> {
-        let p99 = self.difference(Metric::P99).zip(self.figures(Measure::P99));
-        let p99 = p99.map(|(found, figures)| times("The p99", found, figures));
-        let inside = match self.feature {
-            Feature::Batches => self.leader("syncs", "times", SYNCS),
-            Feature::Room => self.leader("refuses", "requests", REFUSALS),
-            Feature::Lanes => self.heartbeats(),
-        };
-        Some(
-            [
-                self.rates()?,
-                p99.unwrap_or_default(),
-                inside.unwrap_or_default(),
-            ]
-            .concat(),
-        )
-    }
-
-    /// Compares how often the leader does something, unless it never does.
-    fn leader(&self, verb: &str, unit: &str, measure: Measure) -> Option<String> {
-        let happens = |group| overall(group, measure).is_some_and(|rate| rate > 0.0);
-        let [less, more] = self.figures(measure)?;
-        (happens(self.less) || happens(self.more))
-            .then(|| format!(" The leader {verb} {less} against {more} {unit} a second."))
-    }
-
-    /// Compares the delays of heartbeats, and the elections that late ones may cause.
-    fn heartbeats(&self) -> Option<String> {
-        // A mean is a rate of trials that have the same weight.
-        let microseconds = |group: &Group<'_>| {
+    fn difference(&self, measure: Measure) -> Option<Difference> {
+        let of_clients = |metric| difference(self.with, self.without, whole(self.with), metric);
+        // A mean is a rate of trials with equal weights. A percentile's resolution is in microseconds.
+        let means = |group: &Group<'_>| {
             group.per_trial(|run| {
                 Some((
                     run.turn(),
-                    TrialValue::Rate(HEARTBEAT.of(run, group)? * 1e3, 1.0),
+                    TrialValue::Rate(measure.of(run, group)? * 1e3, 1.0),
                 ))
             })
         };
-        let (fifo, lanes) = (microseconds(self.less), microseconds(self.more));
-        let delay = Shared::of([&fifo, &lanes]).difference(None, Metric::P99, NOISE)?;
-        let held = match [self.less, self.more].map(elections) {
-            [0, 0] => "Neither mailbox causes an election".to_owned(),
-            [fifo, lanes] => format!("Elections: {fifo} with one queue, {lanes} with lanes"),
+        match measure {
+            Measure::Throughput => of_clients(Metric::OkPerS),
+            Measure::P99 => of_clients(Metric::P99),
+            Measure::OfActor(_) => {
+                let sides = [self.with, self.without].map(means);
+                Shared::of([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
+            }
+        }
+    }
+
+    /// Gives both figures, and says if the trials do not show that they differ. Returns `None` if both are 0.
+    fn clause(&self, (subject, measure, unit): Observation) -> Option<String> {
+        let (with, without) = (shown(self.with, measure)?, shown(self.without, measure)?);
+        let doubt = |it| phrases::unseen(it).unwrap_or_else(|| phrases::untested(it.ratio.trials));
+        let doubt = self.difference(measure).map(doubt).unwrap_or_default();
+        let text = format!("{subject} {with} {unit} instead of {without}{doubt}.");
+        (with.value > 0.0 || without.value > 0.0).then_some(text)
+    }
+
+    /// Names the bet on batches, and divides their gain between the batches themselves and the sync that they share.
+    fn batches(&self, context: &'c Context<'a>) -> (&'static str, String) {
+        let gain = |it: &Self| Some(it.difference(Measure::Throughput)?.ratio.value);
+        let parts = self.unsynced(context).and_then(|unsynced| {
+            let own = gain(&unsynced)?;
+            Some((unsynced.clause(RATE)?, own, gain(self)? / own))
+        });
+        match parts {
+            Some((rates, own, shared)) => {
+                let [of_batches, of_sync] = [own, shared].map(times);
+                let text = format!(
+                    " If neither side syncs, {rates} So the batches themselves give a factor of {of_batches}, and the \
+                     shared sync a further factor of {of_sync}."
+                );
+                (
+                    if shared > own {
+                        "Group commit"
+                    } else {
+                        "Batching"
+                    },
+                    text,
+                )
+            }
+            None if self.is_synced() => {
+                let text =
+                    " No run here separates the gain of the batches from that of the shared sync.";
+                ("Group commit", text.to_owned())
+            }
+            None => ("Batching", String::new()),
+        }
+    }
+
+    /// Judges the bet by what it should improve. A bet that costs throughput is lost in any case.
+    fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict> {
+        let outcome = |measure| self.difference(measure).map(|it| it.verdict());
+        let mut observations = self.bet.observations();
+        let is_slower = outcome(Measure::Throughput) == Some(stats::Verdict::Slower);
+        observations.sort_by_key(|(_, measure, _)| {
+            let is_loss = is_slower && matches!(measure, Measure::Throughput);
+            (!is_loss, outcome(*measure).is_none())
+        });
+        let [deciding, others @ ..] = observations;
+        let outcome = match outcome(deciding.1) {
+            Some(stats::Verdict::Faster) => "pays off",
+            Some(stats::Verdict::Slower) => "backfires",
+            _ => "remains unproven",
         };
-        let delay = times("The delay of heartbeats", delay, self.figures(HEARTBEAT)?);
-        Some(format!("{delay} {held}."))
+        let (name, parts) = match self.bet {
+            Bet::Batches => self.batches(context),
+            Bet::SmallMailbox => ("A small mailbox", String::new()),
+            Bet::Lanes => ("A mailbox with lanes", String::new()),
+        };
+        let setting = self.bet.setting();
+        let change = english::change(&[setting], self.with.any(), self.without.any());
+        let load = conditions(self.with, Some(setting));
+        let mut details: Vec<_> = others
+            .into_iter()
+            .filter_map(|it| self.clause(it))
+            .collect();
+        if let Some(first) = details.first_mut() {
+            *first = format!("{change}, {first}");
+        }
+        details.extend((self.bet == Bet::Lanes).then(|| self.elections()));
+        Some(Verdict {
+            judgement: format!("{name} {outcome}"),
+            evidence: format!("{change} ({load}), {}{parts}", self.clause(deciding)?),
+            details: Vec::from_iter(details.iter().map(|it| phrases::sentence(it))).join(" "),
+        })
+    }
+
+    /// Late heartbeats may cause elections.
+    fn elections(&self) -> String {
+        match [self.with, self.without].map(elections) {
+            [0, 0] => "Neither mailbox causes an election.".to_owned(),
+            [lanes, fifo] => format!("Elections: {lanes} with lanes, {fifo} with one queue."),
+        }
     }
 }
 
-/// Gives two times of the table, and warns if the trials do not show that they differ.
-fn times(what: &str, found: Difference, [less, more]: [String; 2]) -> String {
-    let doubt = phrases::unseen(found).unwrap_or_else(|| phrases::untested(found.ratio.trials));
-    format!(" {what} is {less} against {more} ms{doubt}.")
-}
-
-/// Returns the lesson of the control that changes the throughput most, and the rates of this control.
-pub(crate) fn lesson(context: &Context<'_>) -> Option<[String; 2]> {
-    let controls = controls(context);
-    let seen = controls.iter().filter_map(|it| {
-        let found = it.difference(Metric::OkPerS).filter(Difference::is_seen)?;
-        Some((it, found.ratio.value))
-    });
-    let size = |ratio: f64| ratio.ln().abs();
-    if let Some((control, ratio)) = seen.max_by(|one, other| size(one.1).total_cmp(&size(other.1)))
-    {
-        return Some([control.feature.lesson(ratio).to_owned(), control.rates()?]);
-    }
-    let name = |it: &Control<'_, '_>| {
-        it.feature.name().to_owned() + &phrases::range(it.difference(Metric::OkPerS))
-    };
-    let names: Vec<String> = controls.iter().map(name).collect();
-    let rates = controls.first()?.rates()?;
-    let lesson = format!(
-        "The trials do not show that {} changes the actors' speed.",
-        listed(&names, "or")
-    );
-    Some([lesson, rates])
-}
-
-/// Says what each control changes; none without controls.
-pub(super) fn answer(context: &Context<'_>) -> Option<String> {
-    let controls = controls(context);
-    let sentences: Vec<String> = controls.iter().filter_map(Control::answer).collect();
-    (!sentences.is_empty()).then(|| sentences.join(" "))
-}
-
-/// Gives the figures of each control.
-pub(super) fn findings(context: &Context<'_>) -> Vec<String> {
-    let controls = controls(context);
-    controls.iter().filter_map(Control::finding).collect()
+/// Returns the verdict on each bet that has a control.
+pub(crate) fn verdicts(context: &Context<'_>) -> Vec<Verdict> {
+    let controls = controls(context).into_iter();
+    controls.filter_map(|it| it.verdict(context)).collect()
 }
 
 /// Plots throughput and p99, with a column for each control.
-pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
+pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
     let controls = controls(context);
     controls.first()?;
-    let panel = |control: &Control<'_, '_>, axis: &str, measure: Measure| {
+    let panel = |control: &Control<'c, 'a>, axis: &str, measure: Measure| {
         let point = |(place, group): (usize, &Group<'_>)| Point {
             place,
-            value: match (overall(group, measure), measure) {
-                (Some(value), _) => PointValue::Known(DrawnEstimate {
-                    value,
-                    interval: None,
-                }),
-                (None, Measure::P99) => PointValue::BeyondTimeout,
-                (None, _) => PointValue::Unknown,
-            },
             trials: measure.by_trial(group),
+            ..match measure {
+                Measure::P99 => sweep_figures::percentile(group, Metric::P99),
+                _ => sweep_figures::throughput(group),
+            }
         };
-        let (title, name, places) = match control.feature {
-            Feature::Batches => ("Batching", "batch", control.values()),
-            Feature::Room => ("Mailbox size", "size", control.values()),
-            Feature::Lanes => (
-                "Mailbox order",
-                "order",
-                ["fifo", "lanes"].map(str::to_owned),
-            ),
+        let mut points = vec![Vec::new(); 2];
+        for it in [control].into_iter().chain(&control.unsynced(context)) {
+            let bars = [it.without, it.with].into_iter().enumerate();
+            points[usize::from(!it.is_synced())] = bars.map(point).collect();
+        }
+        let (title, name) = match control.bet {
+            Bet::Batches => ("Batching", "batch"),
+            Bet::SmallMailbox => ("Mailbox size", "size"),
+            Bet::Lanes => ("Mailbox order", "order"),
         };
-        let bars = [control.less, control.more].into_iter().enumerate();
+        let places =
+            [control.without, control.with].map(|it| control.bet.setting().amount(it.any()));
         Quantity {
             title: title.to_owned(),
             axis: axis.to_owned(),
             name: axis.to_owned(),
             across: Some((name.to_owned(), places.into())),
-            points: vec![bars.map(point).collect()],
+            points,
             ..Quantity::default()
         }
     };
@@ -301,31 +282,22 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     ];
     let panels =
         rows.map(|(axis, measure)| controls.iter().map(move |it| panel(it, axis, measure)));
-    let mut plot = sweep::draw(&sweep::Sweep {
+    let plot = sweep::draw(&sweep::Sweep {
         heading: heading("actors", "The consensus actor under overload"),
         what: "Throughput and p99 response time, with a pair of bars for each control".to_owned(),
         bars: true,
-        series: vec![(String::new(), Colour::Hue(0))],
+        series: vec![
+            ("with syncs".to_owned(), Colour::Hue(0)),
+            ("without syncs".to_owned(), Colour::Hue(1)),
+        ],
         quantities: panels.into_iter().flatten().collect(),
         ..sweep::Sweep::default()
     });
-    // The single trials show the spread, so nothing is to be said about missing intervals.
-    plot.caption = plot
-        .caption
-        .replace(sweep::NO_WHISKER, "")
-        .trim()
-        .to_owned();
-    let loads: Vec<String> = controls
-        .iter()
-        .map(|it| Setting::Clients.amount(it.more.any()))
-        .collect();
+    let groups: Vec<_> = controls.iter().map(|it| it.with).collect();
+    let loads = groups.iter().map(|it| Setting::Clients.amount(it.any()));
     let what = format!(
-        "Each column changes one thing. From left to right, the columns have {} clients. The bars show all \
-         trials together.",
-        listed(&loads, "and")
+        "Each column changes one thing. From left to right, the columns have {} clients.",
+        listed(&loads.collect::<Vec<_>>(), "and")
     );
-    let mut figure = Figure::from_plot(plot, &what);
-    let groups: Vec<_> = controls.iter().flat_map(|it| [it.less, it.more]).collect();
-    figure.caption = figure.caption.then(trials::in_caption(&groups));
-    Some(figure)
+    Some(Figure::from_plot(plot, &what).noting(trials::in_caption(&groups)))
 }

@@ -3,8 +3,8 @@
 mod controls;
 mod strain;
 
-pub(crate) use controls::{figure, lesson};
-use telegraft_loadgen::results::ReplicaMailbox;
+pub(crate) use controls::{figure, verdicts};
+use telegraft_loadgen::results::{LogStorage, ReplicaMailbox};
 use telegraft_loadgen::settings::Setting;
 
 use crate::groups::differences::differing;
@@ -33,13 +33,14 @@ const VARIED: [Setting; 5] = [
 
 const CAPTION: &str = "\
 Clients send without a pause, and at least four threads of each replica take their requests. By default, the mailbox has `lanes`: \
-the actor takes the messages of its peers and its log before those of clients. The alternative, `fifo`, is one queue for all. *Depth*: the messages in the mailbox when the leader's actor wakes up. *Batch*: the \
-messages that it then takes. *Heartbeat*: from sending one until the first answer is handled. Depth and heartbeat are the \
-p99 of a trial's worst second. Depth, batch, refusals, heartbeat and the leader's syncs are means of the trials.";
+the actor takes the messages of its peers and its log before those of clients. The alternative, `fifo`, is one queue for all. *Batch*: the \
+messages that the leader's actor takes at once. *Heartbeat*: from sending one until the first answer is handled, as the p99 of a \
+trial's worst second. Batch, refusals, heartbeat and the leader's syncs are means of the trials.";
 
 /// Explains the columns that a paper has no room for.
-const DETAILS: &str =
-    " Elections are summed. *Lag*: the most entries that a replica lacked in any trial.";
+const DETAILS: &str = " \
+*Depth*: the messages in the mailbox when the actor wakes up, measured like the heartbeat. Elections are summed. *Lag*: the most \
+entries that a replica lacked in any trial.";
 
 const COLUMNS: [Column; 14] = [
     Column::text("workload", "workload"),
@@ -111,7 +112,7 @@ fn elections(group: &Group<'_>) -> u64 {
     sum(group.counted.iter().map(|run| run.leader_changes()))
 }
 
-/// The overloaded configurations, by their clients and bounds. Lanes come before one queue.
+/// The overloaded configurations, by their clients, syncs and bounds. Lanes come before one queue.
 fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let groups = context.groups.iter();
     let mut groups: Vec<_> = groups
@@ -124,6 +125,7 @@ fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
             &row.workload,
             row.replicas,
             row.clients,
+            row.durability == LogStorage::NotSynced,
             bounds,
             !has_lanes(group),
         )
@@ -223,12 +225,9 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
 
 /// Returns the table for a paper. It has the mailbox among the settings, and names these as sentences do.
 pub(crate) fn table_in_words(context: &Context<'_>) -> Table {
-    let mut table = captioned(context, CAPTION);
-    for detail in ["elections", "lag_entries"] {
-        if let Some(at) = table.position(detail) {
-            table.remove_column(at);
-        }
-    }
+    let is_detail =
+        |column: &Column, _: &[&Cell]| ["depth", "elections", "lag_entries"].contains(&column.key);
+    let mut table = captioned(context, CAPTION).without_columns(is_detail);
     if let [Some(mailbox), Some(settings)] = ["mailbox", "settings"].map(|it| table.position(it)) {
         for (row, group) in table.rows.iter_mut().zip(overloaded(context)) {
             let words = in_words(group, None);
@@ -244,25 +243,31 @@ pub(crate) fn table_in_words(context: &Context<'_>) -> Table {
     table
 }
 
-/// Says what each control changes. Without controls, it says how large the batches are.
+/// Gives the verdict on each bet. Without controls, it says how large the batches are.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    controls::answer(context).or_else(|| strain::batches(&overloaded(context)))
+    let verdicts = verdicts(context).into_iter();
+    let sentences = verdicts.map(|it| format!("{}: {}", it.judgement, it.evidence));
+    let all = sentences.reduce(|all, next| all + " " + &next);
+    all.or_else(|| strain::batches(&overloaded(context)))
 }
 
-/// Gives the figures of the controls, if there are any.
-pub(crate) fn findings_of_controls(context: &Context<'_>) -> Option<Vec<Text>> {
-    let found = controls::findings(context);
-    (!found.is_empty()).then(|| found.into_iter().map(Text::plain).collect())
+/// Gives the other figures of the controls.
+pub(crate) fn details(context: &Context<'_>) -> Vec<Text> {
+    let details = verdicts(context).into_iter().map(|it| it.details);
+    details
+        .filter(|it| !it.is_empty())
+        .map(Text::plain)
+        .collect()
 }
 
-/// Gives the figures of the controls. Then says how batches grow, why the leader refuses, and whether all replicas keep up.
+/// Gives the details of the controls. Then says how batches grow, why the leader refuses, and whether all replicas keep up.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let groups = overloaded(context);
-    let mut found = controls::findings(context);
-    if controls::answer(context).is_some() {
-        found.extend(strain::batches(&groups));
-    }
-    found.extend(groups.iter().filter_map(|group| strain::refusals(group)));
-    found.extend(strain::far_behind(&groups));
-    found.into_iter().map(Text::plain).collect()
+    let mut found = details(context);
+    // Without controls, the answer is on the batches.
+    let batches = strain::batches(&groups).filter(|_| !found.is_empty());
+    let refusals = groups.iter().filter_map(|group| strain::refusals(group));
+    let strains = batches.into_iter().chain(refusals);
+    found.extend(strains.chain(strain::far_behind(&groups)).map(Text::plain));
+    found
 }

@@ -391,23 +391,23 @@ fn digests(stress: &[Stress]) -> Option<Text> {
     }))
 }
 
+/// Returns the longest time without a successful send: `4.27 s`.
+pub(crate) fn longest_outage(stress: &[Stress]) -> Option<String> {
+    let outages = verdicts(stress).map(|it| it.check.longest_outage_ns);
+    Some(format!("{} s", sig3(count_f64(outages.max()?) / 1e9)))
+}
+
 /// Describes the longest outage, and the time to heal.
 fn outage(stress: &[Stress]) -> Option<Text> {
-    let longest = verdicts(stress)
-        .map(|verdict| verdict.check.longest_outage_ns)
-        .max()?;
-    let healed = verdicts(stress)
-        .filter_map(|verdict| verdict.heal_ms)
-        .reduce(f64::max);
-    let healed = healed.map_or(String::new(), |ms| {
+    let longest = longest_outage(stress)?;
+    let healed = verdicts(stress).filter_map(|verdict| verdict.heal_ms);
+    let healed = healed.reduce(f64::max).map_or(String::new(), |ms| {
         format!(
             " After the last fault and the end of the load, all replicas caught up within {} s.",
             sig3(ms / 1e3)
         )
     });
-    let seconds = longest as f64 / 1e9;
     Some(Text::plain(format!(
-        "Writes stopped for {} s at most. Some faults stop a majority, and then no write can succeed.{healed}",
-        sig3(seconds)
+        "Writes stopped for {longest} at most. Some faults stop a majority, and then no write can succeed.{healed}"
     )))
 }

@@ -54,8 +54,8 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
             _ => format!(
                 "Each replica has three rows. The first shows its role and term once a second, with a gap where it did \
                  not answer. The second shows its faults.{letters} The third shows how many entries it is behind the \
-                 foremost replica, on the logarithmic scale at the right. Its log lacks the dark part, the lag. It holds \
-                 the light part but has not applied it yet."
+                 foremost replica, on the logarithmic scale at the right. Dark bars count the entries that its log \
+                 lacks, and light bars those that it has stored but not yet applied."
             ),
         };
         Figure::from_plot(faults::draw(&input), &what)

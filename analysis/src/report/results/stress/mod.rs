@@ -13,7 +13,7 @@ mod figure;
 mod tables;
 mod violations;
 
-pub(crate) use answer::{short, values, verdict};
+pub(crate) use answer::{effective_faults, longest_outage, short, values, verdict};
 
 use crate::report::context::Context;
 use crate::report::document::Section;

@@ -152,10 +152,8 @@ fn lines(violation: &Violation) -> String {
 /// For example `   4,711   12.345678 s  process 3   ok      read of room 7: …`.
 fn of_excerpt(line: &Excerpt) -> String {
     let seconds = line.at_ns as f64 / 1e9;
-    let who = match line.process {
-        Some(process) => format!("process {process}"),
-        None => String::new(),
-    };
+    let who = line.process.map(|process| format!("process {process}"));
+    let who = who.unwrap_or_default();
     let number = count(line.line as u64);
     let text = &line.text;
     format!(

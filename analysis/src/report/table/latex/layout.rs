@@ -118,20 +118,26 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    /// Chooses the layout. `notes` is the width of the notes' text at 10 pt, in points.
-    pub(super) fn of(columns: &[Set], notes: f64) -> Layout {
-        let mut layout = Layout::place(columns);
+    /// Chooses the layout for the `narrowest` place or a wider one. `notes` is the width of the notes' text at 10 pt, in points.
+    pub(super) fn of(columns: &[Set], notes: f64, narrowest: Space) -> Layout {
+        let mut layout = Layout::place(columns, narrowest);
         layout.parts = layout.parts(columns, notes);
         layout
     }
 
-    fn place(columns: &[Set]) -> Layout {
-        for place in Space::ALL {
+    fn place(columns: &[Set], narrowest: Space) -> Layout {
+        for place in Space::ALL.into_iter().skip_while(|it| *it != narrowest) {
             let (line, next) = place.lines();
             // Try without wrapping first: a name that is broken in every row reads worse than a
             // small one.
             for most in [1.0, most_lines(place)] {
-                for size in &SIZES {
+                let sizes = match narrowest {
+                    // On a page that is known to be wide, a few wrapped cells read better than the smallest font.
+                    Space::WidePage if most == 1.0 => &SIZES[..2],
+                    Space::WidePage => &SIZES[1..],
+                    _ => &SIZES,
+                };
+                for size in sizes {
                     let Some(widths) = paragraphs(columns, size, line, most) else {
                         continue;
                     };

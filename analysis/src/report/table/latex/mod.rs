@@ -37,30 +37,31 @@ impl Table {
     /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A summary loses columns
     /// until it fits a column of the page.
     pub(crate) fn latex(&self) -> String {
-        let mut shorter = self.shortened().into_iter().map(|table| table.set());
+        let set = |table: &Table| table.set(Space::Column);
+        let mut shorter = self.shortened().into_iter().map(|table| set(&table));
         let fitting = shorter.find(|(place, _)| *place == Space::Column);
-        fitting.map_or_else(|| self.latex_in_full(), |(_, text)| text)
-    }
-
-    /// Like [`Table::latex`], with all columns.
-    pub(crate) fn latex_in_full(&self) -> String {
-        match (self.set(), self.transposed()) {
-            ((Space::WidePage | Space::Turned, _), Some(transposed)) => transposed.set().1,
+        match (fitting.unwrap_or_else(|| set(self)), self.transposed()) {
+            ((Space::WidePage | Space::Turned, _), Some(transposed)) => set(&transposed).1,
             ((_, text), _) => text,
         }
     }
 
-    /// Returns the place that the table needs, and its file.
-    fn set(&self) -> (Space, String) {
+    /// Like [`Table::latex`], with all columns, for a page with one column and small margins.
+    pub(crate) fn latex_on_wide_page(&self) -> String {
+        self.set(Space::WidePage).1
+    }
+
+    /// Returns the place that the table needs, from the `narrowest` on, and its file.
+    fn set(&self, narrowest: Space) -> (Space, String) {
         let mut notes = self.all_notes();
         let explanation = self.explanation();
         let texts = notes.iter().chain([&explanation]);
         let length = texts.map(|text| width::width(&text.terminal())).sum();
         let mut columns = self.sets();
-        let mut layout = Layout::of(&columns, length);
+        let mut layout = Layout::of(&columns, length, narrowest);
         if layout.place != Space::Column {
             let short = self.sets_with_margins();
-            let shorter = Layout::of(&short, length);
+            let shorter = Layout::of(&short, length, narrowest);
             if shorter.place == Space::Column {
                 let has_margins = short.len() < columns.len();
                 (columns, layout) = (short, shorter);

@@ -1,0 +1,115 @@
+//! Problems of the measurements that readers must not overlook.
+
+use telegraft_loadgen::results::LogStorage;
+
+use super::cells::{has_many_invalid, warning};
+use super::context::Context;
+use super::lists::{distinct, listed};
+use super::results::{delivery, slos};
+use super::text::Text;
+use super::{phrases, precision, trials};
+use crate::groups::causes::summarise;
+use crate::input::run::Run;
+
+/// How the note of [`left_out`] begins.
+pub(super) const LEFT_OUT: &str = "Left out of";
+
+/// Returns the warnings of a report.
+pub(super) fn all(context: &Context<'_>) -> Vec<Text> {
+    let sentences = sentences(context, |place| format!(" ({place})"));
+    sentences.into_iter().map(warning).collect()
+}
+
+/// Returns the warnings without their marks. `refer` writes a reference to a run or a section, which only a report has.
+pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec<String> {
+    let runs = &context.data.runs;
+    let total = runs.len();
+    let mut found = Vec::new();
+    if total == 0 && context.data.stress.is_empty() {
+        found.push("There is no run to report.".to_owned());
+    }
+    if lost_many(context) {
+        let invalid = runs.iter().filter(|run| !run.valid()).count();
+        let verb = if invalid == 1 { "does" } else { "do" };
+        let see = refer("see “Which runs count”");
+        found.push(format!("{invalid} of {total} runs {verb} not count{see}."));
+    }
+    let imprecise = precision::shortfalls(context.data).into_iter();
+    found.extend(imprecise.map(|it| phrases::sentence(&it.text) + "."));
+    found.extend(runs.iter().filter_map(apart));
+    found.extend(no_fail_over(runs));
+    found.extend(delivery::missed(context));
+    let judged = slos::judged(context);
+    let missed = judged.iter().filter(|it| !it.misses.is_empty()).count();
+    if missed > 0 {
+        let all = context.groups.len();
+        found.push(format!("{missed} of {all} configurations missed an SLO."));
+    }
+    let causes = summarise(runs.iter()).into_iter();
+    found.extend(causes.map(|(count, text)| format!("In {count} of {total} runs, {text}")));
+    for source in &context.data.sources {
+        let builds = source.environment.iter();
+        for slow in builds.filter(|it| it.profile != "release") {
+            found.push(format!(
+                "{} was measured with a {} build, which is much slower than a release build.",
+                source.name, slow.profile
+            ));
+        }
+    }
+    let is_in_memory = |run: &&Run| run.any().durability == LogStorage::Tmpfs;
+    if let memory @ 1.. = runs.iter().filter(is_in_memory).count() {
+        found.push(format!(
+            "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
+        ));
+    }
+    found.extend(context.data.warnings());
+    found.extend(trials::warnings(context, refer));
+    found
+}
+
+/// Whether a warning tells of the invalid runs. Otherwise a note does.
+fn lost_many(context: &Context<'_>) -> bool {
+    context.groups.iter().any(has_many_invalid)
+}
+
+/// Says how many runs are left out although no warning tells of them.
+pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
+    let runs = &context.data.runs;
+    let invalid = runs.iter().filter(|run| !run.valid()).count();
+    (invalid > 0 && !lost_many(context))
+        .then(|| format!("{LEFT_OUT} {} runs: {invalid} invalid.", runs.len()))
+}
+
+/// Warns of runs in which writes never succeeded again after a fault.
+fn no_fail_over(runs: &[Run]) -> Option<String> {
+    let stayed_down = |run: &&Run| run.outage().is_some_and(|it| it.is_unended);
+    let down = runs.iter().filter(stayed_down);
+    let systems = distinct(down.map(|run| run.any().system.to_string()));
+    (!systems.is_empty()).then(|| {
+        format!(
+            "In a run of {}, no write succeeded after the fault. No other replica took over, or the run was too short.",
+            listed(&systems, "and")
+        )
+    })
+}
+
+/// Warns about shards of a run that did not start together.
+fn apart(run: &Run) -> Option<String> {
+    let apart = run.shares.as_ref()?.apart?;
+    let started = format!(
+        "The shards of {} started {:.1} s apart",
+        run.name, apart.seconds
+    );
+    Some(if apart.is_certain {
+        format!(
+            "{started} by the cluster's clock, so the cluster did not get their whole load at once. The rates count from \
+             the first start to the last end."
+        )
+    } else {
+        format!(
+            "{started} by the clocks of their generators, and none ran longer than {:.1} s. The rates are computed as if \
+             all had run at the same time. That is right only if the clocks differ: compare them.",
+            run.any().duration_s
+        )
+    })
+}
