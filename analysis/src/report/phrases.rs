@@ -1,14 +1,18 @@
 //! Phrases that the sentences of a report share.
 
-use telegraft_formats::results::{Operation, OrOther};
+use telegraft_formats::workload::Kind;
+use telegraft_formats::results::Operation;
+use telegraft_formats::results::OrOther;
+use telegraft_formats::results::RunRow;
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::{Kind, Workload};
+use telegraft_formats::workload::Workload;
 
 use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
-use crate::number::{TIMES, percent_off, times};
+use crate::number::{TIMES, count, percent_off, times};
+use crate::report::cells;
 use crate::report::context::Context;
 pub(crate) use crate::report::english::setting;
 use crate::report::lists::{distinct, listed};
@@ -27,6 +31,20 @@ pub(crate) fn number(n: usize) -> String {
         .map_or_else(|| n.to_string(), |word| (*word).to_owned())
 }
 
+/// For example `1 run` or `1,200 runs`.
+pub(crate) fn counted(number: usize, noun: &str) -> String {
+    let plural = if number == 1 { "" } else { "s" };
+    format!("{} {noun}{plural}", count(number as u64))
+}
+
+/// Names a row's system with its replicas, if it has any: `telegraft ×3`.
+pub(crate) fn sized(row: &RunRow) -> String {
+    match row.replicas {
+        0 => row.system.to_string(),
+        replicas => format!("{} ×{replicas}", row.system),
+    }
+}
+
 /// Returns the plural of an operation's name.
 pub(crate) fn several(op: &Op) -> String {
     match op {
@@ -39,12 +57,8 @@ pub(crate) fn several(op: &Op) -> String {
 /// Names a configuration: `three replicas`. It names the system too, unless all clusters of the report are Telegraft's.
 pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
-    let noun = if row.replicas == 1 {
-        "replica"
-    } else {
-        "replicas"
-    };
-    let replicas = format!("{} {noun}", number(row.replicas));
+    let plural = if row.replicas == 1 { "" } else { "s" };
+    let replicas = format!("{} replica{plural}", number(row.replicas));
     let mut clusters = context.groups.iter().map(Group::any);
     let is_obvious = is_default(row) && clusters.all(|row| is_default(row) || is_baseline(row));
     match (row.replicas, is_obvious) {
@@ -205,12 +219,6 @@ pub(crate) fn unseen(difference: Difference) -> Option<String> {
         Verdict::WithinNoise => format!(", which is no difference that matters ({range})"),
         _ => format!(", which is no clear difference ({range})"),
     })
-}
-
-/// Returns ` (−9 to +10 %)` if the interval shows no difference, and otherwise nothing.
-pub(crate) fn range(difference: Option<Difference>) -> String {
-    let range = difference.and_then(|it| it.unseen_range());
-    range.map_or(String::new(), |range| format!(" ({range})"))
 }
 
 /// Follows a ratio whose figures readers cannot tell from the tables: `, at 7.78 against 11.9 ms in a typical trial`.

@@ -79,7 +79,7 @@ const TOPICS: [Topic; 11] = [
         content: |context, section| {
             section.table(delivery::table(context));
             let mut findings = latency::findings(context);
-            findings.extend(threats::stalling_disk(context));
+            findings.extend(threats::stalling_disk(context).map(Text::plain));
             section.list(findings);
             section.figures(figures::offered(context));
             section.table(latency::response(context));
@@ -306,6 +306,6 @@ fn plots(context: &Context<'_>, is_wanted: fn(&Varied) -> bool) -> Vec<Figure> {
         .collect()
 }
 
-fn blocks(figures: Vec<Figure>) -> Vec<Block> {
+fn blocks(figures: impl IntoIterator<Item = Figure>) -> Vec<Block> {
     figures.into_iter().map(Block::Figure).collect()
 }

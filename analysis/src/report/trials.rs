@@ -2,33 +2,28 @@
 //!
 //! All of these count. The report only says that they occurred.
 
-use super::cells::{ms, warning};
+use super::cells::ms;
 use super::context::Context;
-use super::lists::{distinct, listed};
+use super::lists::{distinct, listed, span};
 use super::text::Text;
 use crate::groups::group::Group;
 use crate::groups::stalls::Waits;
 use crate::input::run::Run;
-use crate::number::{plain, sig3, spread};
+use crate::number::{plain, sig3};
 
 /// The most kinds of trials that a sentence tells apart.
 const MOST_EXTENTS: usize = 3;
 
 /// For example `20 trials of 0.35 s`; `None` if no trial counts.
 pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
-    let counts = groups.iter().map(|group| group.counted.len());
-    let (least, most) = (counts.clone().filter(|n| *n > 0).min()?, counts.max()?);
-    let runs = groups.iter().flat_map(|group| &group.counted);
-    let seconds = spread(runs.map(|run| seconds(run)))?;
-    let range = |ends: [String; 2]| distinct(ends).join(" to ");
-    let trials = match most {
-        1 => "one trial".to_owned(),
-        _ => format!("{} trials", range([least, most].map(|n| n.to_string()))),
+    let counts = groups.iter().map(|group| group.counted.len() as f64);
+    let trials = match span(counts.filter(|count| *count > 0.0), plain)?.as_str() {
+        "1" => "one trial".to_owned(),
+        counts => format!("{counts} trials"),
     };
-    Some(format!(
-        "{trials} of {} s",
-        range([seconds.min, seconds.max].map(plain))
-    ))
+    let runs = groups.iter().flat_map(|group| &group.counted);
+    let seconds = span(runs.map(|run| seconds(run)), plain)?;
+    Some(format!("{trials} of {seconds} s"))
 }
 
 /// Like [`extent`], and tells workloads apart: `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
@@ -65,8 +60,8 @@ pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     Text::plain(extent.map_or(String::new(), |it| format!(" From {it}.")))
 }
 
-/// Returns a warning for each kind of trouble in the runs that count.
-pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
+/// Returns a warning for each kind of trouble in the runs that count. `refer` names an example.
+pub(super) fn warnings(context: &Context<'_>, refer: fn(&str) -> String) -> Vec<String> {
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     let counted: Vec<&Run> = groups.flat_map(|it| it.counted.iter().copied()).collect();
     let of_all = |count: usize| format!("{count} of {} runs", context.data.runs.len());
@@ -76,23 +71,23 @@ pub(super) fn warnings(context: &Context<'_>) -> Vec<Text> {
     let stalls: Vec<(&Run, f64)> = stalls.collect();
     if let Some((run, wait_ms)) = stalls.iter().max_by(|a, b| a.1.total_cmp(&b.1)) {
         found.push(format!(
-            "{} stalled, for up to {} ms ({}).",
+            "{} stalled, for up to {} ms{}.",
             of_all(stalls.len()),
             sig3(*wait_ms),
-            run.name
+            refer(&run.name)
         ));
     }
 
     let unsteady: Vec<&&Run> = counted.iter().filter(|run| run.is_unsteady()).collect();
     if let Some(first) = unsteady.first() {
         found.push(format!(
-            "{} did not reach a steady state, so the figures depend on the length of the run ({}).",
+            "{} did not reach a steady state, so the figures depend on the length of the run{}.",
             of_all(unsteady.len()),
-            first.name
+            refer(&first.name)
         ));
     }
 
-    found.into_iter().map(warning).collect()
+    found
 }
 
 /// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.

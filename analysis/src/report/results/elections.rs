@@ -10,7 +10,7 @@ use crate::plots::cumulative::{self, Series};
 use crate::report::cells::{self, heading};
 use crate::report::context::{Context, of_first_directory};
 use crate::report::document::Figure;
-use crate::report::lists::listed;
+use crate::report::lists::{listed, span};
 use crate::report::phrases::{self, replicas};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
@@ -92,7 +92,6 @@ fn percentile(ascending: &[f64], percent: usize) -> f64 {
     ascending[(ascending.len() * percent).div_ceil(100) - 1]
 }
 
-#[allow(clippy::cast_precision_loss, reason = "elections are few")]
 fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
@@ -231,6 +230,18 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     ))
 }
 
+/// Says how the experiment was set up, in the terms in which the authors of Raft describe theirs.
+pub(crate) fn extent(context: &Context<'_>) -> Option<String> {
+    let all = of_first_directory(measured(context), |it| it.group.directory());
+    let rows = all.iter().map(|it| it.group.any());
+    let added = rows.map(|row| row.rtt_us.unwrap_or(0) + row.sync_time_us.unwrap_or(0));
+    Some(format!(
+        "Here, delays of {} ms stand in for that round trip and sync, and each timeout has {} elections.",
+        span(added.map(cells::ms), plain)?,
+        span(all.iter().map(|it| it.rows.len() as f64), plain)?
+    ))
+}
+
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = measured(context);
     let groups: Vec<&Group<'_>> = all.iter().map(|it| it.group).collect();
@@ -246,7 +257,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     };
     for it in &all {
         let elected = it.elected();
-        #[allow(clippy::cast_precision_loss, reason = "terms are few")]
         let terms: Vec<f64> = it.rows.iter().map(|row| row.terms as f64).collect();
         let mut late = it.times(|row| row.uncertainty_ms);
         late.retain(|ms| ms.is_finite());

@@ -6,7 +6,7 @@ use telegraft_formats::settings::Setting;
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::number::{Number, count, sig3};
-use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
+use crate::plots::sweep::{self, Point, PointValue, Quantity};
 use crate::report::cells::{self, estimate, heading, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS, of_first_directory};
 use crate::report::document::Figure;
@@ -14,6 +14,7 @@ use crate::report::facets::Facets;
 use crate::report::lists::{distinct, listed};
 use crate::report::phrases::{self, ended, replicas, verb_ending};
 use crate::report::results::systems::side_by_side;
+use crate::report::sweep_figures;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate};
@@ -47,7 +48,7 @@ fn by_trial(group: &Group<'_>) -> Vec<f64> {
 }
 
 /// The number of trials in which writes never succeeded again. With any, the group's times are lower bounds.
-fn unended(group: &Group<'_>) -> usize {
+pub(crate) fn unended(group: &Group<'_>) -> usize {
     group
         .per_trial(|run| run.outage().filter(|it| it.is_unended))
         .len()
@@ -60,7 +61,7 @@ fn bound(group: &Group<'_>) -> &'static str {
 
 /// Returns the longest time without a successful write, in milliseconds, as the mean of the trials. A lower bound has no
 /// interval.
-fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
+pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     let trials = by_trial(group).into_iter().map(|ms| (ms, 1.0));
     let mean = stats::rate(&trials.collect::<Vec<_>>())?;
     Some(Estimate {
@@ -70,7 +71,7 @@ fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
 }
 
 /// Returns the shortest and the longest election timeout, in milliseconds.
-fn election_ms(row: &RunRow) -> Option<[Number; 2]> {
+pub(crate) fn election_ms(row: &RunRow) -> Option<[Number; 2]> {
     Some([row.election_min_ms?, row.election_max_ms?].map(Number::count))
 }
 
@@ -89,18 +90,11 @@ fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 }
 
 /// Describes the faults as far as the files name them, for example `a kill of the leader`.
-fn faults(group: &Group<'_>) -> String {
-    let mut known: Vec<String> = Vec::new();
-    for event in group.counted.iter().copied().flat_map(|run| &run.events) {
-        // Events that end a fault have no detail.
-        if !event.event.is_fault() || event.detail.is_empty() {
-            continue;
-        }
-        let fault = format!("a {} of the {}", event.event, event.detail);
-        if !known.contains(&fault) {
-            known.push(fault);
-        }
-    }
+pub(crate) fn faults(group: &Group<'_>) -> String {
+    let events = group.counted.iter().flat_map(|run| &run.events);
+    // Events that end a fault have no detail.
+    let faults = events.filter(|it| it.event.is_fault() && !it.detail.is_empty());
+    let known = distinct(faults.map(|it| format!("a {} of the {}", it.event, it.detail)));
     match known.as_slice() {
         [] => "a fault".to_owned(),
         known => listed(known, "or"),
@@ -187,10 +181,15 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     sets
 }
 
+/// Returns the configurations of the answer: several systems with the same faults, or else the usual cluster.
+pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
+    let sets = of_first_directory(measured(context), |set| set[0].directory()).into_iter();
+    sets.min_by_key(|set| (set.len() == 1, set[0].any().replicas != USUAL_REPLICAS))
+}
+
 /// Says how long the usual cluster accepts no writes after a fault, or how long each system does.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let sets = of_first_directory(measured(context), |set| set[0].directory()).into_iter();
-    let set = sets.min_by_key(|set| (set.len() == 1, set[0].any().replicas != USUAL_REPLICAS))?;
+    let set = usual(context)?;
     let first = set[0];
     let outage = |group: &&Group<'_>| {
         let (row, ms) = (
@@ -241,27 +240,21 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
                 .iter()
                 .position(|name| name == group.any().system.as_str())?,
             value: match unended(group) {
-                0 => PointValue::Known(DrawnEstimate {
-                    value: outage.value,
-                    interval: outage.interval.map(|it| (it.low, it.high)),
-                }),
+                0 => sweep_figures::value(Some(outage)),
                 _ => PointValue::MoreThan(outage.value),
             },
             trials: by_trial(group),
         })
     };
     let panel = |set: &Vec<&Group<'_>>| {
-        let title = [
+        let mut title = vec![
             facets.panel(set[0]),
             facets.line(set[0]),
             faults(set[0]).trim_start_matches("a ").to_owned(),
         ];
+        title.retain(|part| !part.is_empty());
         Quantity {
-            title: title
-                .into_iter()
-                .filter(|part| !part.is_empty())
-                .collect::<Vec<_>>()
-                .join(", "),
+            title: title.join(", "),
             axis: "time without a write (ms)".to_owned(),
             points: vec![set.iter().filter_map(point).collect()],
             ..Quantity::default()
@@ -287,7 +280,5 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         places,
     };
     let what = "The longest time without a successful write, as the mean of the trials.";
-    let mut figure = Figure::from_plot(sweep::draw(&input), what);
-    figure.caption = figure.caption.then(Text::plain(timeouts.concat()));
-    Some(figure)
+    Some(Figure::from_plot(sweep::draw(&input), what).noting(Text::plain(timeouts.concat())))
 }

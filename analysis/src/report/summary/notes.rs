@@ -5,14 +5,13 @@ use telegraft_formats::settings::Setting;
 
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
-use crate::groups::settings::CLOSED;
 use crate::input::system::has_system_file;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
 use crate::report::results::latency::{GENERATOR_DELAY, generator_delay};
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems::synced;
-use crate::report::{phrases, threats, trials};
+use crate::report::{phrases, trials, warnings};
 use crate::stats::MIN_TRIALS;
 
 pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
@@ -25,7 +24,7 @@ const SYNCED: &str = "Synced before the answer";
 
 /// Whether the table could mislead without this note.
 pub(super) fn is_caveat(note: &str) -> bool {
-    let caveats = [SYNCED, GENERATOR_DELAY, threats::LEFT_OUT];
+    let caveats = [SYNCED, GENERATOR_DELAY, warnings::LEFT_OUT];
     caveats.iter().any(|it| note.starts_with(it))
 }
 
@@ -52,7 +51,7 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     notes.extend(syncs(&groups));
     notes.extend(exceptions(context, &groups, &columns));
     notes.extend(generator_delay(&groups));
-    notes.extend(threats::left_out(context));
+    notes.extend(warnings::left_out(context));
     notes
 }
 
@@ -70,7 +69,7 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
     let text = |setting: Setting, group: &Group<'_>| {
         let row = group.any();
         match setting {
-            Setting::Clients if row.arrival != CLOSED => None,
+            Setting::Clients if group.is_open() => None,
             // Nobody can tell such a program to sync. `syncs` says what it does.
             Setting::Durability if groups.iter().any(|it| has_system_file(it.any())) => None,
             Setting::Durability => match row.durability.known()? {
