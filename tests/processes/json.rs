@@ -7,12 +7,12 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use telegraft_analysis::export;
+use telegraft_formats::results::ProbeRow;
 use telegraft_formats::results::{LatencyUs, SCHEMA_VERSION};
 use telegraft_formats::systems::System;
-use telegraft_loadgen::jobs::find_max::job::SearchResult;
 use telegraft_loadgen::jobs::find_max::FoundMax;
 use telegraft_loadgen::jobs::find_max::Limit;
-use telegraft_formats::results::ProbeRow;
+use telegraft_loadgen::jobs::find_max::job::SearchResult;
 
 const REFERENCE: &str = include_str!("../../docs/json.md");
 

@@ -8,8 +8,8 @@ use super::results::{consistency, stress};
 use super::summary::Summary;
 use super::text::Text;
 use super::{
-    conditions, design, hosts, not_counted, over_time, reproduce, runs, sweep_figures, threats, topics,
-    warnings,
+    conditions, design, hosts, not_counted, over_time, reproduce, runs, sweep_figures, threats,
+    topics, warnings,
 };
 use crate::input::data::Data;
 use crate::input::run::Run;

@@ -2,16 +2,7 @@
 
 use crate::number::spread;
 
-/// Returns each item once, in the order of their first appearance.
-pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
-    let mut found = Vec::new();
-    for item in items {
-        if !found.contains(&item) {
-            found.push(item);
-        }
-    }
-    found
-}
+pub(crate) use crate::lists::distinct;
 
 /// Splits items into the fewest parts of similar size with at most `most` items.
 pub(super) fn evenly<T>(items: &[T], most: usize) -> impl Iterator<Item = &[T]> {

@@ -1,18 +1,14 @@
 //! Phrases that the sentences of a report share.
 
-use telegraft_formats::workload::Kind;
-use telegraft_formats::results::Operation;
-use telegraft_formats::results::OrOther;
-use telegraft_formats::results::RunRow;
+use telegraft_formats::results::{Operation, OrOther, RunRow};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::Workload;
+use telegraft_formats::workload::{Kind, Workload};
 
 use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
 use crate::number::{TIMES, count, percent_off, times};
-use crate::report::cells;
 use crate::report::context::Context;
 pub(crate) use crate::report::english::setting;
 use crate::report::lists::{distinct, listed};

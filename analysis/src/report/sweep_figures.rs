@@ -4,7 +4,6 @@ use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
 use super::cells::{heading, response_ms};
-use super::colours;
 use super::context::{Context, USUAL_REPLICAS};
 use super::document::Figure;
 use super::facets::Facets;

@@ -1,7 +1,7 @@
 //! The threats to validity: at most five, the gravest first.
 
-use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::results::LogStorage;
+use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::systems::Promise;
 
 use super::context::Context;

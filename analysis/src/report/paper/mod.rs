@@ -11,9 +11,11 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-
 use super::cells::numbered;
 use super::compose::compose;
+use conclusions::Conclusion;
+use questions::{Part, present};
+
 use super::context::Context;
 use super::document::{Block, Document, Figure};
 use super::files::failed;

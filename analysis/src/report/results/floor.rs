@@ -1,8 +1,8 @@
 //! Writes beside the time that network and disk take at least.
 
 use telegraft_formats::results::LogStorage;
-use telegraft_formats::systems::Promise;
 use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::Promise;
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;

@@ -2,14 +2,10 @@
 
 use std::time::Duration;
 
-use telegraft_formats::places::Even;
-use telegraft_formats::places::Places;
-use telegraft_formats::results::LogStorage;
-use telegraft_formats::results::Operation;
-use telegraft_formats::results::OrOther;
+use telegraft_formats::places::{Even, Places};
+use telegraft_formats::results::{LogStorage, Operation, OrOther};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::Targets;
-use telegraft_formats::workload::Kind;
+use telegraft_formats::workload::{Kind, Targets};
 
 use crate::groups::differences::differing;
 use crate::groups::group::Group;

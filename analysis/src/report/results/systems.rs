@@ -1,10 +1,9 @@
 //! Several systems side by side.
 
-use telegraft_formats::workload::Kind;
-use telegraft_formats::results::Operation;
-use telegraft_formats::systems::Promise;
-use telegraft_formats::results::ReadConsistency;
+use telegraft_formats::results::{Operation, ReadConsistency};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::Kind;
 
 use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;

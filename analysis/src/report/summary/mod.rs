@@ -16,7 +16,7 @@ mod verdict;
 
 pub use answers::{Answer, Question};
 pub use rows::Row;
-pub(super) use rows::percent;
+pub(super) use rows::{milliseconds, percent};
 use serde::Serialize;
 
 use super::context::Context;

@@ -4,8 +4,7 @@ mod controls;
 mod strain;
 
 pub(crate) use controls::{figure, verdicts};
-use telegraft_formats::results::LogStorage;
-use telegraft_formats::results::ReplicaMailbox;
+use telegraft_formats::results::{LogStorage, ReplicaMailbox};
 use telegraft_formats::settings::Setting;
 
 use crate::groups::differences::differing;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use telegraft_formats::results::stress::{FaultKind, StressVerdict};
 use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
-use telegraft_formats::results::stress::FaultKind;
-use telegraft_formats::results::stress::StressVerdict;
 
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressAnswer};
