@@ -79,7 +79,11 @@ async fn a_recording_is_replayed_operation_by_operation() {
     // Only a single run can be recorded.
     let more = ["bench", &suite, "--trials", "2", "--record", &recording];
     let output = run(&more).await.exits_with(2);
-    assert!(output.stderr.contains("these are 2"), "{}", output.stderr);
+    assert!(
+        output.stderr.contains("but 2 are planned"),
+        "{}",
+        output.stderr
+    );
     assert_eq!(
         fs::read_to_string(&recording).expect("the recording is unchanged"),
         text

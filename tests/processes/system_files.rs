@@ -350,7 +350,10 @@ async fn wrong_files_and_settings_are_refused_by_name() {
             "find-max send-only --slo-p99 1s --durability none",
             "cannot reach mine",
         ),
-        ("stress --faults kill,loss", "--faults loss: only Telegraft"),
+        (
+            "stress --faults kill,loss",
+            "--faults loss: this fault works only on Telegraft",
+        ),
         ("stress --retain-messages 200", "--retain-messages"),
     ] {
         let arguments = format!("{arguments} --system-file mine.toml");

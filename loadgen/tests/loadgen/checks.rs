@@ -116,7 +116,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
     let (_server, mut one, mut other) = two(&full(), replies).await;
     assert_eq!(one.perform(&own).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
-    assert!(finding(&other).contains("ends with seq 1, and 2 was there"));
+    assert!(finding(&other).contains("ends with seq 1, but a client had already seen seq 2"));
 
     // A new message cannot have the sequence number of a message that another client has seen.
     let replies = vec![page(1..=3), sent(3)];

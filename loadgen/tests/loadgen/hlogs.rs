@@ -251,8 +251,8 @@ fn the_error_names_an_unsupported_encoding() {
         assert_eq!(
             line(&bytes),
             format!(
-                "other.hlog:1: the histogram is encoded as {name}: V2 of whole numbers is \
-                 read alone"
+                "other.hlog:1: the histogram is encoded as {name}: only V2 with whole numbers \
+                 can be read"
             )
         );
     }

@@ -263,7 +263,7 @@ async fn answers_that_contradict_earlier_ones_are_findings() {
     )
     .await;
     assert!(
-        text.contains("room 11 ends with seq 12, and 13 was there"),
+        text.contains("room 11 ends with seq 12, but a client had already seen seq 13"),
         "{text}"
     );
     assert_eq!(paths[1], "/v1/rooms/11/messages?limit=10&after=10");
@@ -279,11 +279,14 @@ async fn answers_that_contradict_earlier_ones_are_findings() {
     )
     .await;
     assert!(
-        text.contains("ends with seq 14, and 15 was there"),
+        text.contains("ends with seq 14, but a client had already seen seq 15"),
         "{text}"
     );
     let (text, _) = contradiction(true, vec![send(sent(3)), read(0, page(1..=2))]).await;
-    assert!(text.contains("ends with seq 2, and 3 was there"), "{text}");
+    assert!(
+        text.contains("ends with seq 2, but a client had already seen seq 3"),
+        "{text}"
+    );
     let (text, _) = contradiction(true, vec![read(0, page([4, 5, 7]))]).await;
     assert!(text.contains("has a gap"), "{text}");
     let (text, _) = contradiction(true, vec![read(0, page(1..=11))]).await;
@@ -329,7 +332,7 @@ async fn answers_that_contradict_earlier_ones_are_findings() {
     assert!(text.contains("has a message of room 13"), "{text}");
     let (text, _) = contradiction(false, vec![send(sent(2)), in_box(inbox(&[(11, 1)], "7"))]).await;
     assert!(
-        text.contains("ends with seq 1 of room 11, and 2 was there"),
+        text.contains("ends with seq 1 of room 11, but a client had already seen seq 2"),
         "{text}"
     );
 }

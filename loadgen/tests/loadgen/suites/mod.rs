@@ -451,7 +451,7 @@ fn unknown_names_and_contradictions_are_refused() {
         ..Overrides::default()
     };
     let text = load("failover", &few);
-    assert!(text.contains("fewer than 3"), "{text}");
+    assert!(text.contains("at least 3 replicas"), "{text}");
 }
 
 #[test]

@@ -113,8 +113,8 @@ fn a_system_refuses_the_timing_that_it_cannot_have() {
     assert!(runs(Nats, 3, ElectionTimeout, "default").is_ok());
     for (system, replicas, setting, text, words) in [
         (Etcd, 3, ElectionTimeout, "150ms-155ms", "leave etcd out"),
-        (Nats, 3, ElectionTimeout, "150ms", "leave nats out"),
-        (Etcd, 3, Elections, "1", "leave etcd out"),
+        (Nats, 3, ElectionTimeout, "150ms", "leave out nats"),
+        (Etcd, 3, Elections, "1", "leave out etcd"),
         (Telegraft, 1, Elections, "1", "fewer than 3 replicas"),
         (Telegraft, 3, Heartbeat, "600ms", "must be below"),
     ] {
