@@ -111,7 +111,7 @@ pub trait Session: Debug + Send + Sync {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>>;
 
-    /// Creates a room, and returns its id. Without [`Accounts`](super::Promise::Accounts), a run creates one at most.
+    /// Creates a room, and returns its id. Without [`Accounts`](telegraft_formats::systems::Promise::Accounts), a run creates one at most.
     fn create_room<'a>(
         &'a mut self,
         name: String,
@@ -119,7 +119,7 @@ pub trait Session: Debug + Send + Sync {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<u64, Failed>>;
 
-    /// Reads a user's inbox after a cursor. Needs [`Inbox`](super::Promise::Inbox).
+    /// Reads a user's inbox after a cursor. Needs [`Inbox`](telegraft_formats::systems::Promise::Inbox).
     fn inbox<'a>(
         &'a mut self,
         _user_id: u64,
@@ -130,7 +130,7 @@ pub trait Session: Debug + Send + Sync {
         unreachable!("this system does not promise inboxes")
     }
 
-    /// Makes a user a member of a room. Needs [`Accounts`](super::Promise::Accounts).
+    /// Makes a user a member of a room. Needs [`Accounts`](telegraft_formats::systems::Promise::Accounts).
     fn join<'a>(
         &'a mut self,
         _room_id: u64,

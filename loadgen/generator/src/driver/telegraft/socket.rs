@@ -365,9 +365,9 @@ mod tests {
         let send = async |limit_ms| {
             let until = Instant::now() + Duration::from_millis(limit_ms);
             let operation = Operation::of(&request).unwrap();
-            sockets.send(&routes, 0, 0, operation, until).await.unwrap()
+            sockets.send(&routes, 0, 0, operation, until).await
         };
-        let status = async |answer: AwaitedAnswer| answer.await.map(|it| it.status);
+        let status = async |sent: Result<AwaitedAnswer, _>| sent.unwrap().await.map(|it| it.status);
 
         let (patient, mut replica) = tokio::join!(send(600_000), accept(&listener));
         let patient_id = next_id(&mut replica).await;
