@@ -33,6 +33,9 @@ pub mod results {
         SloResult, StageRow, SteadyResult, SyncStalls, SyncTimes, Tenths, Testbed, TestbedHost,
         Word, add, latency_histogram, utc,
     };
+    pub use telegraft_formats::results::{
+        ELECTION, ElectionRow, FIRST_WRITE, NOTHING, PROBE_FILE, Probed, RunLine, SettingValue,
+    };
     pub use telegraft_formats::systems::{Promise, Promises};
     pub use telegraft_formats::workload::SEEN;
 }

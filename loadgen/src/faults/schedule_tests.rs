@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use telegraft_formats::results::Word as _;
 use telegraft_formats::results::stress::FaultKind;
-use telegraft_formats::results::{EventKind, Word as _};
 
 use crate::faults::kind::{Action, Shape, Style, Whom};
 use crate::faults::schedule::{
@@ -200,7 +200,7 @@ fn the_history_counts_the_beginnings_of_faults_but_not_their_ends() {
         let end = kind.end().name();
         assert!(telegraft_history::ENDS.contains(&end), "{kind}");
         assert!(!telegraft_history::ENDS.contains(&kind.name()), "{kind}");
-        assert_eq!(EventKind::from(kind).name(), kind.name());
+        assert_eq!(kind.begin().name(), kind.name());
     }
 }
 

@@ -32,6 +32,7 @@ impl fmt::Display for SettingValue {
     }
 }
 
+#[doc(hidden)]
 impl Setting {
     /// Converts a value to the unit of reports.
     fn shown(self, value: Value) -> SettingValue {

@@ -111,6 +111,7 @@ impl Setting {
     }
 }
 
+#[doc(hidden)]
 impl Setting {
     /// All settings of a configuration. Its part is none of them.
     pub const ALL: [Setting; Setting::VARIANTS.len() - 1] =

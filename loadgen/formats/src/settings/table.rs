@@ -91,6 +91,7 @@ impl Setting {
     }
 
     /// Returns its row.
+    #[doc(hidden)]
     pub fn definition(self) -> Definition {
         match self {
             Setting::Part => Definition {

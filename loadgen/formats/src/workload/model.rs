@@ -550,8 +550,7 @@ pub struct Listening {
 }
 
 impl Listening {
-    #[doc(hidden)]
-    pub fn new(users: usize, on: ListenOn, slow: f64) -> Self {
+    pub(crate) fn new(users: usize, on: ListenOn, slow: f64) -> Self {
         Listening { users, on, slow }
     }
 

@@ -84,7 +84,7 @@ fn input(stress: &Stress, run: &Run) -> faults::Faults {
     let kinds = FaultKind::ALL
         .iter()
         .filter(|kind| replicas.is_empty() || LETTERS.iter().all(|(own, _)| own != *kind))
-        .map(|kind| (EventKind::from(*kind), kind.end()));
+        .map(|kind| (kind.begin(), kind.end()));
     let lanes = kinds
         .chain([(EventKind::Died, EventKind::Start)])
         .map(|(begin, end)| faults::Lane {
@@ -132,7 +132,7 @@ fn replicas(run: &Run) -> Vec<Replica> {
         let mut faults = Vec::new();
         for (kind, letter) in LETTERS {
             let own = run.events.iter().filter(|event| concerns(event, *id));
-            let bands = bands(own, kind.into(), kind.end(), run.any().duration_s);
+            let bands = bands(own, kind.begin(), kind.end(), run.any().duration_s);
             faults.extend(bands.into_iter().map(|(from, to)| (from, to, letter)));
         }
         faults.sort_by(|one, other| one.0.total_cmp(&other.0));

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::EventKind;
 use telegraft_formats::results::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
 use telegraft_history::{Consistency, Kind, Percentiles};
 
@@ -213,7 +212,7 @@ fn seen(context: &Context<'_>, kind: FaultKind, totals: &LinkTotals) -> String {
         let runs = context.data.stress.iter();
         let runs = runs.filter_map(|stress| context.data.run_of(stress));
         let events = runs.flat_map(|run| &run.events);
-        let of_kind = events.filter(|event| event.event == EventKind::from(kind));
+        let of_kind = events.filter(|event| event.event == kind.begin());
         sum(of_kind.map(|_| 1))
     };
     match kind {

@@ -109,12 +109,10 @@ impl FaultKind {
             Duration::from_millis(longest),
         )
     }
-}
 
-/// The event that begins such a fault. It has the same name.
-impl From<FaultKind> for EventKind {
-    fn from(kind: FaultKind) -> Self {
-        match kind {
+    /// Returns the event that begins such a fault. It has the same name.
+    pub fn begin(self) -> EventKind {
+        match self {
             FaultKind::Kill => EventKind::Kill,
             FaultKind::Pause => EventKind::Pause,
             FaultKind::Restart => EventKind::Restart,

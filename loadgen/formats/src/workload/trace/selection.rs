@@ -21,8 +21,7 @@ pub struct Selection {
 }
 
 impl Selection {
-    #[doc(hidden)]
-    pub fn new(columns: Columns, busiest: Option<Duration>) -> Self {
+    pub(crate) fn new(columns: Columns, busiest: Option<Duration>) -> Self {
         Selection { columns, busiest }
     }
 }
@@ -86,19 +85,18 @@ impl Columns {
     }
 }
 
-#[doc(hidden)]
 impl Columns {
-    pub fn new(names: BTreeMap<Meaning, String>, date_order: Option<DateOrder>) -> Self {
+    pub(crate) fn new(names: BTreeMap<Meaning, String>, date_order: Option<DateOrder>) -> Self {
         Columns { names, date_order }
     }
 
     /// Whether this sets the order of dates, and names no column.
-    pub fn is_only_date_order(&self) -> bool {
+    pub(crate) fn is_only_date_order(&self) -> bool {
         self.names.is_empty() && self.date_order.is_some()
     }
 
     /// Replaces the names, the order of dates or both by the `given` ones.
-    pub fn replace_by(&mut self, given: &Columns) {
+    pub(crate) fn replace_by(&mut self, given: &Columns) {
         if !given.is_only_date_order() {
             self.names.clone_from(&given.names);
         }

@@ -121,10 +121,10 @@ impl Nemesis<'_> {
         };
         // Write this first, so that the effects come after it in the history.
         match current.hit.as_slice() {
-            [] => self.injector.record(kind.into(), 0, &detail),
+            [] => self.injector.record(kind.begin(), 0, &detail),
             hit => {
                 for id in hit {
-                    self.injector.record(kind.into(), *id, &detail);
+                    self.injector.record(kind.begin(), *id, &detail);
                 }
             }
         }
