@@ -56,6 +56,7 @@ impl RunLine {
     }
 
     /// Returns the places of the run, if it had any that this version understands.
+    #[doc(hidden)]
     pub fn places(&self) -> Option<Places> {
         Places::of(&self.added, self.replicas).ok()?
     }
