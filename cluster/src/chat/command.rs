@@ -126,7 +126,7 @@ fn check_known(field: &'static str, value: u8, newest: u8) -> Result<(), DecodeE
 pub(super) struct RequestHash(pub(super) u64);
 
 /// Returns the command in a payload, and the hash of its action.
-pub(super) fn decode(bytes: &Bytes) -> Result<(Command, RequestHash), DecodeError> {
+pub(super) fn decode(bytes: Bytes) -> Result<(Command, RequestHash), DecodeError> {
     let (command, action_start) = decode_parts(bytes.clone())?;
     Ok((command, RequestHash(xxh3_64(&bytes[action_start..]))))
 }

@@ -27,7 +27,7 @@ pub struct Image {
     members: Vec<(LogIndex, Members)>,
     users: Vec<Arc<User>>,
     rooms: Vec<Arc<Room>>,
-    sessions: Vec<(u64, Session)>,
+    sessions: Vec<(u64, Arc<Session>)>,
 }
 
 impl Image {
@@ -117,6 +117,7 @@ impl Image {
 impl Chat {
     /// Copies the state.
     pub fn image(&self) -> Image {
+        let sessions = self.sessions.all();
         Image {
             digests: self.digests.clone(),
             kept_from: self.kept_from,
@@ -124,7 +125,9 @@ impl Chat {
             members: self.members.clone(),
             users: self.users.all().to_vec(),
             rooms: self.rooms.all().to_vec(),
-            sessions: self.sessions.all(),
+            sessions: sessions
+                .map(|(id, session)| (id, Arc::clone(session)))
+                .collect(),
         }
     }
 

@@ -104,7 +104,7 @@ impl Chat {
         );
         let command = match &entry.payload {
             Payload::Noop | Payload::Configuration(_) | Payload::Joint(_) => None,
-            Payload::Command(payload) => Some(command::decode(payload)?),
+            Payload::Command(payload) => Some(command::decode(payload.clone())?),
         };
         if let Some(members) = entry.payload.members() {
             self.members.push((entry.index, members));

@@ -3,10 +3,8 @@
 //! A session remembers the outcomes of its newest writes by their sequence numbers. Sessions open
 //! and expire at fixed log indexes, so all replicas remember the same outcomes, also after a restart.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-
-use rustc_hash::FxHashMap;
 
 use super::command::RequestHash;
 use super::digest::{Change, Changes};
@@ -127,8 +125,8 @@ pub(super) struct Session {
     /// The highest sequence number used so far.
     highest: Option<u64>,
     /// The outcomes within the window below `highest`, ordered by sequence number. Writes commit
-    /// almost in order, so a new outcome belongs at or near the end. Copies of the state share them.
-    outcomes: Arc<VecDeque<Remembered>>,
+    /// almost in order, so a new outcome belongs at or near the end.
+    outcomes: VecDeque<Remembered>,
     /// The log index of the last write with this session.
     last_used: LogIndex,
 }
@@ -148,8 +146,8 @@ pub(super) enum Admission {
 #[derive(Debug)]
 pub(super) struct Sessions {
     limits: SessionLimits,
-    /// ⚠ Nothing may depend on the order of this map.
-    open: FxHashMap<u64, Session>,
+    /// Copies of the state share these.
+    open: BTreeMap<u64, Arc<Session>>,
     /// Every session once, as (a use, id). A write does not move its session here, because that would take longer than the
     /// rest of it. So the use may be older than the last one, until [`Sessions::oldest`] gets to it.
     by_last_use: BTreeSet<(LogIndex, u64)>,
@@ -161,17 +159,15 @@ impl Sessions {
     pub(super) fn new(limits: SessionLimits) -> Self {
         Sessions {
             limits,
-            open: FxHashMap::default(),
+            open: BTreeMap::new(),
             by_last_use: BTreeSet::new(),
             outcomes: 0,
         }
     }
 
-    /// Copies all open sessions, in the order of their ids.
-    pub(super) fn all(&self) -> Vec<(u64, Session)> {
-        let mut all = Vec::from_iter(self.open.clone());
-        all.sort_unstable_by_key(|(id, _)| *id);
-        all
+    /// All open sessions, in the order of their ids.
+    pub(super) fn all(&self) -> impl ExactSizeIterator<Item = (u64, &Arc<Session>)> {
+        self.open.iter().map(|(id, session)| (*id, session))
     }
 
     /// Decodes all sessions.
@@ -182,7 +178,7 @@ impl Sessions {
             let session = Session::decode(reader)?;
             sessions.outcomes += session.outcomes.len();
             sessions.by_last_use.insert((session.last_used, id));
-            sessions.open.insert(id, session);
+            sessions.open.insert(id, Arc::new(session));
         }
         Ok(sessions)
     }
@@ -204,10 +200,10 @@ impl Sessions {
     pub(super) fn register(&mut self, index: LogIndex, changes: &mut Changes) -> u64 {
         let session = Session {
             highest: None,
-            outcomes: Arc::default(),
+            outcomes: VecDeque::new(),
             last_used: index,
         };
-        self.open.insert(index, session);
+        self.open.insert(index, Arc::new(session));
         self.by_last_use.insert((index, index));
         changes.note(Change::SessionOpened(index));
         while self.open.len() > self.limits.sessions {
@@ -226,13 +222,14 @@ impl Sessions {
         let Some(session) = self.open.get_mut(&key.session_id) else {
             return Admission::Refused(WriteError::SessionExpired(key.session_id));
         };
+        let session = Arc::make_mut(session);
         session.last_used = index;
         match session.highest {
             Some(highest) if key.sequence <= highest => {
                 if highest - key.sequence >= self.limits.window {
                     return Admission::Refused(WriteError::OutcomeUnknown(key.sequence));
                 }
-                match find(&session.outcomes, key.sequence) {
+                match session.find(key.sequence) {
                     Err(_) => Admission::New,
                     Ok(at) if session.outcomes[at].request == request => {
                         Admission::Again(session.outcomes[at].kept)
@@ -256,23 +253,23 @@ impl Sessions {
         let Some(session) = self.open.get_mut(&key.session_id) else {
             return;
         };
-        let outcomes = Arc::make_mut(&mut session.outcomes);
+        let session = Arc::make_mut(session);
         let place = if session.highest.is_none_or(|highest| highest < key.sequence) {
             session.highest = Some(key.sequence);
             // The outcomes are seldom in the processor's cache, so look at them only if one may leave the window.
             while key.sequence >= self.limits.window
-                && let Some(oldest) = outcomes.front()
+                && let Some(oldest) = session.outcomes.front()
                 && key.sequence - oldest.sequence >= self.limits.window
             {
-                outcomes.pop_front();
+                session.outcomes.pop_front();
                 self.outcomes -= 1;
             }
-            Some(outcomes.len())
+            Some(session.outcomes.len())
         } else {
-            find(outcomes, key.sequence).err()
+            session.find(key.sequence).err()
         };
         if let Some(place) = place {
-            outcomes.insert(
+            session.outcomes.insert(
                 place,
                 Remembered {
                     sequence: key.sequence,
@@ -321,7 +318,7 @@ impl Session {
         out.push(self.highest.is_some().into());
         codec::put_varint(out, self.highest.unwrap_or(0));
         codec::put_varint(out, self.outcomes.len() as u64);
-        for outcome in self.outcomes.iter() {
+        for outcome in &self.outcomes {
             codec::put_varint(out, outcome.sequence);
             codec::put_u64(out, outcome.request.0);
             outcome.kept.encode(out);
@@ -343,13 +340,18 @@ impl Session {
             .collect::<Result<VecDeque<Remembered>, DecodeError>>()?;
         Ok(Session {
             highest: used.then_some(highest),
-            outcomes: Arc::new(outcomes),
+            outcomes,
             last_used,
         })
     }
-}
 
-/// The position of a sequence number, or the position where it belongs.
-fn find(outcomes: &VecDeque<Remembered>, sequence: u64) -> Result<usize, usize> {
-    outcomes.binary_search_by_key(&sequence, |remembered| remembered.sequence)
+    /// The position of a sequence number, or the position where it belongs.
+    fn find(&self, sequence: u64) -> Result<usize, usize> {
+        match self.outcomes.back() {
+            Some(last) if last.sequence < sequence => Err(self.outcomes.len()),
+            _ => self
+                .outcomes
+                .binary_search_by_key(&sequence, |remembered| remembered.sequence),
+        }
+    }
 }
