@@ -149,7 +149,9 @@ impl CertFiles {
             ExtendedKeyUsagePurpose::ClientAuth,
         ];
         replica.use_authority_key_identifier_extension = true;
-        let (authority_key, key) = (KeyPair::generate()?, KeyPair::generate()?);
+        // The default, P-384, makes a handshake several times as expensive.
+        let new_key = || KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256);
+        let (authority_key, key) = (new_key()?, new_key()?);
         Ok(CertFiles {
             ca: authority.self_signed(&authority_key)?.pem(),
             certificate: replica

@@ -53,5 +53,10 @@ fn replica_name() -> ServerName<'static> {
     reason = "ring has no post-quantum key exchange, but the provider that has one takes minutes to build"
 )]
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    use rustls::crypto::ring::{default_provider, kx_group};
+    Arc::new(CryptoProvider {
+        // A client offers a key of the first group, so the cheapest comes first.
+        kx_groups: vec![kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1],
+        ..default_provider()
+    })
 }
