@@ -190,6 +190,7 @@ impl Setting {
         let site = self.site();
         let measured = runtime().block_on(async {
             let clients = self.clients(&run).await;
+            let clients = run.connect(&self.scenario, clients, None).await.unwrap();
             let start = Instant::now();
             run.load(&self.scenario, &site, clients, start, None, |_, _| {})
                 .await

@@ -73,7 +73,7 @@ fn generator(criterion: &mut Criterion) {
     group.throughput(Throughput::Elements(1));
     let from = Instant::now();
     let to = from + LENGTH;
-    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), true);
+    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
     let tries = Tries {
         attempts: 1,
         troubles: Vec::new(),

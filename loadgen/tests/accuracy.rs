@@ -2,6 +2,8 @@
 //! times show a server that stalls. Each test runs everything from the workload file to the result
 //! files, against a server whose behaviour is known.
 //!
+//! `scripts/check-known-answers.py` tests the commands against a server with a known capacity.
+//!
 //! The long versions need an idle machine and a release build:
 //! `cargo test --release -p telegraft-loadgen --test accuracy -- --ignored --nocapture`
 #![allow(
@@ -25,7 +27,7 @@ use harness::{OtherProcesses, Plan, Ran, SleepProbe, alone, due, run, scenario};
 use hdrhistogram::Histogram;
 use server::Server;
 use telegraft_formats::results::LatencyUs;
-use telegraft_formats::workload::Step;
+use telegraft_formats::workload::{Kind, Step};
 
 use crate::fit::{ks_distance, ks_p_value};
 
@@ -308,4 +310,28 @@ fn operations_without_a_free_connection_are_unfinished() {
     assert!((440..=498).contains(&queued[0]), "{queued:?}");
     assert!(queued[1] > queued[0] + 400, "{queued:?}");
     assert!(row.verdict.as_str().starts_with("invalid:"), "{row:?}");
+    // The answers during the drain do not raise the rate.
+    assert!(
+        row.ok_per_s <= 41.0 && row.ok_per_s < row.ok as f64 / 2.0,
+        "{row:?}"
+    );
+    let backlog = ran.measured.backlog.as_ref().unwrap();
+    assert!(backlog.is_overloaded(Kind::Send, ran.measured.window, false));
+}
+
+#[test]
+fn an_open_loop_adds_connections_for_a_slow_server_and_reports_its_offered_rate() {
+    let _alone = alone();
+    // The server has no sessions, so nothing shows before the load that it needs 200 connections.
+    let server = Server::start(Duration::from_secs(1));
+    let arrival = "model = \"open\"\nrate = 200\nspacing = \"constant\"";
+    let ran = run(&server, &scenario(arrival, SEED), plan(3));
+    ran.assert_adds_up(600);
+    let (row, clients) = (&ran.row, ran.measured.clients.len());
+    assert!((190..=400).contains(&clients), "{clients}");
+    assert!(
+        matches!(row.response_p50_us, LatencyUs::Known(us) if us < 1_200_000),
+        "{row:?}"
+    );
+    assert!((190.0..=200.0).contains(&row.ok_per_s), "{row:?}");
 }

@@ -11,7 +11,7 @@ use super::rows::{self, MetricRow};
 use super::side::Side;
 use super::stalls::Stalls;
 use super::trend_rows::Trend;
-use crate::groups::causes::summarise;
+use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
 use crate::lists::distinct;
@@ -195,6 +195,12 @@ impl Comparison {
 
     /// Notes what is wrong with the runs and files of all sides. Each side comes with its letter.
     pub(super) fn take_notes(&mut self, sides: impl IntoIterator<Item = (&'static str, Side)>) {
+        let sides = Vec::from_iter(sides);
+        let runs = sides.iter().flat_map(|(_, side)| match side {
+            Side::Results(data) => &data.runs[..],
+            Side::Foreign(_) => &[],
+        });
+        self.warnings.extend(mixed_rates(runs));
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
@@ -203,7 +209,7 @@ impl Comparison {
                     } else {
                         format!(" of {letter}")
                     };
-                    for (count, text) in summarise(data.runs.iter()) {
+                    for (_, count, text) in summarise(data.runs.iter()) {
                         let text = text.trim_end_matches('.');
                         self.warnings
                             .push(format!("in {}{side}, {text}", counted(count, "run")));

@@ -14,6 +14,7 @@ use super::stalls::Stalls;
 use super::trial::Measure;
 use super::write::described;
 use crate::lists::distinct;
+use crate::number::sig3;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {
@@ -39,7 +40,7 @@ impl Comparison {
             found.not_judged.extend(marked);
         }
         if found.judgement() == Judgement::Passed {
-            found.not_judged = self.hidden_by_stalls(limit);
+            found.not_judged = self.unproven(limit);
         }
         // The rows of a configuration often have the same reason.
         found.not_judged = distinct(found.not_judged);
@@ -91,21 +92,37 @@ impl Comparison {
         found
     }
 
-    /// Returns the losses that only the trials without stalls show. One stall among few trials widens an interval until even a
-    /// tenfold p99 lies within it. Two trials may be all that remain, so the p-value stands in for the interval.
+    /// Returns the losses that the intervals do not prove, but that must not pass: gross ones, and those that only the trials without
+    /// stalls show. One stall among few trials widens an interval until even a tenfold p99 lies within it. Two trials may be all that
+    /// remain, so the p-value stands in for the interval.
     #[allow(clippy::cast_precision_loss, reason = "rows are few")]
-    fn hidden_by_stalls(&self, limit: f64) -> Vec<String> {
-        let (rows, _) = self.compare(Selection::WithoutStalls, true);
-        let is_hidden = |row: &&MetricRow| {
-            row.difference
-                .filter(|_| row.subject == Subject::Product)
-                .is_some_and(|it| {
-                    let is_seen = it.mean.p().is_some_and(|p| p * (rows.len() as f64) < ALPHA);
-                    is_seen && exceeds(row.measure, it.ratio.value, limit.max(it.noise))
-                })
+    fn unproven(&self, limit: f64) -> Vec<String> {
+        let (calm, _) = self.compare(Selection::WithoutStalls, true);
+        let is_beyond = |row: &MetricRow, least: f64| {
+            let found = row.difference.filter(|_| row.subject == Subject::Product);
+            found.is_some_and(|it| {
+                exceeds(row.measure, it.ratio.value, least.max(limit).max(it.noise))
+            })
         };
-        let line = |row| format!("without the trials that stalled, {}", described(row));
-        rows.iter().filter(is_hidden).map(line).collect()
+        let hidden = |row: &MetricRow| {
+            let is_seen = row.difference?.mean.p()? * (calm.len() as f64) < ALPHA;
+            (is_seen && is_beyond(row, 0.0)).then(|| described(row))
+        };
+        let gross = |row: &MetricRow| {
+            let (place, op, noun) = (row.configuration(), &row.op, row.measure.noun());
+            let ratio = sig3(row.ratio()?.value);
+            is_beyond(row, gross_loss(row.measure)).then(|| {
+                format!("{place}, {op}: the {noun} is {ratio} times the baseline's, and more trials must show whether that is chance")
+            })
+        };
+        let without = |line| format!("without the trials that stalled, {line}");
+        let lines: [Vec<String>; 3] = [
+            calm.iter().filter_map(hidden).map(without).collect(),
+            self.rows.iter().filter_map(gross).collect(),
+            calm.iter().filter_map(gross).map(without).collect(),
+        ];
+        let first = lines.into_iter().find(|it| !it.is_empty());
+        first.unwrap_or_default()
     }
 
     /// Returns the runs of the second side that failed, and its rows that could not be read. Within one
@@ -190,6 +207,14 @@ impl Comparison {
             }
         }
         lines
+    }
+}
+
+/// Returns the loss beyond which an estimate is gross, as a fraction.
+fn gross_loss(measure: Measure) -> f64 {
+    match measure {
+        Measure::OkPerS | Measure::Arrived | Measure::P50 => 0.25,
+        Measure::P99 => 1.0,
     }
 }
 

@@ -43,27 +43,32 @@ fn scale(trial: &mut Trial, measure: Measure, factor: f64) {
     }
 }
 
-/// Whether the ratios of all rates are within ±5 %.
+/// Whether the ratio of the total rates is within ±5 %.
 fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
-    let rates = |side: &[Trial], at: usize| -> Vec<(f64, f64)> {
-        let rate = |trial: &Trial| (trial.readings[at].value.known().unwrap(), 1.0);
-        side.iter().map(rate).collect()
+    let rate = |trial: &Trial| {
+        let mut readings = trial.readings.iter();
+        let total = readings.find(|it| it.op == "all" && it.measure == Measure::OkPerS);
+        (total.unwrap().value.known().unwrap(), 1.0)
     };
-    let mut places = (0..9).filter(|at| sides[0][0].readings[*at].measure == Measure::OkPerS);
-    places.all(|at| {
-        let found = stats::paired_rate_ratio(&rates(&sides[1], at), &rates(&sides[0], at));
-        let ratio = found.unwrap().ratio;
-        ratio.interval.unwrap().high / ratio.value <= 1.05
-    })
+    let [first, second] = sides
+        .each_ref()
+        .map(|side| Vec::from_iter(side.iter().map(rate)));
+    let ratio = stats::paired_rate_ratio(&second, &first).unwrap().ratio;
+    ratio.interval.unwrap().high / ratio.value <= 1.05
 }
 
 /// Changes a trial of the current build.
 type Change = fn(&mut Trial, &mut Random);
 
-/// Follows the recipe for CI. Each round has two different trials of one real configuration.
-fn recipe(one: &Configuration, change: Change, random: &mut Random) -> (Judgement, usize) {
+/// Follows the recipe for CI, or makes a fixed number of `trials`. Each round has two different trials of one real configuration.
+fn recipe(
+    one: &Configuration,
+    change: Change,
+    trials: Option<u32>,
+    random: &mut Random,
+) -> (Judgement, usize) {
     let (mut sides, count) = ([Vec::new(), Vec::new()], one.trials.len());
-    for round in 1..=200 {
+    for round in 1..=trials.unwrap_or(200) {
         let first = random.below(count);
         let second = (first + 1 + random.below(count - 1)) % count;
         for (side, at) in sides.iter_mut().zip([first, second]) {
@@ -132,7 +137,14 @@ fn simulate(draws: usize, slack: f64) {
         ),
     ];
     for (nth, (name, change)) in changes.into_iter().enumerate() {
-        let mut draw = |_| recipe(products[random.below(products.len())], change, &mut random);
+        let mut draw = |_| {
+            recipe(
+                products[random.below(products.len())],
+                change,
+                None,
+                &mut random,
+            )
+        };
         let ends: Vec<(Judgement, usize)> = (0..draws).map(&mut draw).collect();
         let share = |judgement| percent(ends.iter().filter(|it| it.0 == judgement).count());
         let (passed, regressed) = (share(Judgement::Passed), share(Judgement::Regressed));
@@ -147,6 +159,29 @@ fn simulate(draws: usize, slack: f64) {
             regressed >= 90.0 - slack
         };
         assert!(is_right, "{found}");
+    }
+    for trials in [3, 5] {
+        let mut passed = |change: Change| {
+            let mut draw = |_: &usize| {
+                recipe(
+                    products[random.below(products.len())],
+                    change,
+                    Some(trials),
+                    &mut random,
+                )
+                .0 == Judgement::Passed
+            };
+            percent((0..draws).filter(&mut draw).count())
+        };
+        let (equal, halved) = (
+            passed(|_, _| {}),
+            passed(|trial, _| scale(trial, Measure::OkPerS, 0.5)),
+        );
+        let found = format!(
+            "seed {SEED}, {trials} trials: {equal} % of equal builds pass, and {halved} % with half the rate"
+        );
+        eprintln!("{found}");
+        assert!(halved <= 1.0 + slack, "{found}");
     }
     let named = percent(
         (0..draws)

@@ -1,12 +1,14 @@
 //! What disturbed several runs.
 
-use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{ArrivalModel, LatencyUs, Measure};
+use telegraft_formats::workload::counted;
 
 use crate::input::run::Run;
+use crate::stats::NOISE;
 
-/// For each cause, returns the number of runs that had it, and the rest of a sentence about the worst one, with advice.
-pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<(usize, String)> {
+/// For each cause, returns the worst case, the number of runs that had it, and the rest of a sentence about it, with advice.
+pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<(Cause, usize, String)> {
     let mut found: Vec<(Cause, Option<ArrivalModel>)> = Vec::new();
     for run in runs {
         // A saturated generator voids its run, which is said elsewhere.
@@ -20,10 +22,40 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<(usize, 
     let describe = |alike: &[(Cause, Option<ArrivalModel>)]| {
         let (worst, arrival) = alike[alike.len() - 1];
         let advice = worst.advice(arrival.unwrap_or(ArrivalModel::Closed));
-        (alike.len(), format!("{worst:#}. {advice}"))
+        (worst, alike.len(), format!("{worst:#}. {advice}"))
     };
     found
         .chunk_by(|a, b| a.0.is_like(b.0))
         .map(describe)
         .collect()
+}
+
+/// Warns if some of the runs have a rate by the rule of earlier versions, which may differ from the rule of the others.
+#[allow(clippy::cast_precision_loss, reason = "counts stay below 2^52")]
+pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
+    let lines = runs.filter(|run| !run.is_stress()).map(Run::line);
+    let (current, earlier): (Vec<_>, Vec<_>) =
+        lines.partition(|line| line.measures.get(Measure::Overloaded).is_some());
+    // The rules differ in the operations at the edges of a trial: those of one response time, or an open loop's backlog.
+    let may_differ =
+        earlier
+            .iter()
+            .filter(|line| match (line.response_p50_us, line.response_p99_us) {
+                _ if line.arrival == ArrivalModel::Closed => line
+                    .response_mean_us
+                    .is_some_and(|us| us / 1e6 > NOISE * line.duration_s),
+                (LatencyUs::Known(p50), LatencyUs::Known(p99)) => {
+                    p99.saturating_sub(p50) as f64 / 1e6 > NOISE * line.duration_s
+                        && line.failover_ms.is_none()
+                }
+                _ => line.ok > 0,
+            });
+    let count = may_differ.count();
+    (count > 0 && !current.is_empty()).then(|| {
+        format!(
+            "the rates follow two rules, which may explain a difference: an earlier version measured {}, and also counted \
+             operations that were completed after the measured time",
+            counted(count, "run")
+        )
+    })
 }

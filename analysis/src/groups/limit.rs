@@ -68,7 +68,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
             Cause::Generator(share) => return Some(Limit::By(Resource::Generator, share.min(1.0))),
             Cause::Connections(..) => return Some(Limit::Connections),
             Cause::OtherPrograms(share) => processor = (Resource::OtherPrograms, share),
-            Cause::Backlog(..) => is_behind = true,
+            Cause::Overload(_) | Cause::Backlog(..) => is_behind = true,
             _ => {}
         }
     }

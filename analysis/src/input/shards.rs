@@ -288,7 +288,7 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         unknown: total(|row| row.unknown),
         unfinished: total(|row| row.unfinished),
         duration_s: window_s,
-        ok_per_s: per_s(ok, window_s),
+        ok_per_s: per_s(rows.iter().map(|row| row.completed()).sum(), window_s),
         response_mean_us: mean(response.as_ref(), rows),
         response_p50_us: at(&response, 500),
         response_p90_us: at(&response, 900),
@@ -325,13 +325,8 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
     })
 }
 
-#[allow(clippy::cast_precision_loss, reason = "no run has 2^52 operations")]
-fn per_s(count: u64, seconds: f64) -> f64 {
-    if seconds > 0.0 {
-        count as f64 / seconds
-    } else {
-        0.0
-    }
+fn per_s(count: f64, seconds: f64) -> f64 {
+    if seconds > 0.0 { count / seconds } else { 0.0 }
 }
 
 #[allow(clippy::cast_precision_loss, reason = "no run has 2^52 operations")]

@@ -30,8 +30,8 @@ pub(crate) struct OpSecond {
     pub(crate) second: u32,
     /// Operations that succeeded.
     pub(crate) ok: u64,
-    /// Those of them that were answered after the measured time. They count in its last second.
-    drained: u64,
+    /// The successes that the rate counts: also those from the warm-up, but none after the measured time.
+    answered: u64,
     /// Operations that were due and did not succeed.
     pub(crate) missed: u64,
     /// The 99th percentile of the response times of successful operations; unknown for a merged run.
@@ -45,7 +45,7 @@ impl OpSecond {
     #[allow(clippy::cast_precision_loss, reason = "no second has 2^52 operations")]
     pub(crate) fn ok_per_s(&self, duration_s: f64) -> Option<f64> {
         let measured_s = (duration_s - f64::from(self.second)).min(1.0);
-        (measured_s >= SHORTEST_REST_S).then(|| (self.ok - self.drained) as f64 / measured_s)
+        (measured_s >= SHORTEST_REST_S).then(|| self.answered as f64 / measured_s)
     }
 
     /// Returns the 99th percentile of the response times of all operations that were due. It is
@@ -65,11 +65,10 @@ impl Timeline {
     /// Adds a row of `intervals.csv`. After the last row, call [`Timeline::sort`].
     pub(crate) fn add(&mut self, row: &IntervalRow) {
         let in_time = |tenths: Tenths| tenths.0.into_iter().map(u64::from).sum();
-        let in_time = row.ok_per_100ms.map_or(row.ok, in_time);
         let second = OpSecond {
             second: row.second,
             ok: row.ok,
-            drained: row.ok.saturating_sub(in_time),
+            answered: row.ok_per_100ms.map_or(row.ok, in_time),
             missed: row
                 .failed
                 .saturating_add(row.unknown)
@@ -145,7 +144,7 @@ impl Timeline {
                         .entry(second.second)
                         .and_modify(|sum| {
                             sum.ok = sum.ok.saturating_add(second.ok);
-                            sum.drained = sum.drained.saturating_add(second.drained);
+                            sum.answered = sum.answered.saturating_add(second.answered);
                             sum.missed = sum.missed.saturating_add(second.missed);
                             sum.p99_us = None;
                             sum.p50_us = None;

@@ -14,14 +14,14 @@ use crate::groups::pairing::difference;
 use crate::input::data::Data;
 use crate::number::{percent_off, plain};
 
-/// Returns half the width of the widest 95 % interval that `bench --precision` narrows, as a fraction. Returns `None` if
-/// the directory has no interval.
+/// Returns half the width of the widest 95 % interval that `bench --precision` narrows, as a fraction. It is infinite if a row has no
+/// interval, and `None` if no trial counts.
 pub fn precision_reached(directory: &Path) -> Option<f64> {
     let data = Data::read(&[directory.to_owned()]).ok()?;
-    widest(&Context::new(&data), 0)
+    widest(&Context::new(&data), 0).filter(|_| data.runs.iter().any(|run| run.valid()))
 }
 
-/// Looks at the ratios that the report has for one directory: of all rates in closed loops, and of the total median in open
+/// Looks at the ratios that the report has for one directory: of the total rate in closed loops, and of the total median in open
 /// ones. A configuration without a ratio counts with its own figure.
 fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
     let mut pairs = replicas::pairs(context);
@@ -35,28 +35,34 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
         pairs.extend(others.map(|other| (group, other)));
     }
     let is_own = |it: &Group<'_>| !it.is_stress() && it.runs.iter().all(|run| run.source == source);
-    let mut intervals = Vec::new();
-    for group in context.groups.iter().filter(|it| is_own(it)) {
-        let (metric, operations) = if group.is_open() {
-            (Metric::P50, vec![whole(group)])
+    // `null` is only the ceiling, and may saturate the generator in every trial.
+    let is_needed = |it: &Group<'_>| !(it.is_baseline() && it.counted.is_empty());
+    let mut widths = Vec::new();
+    for group in context
+        .groups
+        .iter()
+        .filter(|it| is_own(it) && is_needed(it))
+    {
+        let metric = if group.is_open() {
+            Metric::P50
         } else {
-            (Metric::OkPerS, group.operations())
+            Metric::OkPerS
         };
         let has_group = |(of, to): &&(&Group<'_>, &Group<'_>)| {
             is_own(of) && is_own(to) && [of, to].iter().any(|it| std::ptr::eq(**it, group))
         };
-        for op in operations {
-            let own = pairs.iter().filter(has_group);
-            let ratios = own.filter_map(|(of, to)| difference(of, to, op, metric)?.ratio.interval);
-            let before = intervals.len();
-            intervals.extend(ratios);
-            if intervals.len() == before {
-                intervals.extend(group.figure(op, metric).known().and_then(|it| it.interval));
-            }
+        let op = whole(group);
+        let own = pairs.iter().filter(has_group);
+        let mut intervals = Vec::from_iter(
+            own.filter_map(|(of, to)| difference(of, to, op, metric)?.ratio.interval),
+        );
+        if intervals.is_empty() {
+            intervals.extend(group.figure(op, metric).known().and_then(|it| it.interval));
         }
+        let own = intervals.iter().map(|it| (it.high / it.low).sqrt() - 1.0);
+        widths.push(own.reduce(f64::max).unwrap_or(f64::INFINITY));
     }
-    let widths = intervals.iter().map(|it| (it.high / it.low).sqrt() - 1.0);
-    widths.reduce(f64::max)
+    widths.into_iter().reduce(f64::max)
 }
 
 /// A directory whose intervals are wider than its suite asks.
@@ -75,20 +81,19 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
             runs.filter(|run| run.source == at && run.any().verdict != RunVerdict::Interrupted);
         let rounds = runs.map(|run| run.any().trial).max()?;
         let is_unfinished = rounds < MOST_ROUNDS.max(data.sources[at].planned_trials.unwrap_or(0));
-        let (name, width, goal) = (
-            &data.sources[at].name,
-            percent_off(1.0 + width),
-            plain(goal * 100.0),
-        );
+        let (name, goal) = (&data.sources[at].name, plain(goal * 100.0));
+        let reached = if width.is_finite() {
+            format!("reach a precision of ±{} %", percent_off(1.0 + width))
+        } else {
+            "have a row without an interval".to_owned()
+        };
         let end = if is_unfinished {
             format!("after {rounds} rounds; finish it with `telegraft bench --resume DIR`")
         } else {
             format!("because the bound of {rounds} rounds came first")
         };
         Some(Shortfall {
-            text: format!(
-                "the results in {name} reach a precision of ±{width} % instead of ±{goal} %, {end}"
-            ),
+            text: format!("the results in {name} {reached} instead of ±{goal} %, {end}"),
             is_unfinished,
         })
     };

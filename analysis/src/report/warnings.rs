@@ -1,6 +1,7 @@
 //! Problems of the measurements that readers must not overlook.
 
 use telegraft_formats::results::LogStorage;
+use telegraft_formats::results::cause::Cause;
 
 use super::cells::{has_many_invalid, warning};
 use super::context::Context;
@@ -8,7 +9,7 @@ use super::lists::{distinct, listed};
 use super::results::{delivery, slos};
 use super::text::Text;
 use super::{phrases, precision, trials};
-use crate::groups::causes::summarise;
+use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::run::Run;
 
 /// How the note of [`left_out`] begins.
@@ -28,6 +29,13 @@ pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec
     if total == 0 && context.data.stress.is_empty() {
         found.push("There is no run to report.".to_owned());
     }
+    // A summary shows only the first warnings, and an overload explains most others.
+    let (overloads, causes): (Vec<_>, Vec<_>) = summarise(runs.iter())
+        .into_iter()
+        .partition(|it| matches!(it.0, Cause::Overload(_)));
+    let in_runs = |(_, count, text)| format!("In {count} of {total} runs, {text}");
+    found.extend(overloads.into_iter().map(in_runs));
+    found.extend(mixed_rates(runs.iter()).map(|text| phrases::sentence(&text) + "."));
     if lost_many(context) {
         let invalid = runs.iter().filter(|run| !run.valid()).count();
         let verb = if invalid == 1 { "does" } else { "do" };
@@ -45,8 +53,7 @@ pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec
         let all = context.groups.len();
         found.push(format!("{missed} of {all} configurations missed an SLO."));
     }
-    let causes = summarise(runs.iter()).into_iter();
-    found.extend(causes.map(|(count, text)| format!("In {count} of {total} runs, {text}")));
+    found.extend(causes.into_iter().map(in_runs));
     for source in &context.data.sources {
         let builds = source.environment.iter();
         for slow in builds.filter(|it| it.profile != "release") {

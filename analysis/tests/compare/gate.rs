@@ -4,6 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use telegraft_analysis::compare::{self, Comparison, Judgement, Setting};
+use telegraft_analysis::report::precision_reached;
 use telegraft_analysis::stats::NOISE;
 use telegraft_formats::results::{LatencyUs, RunRow, RunVerdict, SAME_BUILD};
 
@@ -78,6 +79,83 @@ fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
         text.contains(level) && text.contains("no difference seen (−16 to +"),
         "{text}"
     );
+}
+
+#[test]
+fn a_gross_loss_that_the_trials_cannot_prove_does_not_pass() {
+    let uneven = |ok_per_s| Made {
+        trials: 3,
+        ok_per_s,
+        change: |row| row.ok_per_s *= [0.7, 1.0, 1.3][row.trial as usize - 1],
+        ..steady()
+    };
+    let gross = "send: the rate is 0.700 times the baseline's, and more trials must show";
+    assert_judged(
+        &[uneven(5_000.0)],
+        &[uneven(3_500.0)],
+        Judgement::Incomplete,
+        gross,
+    );
+    assert_judged(
+        &[uneven(5_000.0)],
+        &[uneven(4_000.0)],
+        Judgement::Passed,
+        "They cannot exclude",
+    );
+    let mut lenient = compared(&[uneven(5_000.0)], &[uneven(3_500.0)]);
+    assert_eq!(lenient.find_regressions(0.4).judgement(), Judgement::Passed);
+}
+
+#[test]
+fn a_row_without_an_interval_has_not_reached_its_precision() {
+    let dir = tempfile::tempdir().unwrap();
+    let sparse = Made {
+        mailbox: "fifo",
+        change: |row| {
+            if row.trial > 2 {
+                row.verdict = RunVerdict::ScheduleMissed.into();
+            }
+        },
+        ..steady()
+    };
+    let suite = directory(&dir, "suite", &BEFORE, &[steady(), sparse]);
+    assert_eq!(precision_reached(&suite[0]), Some(f64::INFINITY));
+    fs::write(suite[0].join("suite.toml"), "precision = 0.2\ntrials = 5\n").unwrap();
+    let text = words(&compare::by(&suite, Setting::Mailbox, NOISE).unwrap());
+    assert!(text.contains("have a row without an interval"), "{text}");
+}
+
+#[test]
+fn rates_of_an_earlier_rule_are_named_if_the_rule_matters() {
+    let dir = tempfile::tempdir().unwrap();
+    let slow = Made {
+        change: |row| row.response_mean_us = Some(row.duration_s * 1e6 / 20.0),
+        p99_us: 2_000_000.0,
+        ..steady()
+    };
+    for (name, made, is_named) in [("slow", slow, true), ("quick", steady(), false)] {
+        let earlier = directory(
+            &dir,
+            &format!("{name}-earlier"),
+            &BEFORE,
+            std::slice::from_ref(&made),
+        );
+        let current = directory(&dir, name, &AFTER, &[made]);
+        let mut sides = [&earlier, &current];
+        let mut text = || {
+            sides.reverse();
+            words(&compare::sides(sides[0], sides[1], NOISE).unwrap())
+        };
+        assert!(!text().contains("two rules"));
+        // The last column is `overloaded`, which only the current rule fills.
+        let path = current[0].join("runs.csv");
+        let rows = fs::read_to_string(&path).unwrap();
+        fs::write(path, rows.replace(",\n", ",0\n")).unwrap();
+        assert_eq!(
+            [text(), text()].map(|it| it.contains("two rules")),
+            [is_named; 2]
+        );
+    }
 }
 
 #[test]

@@ -123,6 +123,7 @@ fn row(run: usize, seconds: u32, op: &str, histogram: &Histogram<u64>) -> RunRow
     let counts = Counts {
         attempts: histogram.len(),
         ok: histogram.len(),
+        completed: histogram.len() as f64,
         response: histogram.clone(),
         ..Counts::default()
     };

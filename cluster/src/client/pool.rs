@@ -33,7 +33,7 @@ pub enum ExchangeError {
 
 /// Connections that wait for a request. Clones share them. A connection lives on the runtime that has opened it.
 ///
-/// There are never more connections to a replica than requests to it at one time.
+/// A request opens a connection only if none is idle.
 #[derive(Clone, Debug, Default)]
 pub struct Pool {
     idle: Arc<Mutex<Idle>>,
@@ -78,6 +78,13 @@ impl Pool {
                 },
             }
         }
+    }
+
+    /// Opens a further connection, so that a later request need not wait for one.
+    #[doc(hidden)]
+    pub async fn open(&self, server: &Server) -> io::Result<()> {
+        self.put(server.address(), connect(server).await?);
+        Ok(())
     }
 
     fn take(&self, address: &str) -> Option<Sender> {

@@ -4,6 +4,7 @@
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use rustix::fs::{major, minor, stat};
 use telegraft_generator::engine::client::Client;
@@ -14,6 +15,8 @@ use tokio::time::{Instant, sleep};
 const ROUNDS: u32 = 5;
 /// The writes of a round, one after the other.
 const WRITES: u32 = 10;
+/// A round with a slow cluster ends after this time, with fewer writes.
+const LONGEST_ROUND: Duration = Duration::from_millis(300);
 /// The most flushes of others for each write that cannot change the answer.
 const LITTLE_NOISE: f64 = 0.25;
 /// The size of each message, in bytes.
@@ -81,21 +84,25 @@ pub(crate) async fn per_write(directory: &Path, client: &mut Client, user: u32) 
     let directory = directory.to_owned();
     let found = spawn_blocking(move || Disk::under(&directory)).await;
     let disk = found.ok()?.ok()??;
-    let room_id = client.spare_room(user).await.ok()?;
+    let room_id = client.create_room(user).await.ok()?;
     // The creator is a member, so these messages will be in its inbox.
     client.world().state(user).joined.push(room_id);
-    let (mut busy, mut idle) = (0, 0);
+    let (mut busy, mut idle, mut writes) = (0, 0, 0_u32);
     for _ in 0..ROUNDS {
         let (began, before) = (Instant::now(), disk.flushes()?);
         for _ in 0..WRITES {
             client.send_to(user, room_id, MESSAGE_BYTES).await.ok()?;
+            writes += 1;
+            if began.elapsed() > LONGEST_ROUND {
+                break;
+            }
         }
         let between = disk.flushes()?;
         sleep(began.elapsed()).await;
         busy += between.checked_sub(before)?;
         idle += disk.flushes()?.checked_sub(between)?;
     }
-    let per_write = |flushes: u64| flushes as f64 / f64::from(ROUNDS * WRITES);
+    let per_write = |flushes: u64| flushes as f64 / f64::from(writes);
     caused_by_writes(per_write(busy), per_write(idle))
 }
 

@@ -9,11 +9,12 @@ pub(super) const GENERATOR_RESERVE: u64 = 128;
 /// The open files of a generator's thread: its event queue, its timers, and the sockets that its clients share.
 const PER_THREAD: usize = 12;
 
-/// Returns the most clients that can have a connection each, beside `listeners`. The replicas on this machine have the same limit. A
-/// client with an added round trip also needs a file for its timer.
-pub(super) fn most_clients(listeners: usize, have_timers: bool) -> usize {
+/// Returns the most clients that can have a connection each, beside `others` and the files of `threads`. The replicas on this machine
+/// have the same limit. A client with an added round trip also needs a file for its timer.
+pub(super) fn most_clients(others: usize, threads: usize, have_timers: bool) -> usize {
+    let reserve = GENERATOR_RESERVE.max(GENERATOR_RESERVE / 2 + (threads * PER_THREAD) as u64);
     let [server, generator] =
-        [SERVER_RESERVE, GENERATOR_RESERVE].map(|reserve| left(reserve).saturating_sub(listeners));
+        [SERVER_RESERVE, reserve].map(|reserve| left(reserve).saturating_sub(others));
     server.min(generator / (1 + usize::from(have_timers)))
 }
 

@@ -141,6 +141,7 @@ impl Pool {
             };
             (counts.ok, counts.failed) = (row.ok, row.failed);
             (counts.unknown, counts.unfinished) = (row.unknown, row.unfinished);
+            counts.completed = row.completed();
             if let Some(response) = hlog.as_ref().and_then(|hlog| hlog.merged(row.op.as_str())) {
                 counts.response = response;
             }
@@ -249,6 +250,7 @@ mod tests {
         for (id, &(verdict, slow, failed)) in ids.iter().zip(trials) {
             let mut sends = Counts {
                 ok: 1_000 - failed,
+                completed: (1_000 - failed) as f64,
                 failed,
                 ..Counts::default()
             };

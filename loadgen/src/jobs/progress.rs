@@ -146,7 +146,7 @@ impl Progress {
         run.set_position((tick.second as u64 + 1).min(self.seconds));
         run.set_message(format!(
             "{}/s, p50 {}, p99 {}, {errors} errors{queued}{leader}",
-            counts.ok,
+            counts.answered(),
             at(500),
             at(990),
         ));

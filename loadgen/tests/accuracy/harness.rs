@@ -118,6 +118,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
         stop: &stop,
     };
     let clients = run.set_up(scenario, &site, Instant::now()).await.unwrap();
+    let clients = run.connect(scenario, clients, None).await.unwrap();
     let before = server.messages();
     let start = Instant::now();
     if let Some((after, length)) = plan.stall {

@@ -231,6 +231,7 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
             stop: &stop,
         };
         let clients = run.set_up(&scenario, &site, Instant::now()).await.unwrap();
+        let clients = run.connect(&scenario, clients, None).await.unwrap();
         let loading = run.load(&scenario, &site, clients, Instant::now(), None, |_, _| {});
         let measured = loading.await.unwrap();
         run.write(&scenario, &site, &measured, &facts).unwrap();

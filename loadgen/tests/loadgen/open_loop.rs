@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use telegraft_formats::workload::{Arrival, Kind, Spacing, Stage};
+use telegraft_generator::engine::Threads;
 use telegraft_generator::plan::Scenario;
+use tokio::time::Instant;
 
 use crate::support::{
     Loadable, Reply, Scripted, client, set_up_clients, start_null, total, workload,
@@ -69,6 +71,20 @@ async fn operations_that_wait_for_a_hanging_server_are_unfinished() {
     let ledger = &loaded.clients[0].ledger;
     assert_eq!(ledger.sent, 1);
     assert!(ledger.unknown.contains(0));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn connections_are_open_before_the_load() {
+    let server = Scripted::start(|_| Reply::Hang).await;
+    let scenario = sends(3, 100.0);
+    let clients = (0..3).map(|_| client(&[&server.url], scenario.workload(), |_| {}));
+    let until = Instant::now() + Duration::from_secs(60);
+    let _threads = Threads::connect(clients.collect(), 2, until).await.unwrap();
+    while server.connections() < 3 {
+        assert!(Instant::now() < until, "{}", server.connections());
+        tokio::task::yield_now().await;
+    }
+    assert!(server.seen().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -279,7 +279,7 @@ fn the_columns_are_the_documented_ones() {
          flushes_per_write,system_version,promises,delay_by,election_min_ms,election_max_ms,\
          attempt_limit_ms,transport,tls,hosts,busiest_host,clock_offset_ms,build,ids,batch,mailbox_size,\
          election_timeout,heartbeat,elections,round_trips,placement,leader_site,client_site,slow_sync_time,slow_replica,\
-         connections_used,connections_lacking,machine_others,paused_ms,listen_overflows"
+         connections_used,connections_lacking,machine_others,paused_ms,listen_overflows,connections_allowed,overloaded"
     );
     assert_eq!(
         head("intervals.csv"),
@@ -413,7 +413,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
             // Empty fields at the end of a row would not count.
             "listen_overflows",
             "2,1,2,3",
-            "it has 92 fields, but the header has 89",
+            "it has 94 fields, but the header has 91",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();
@@ -617,8 +617,8 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         "{error}"
     );
 
-    // The last release wrote no measures, and a program may still append to its file.
-    fs::write(&path, without_last_columns(&text, 5)).unwrap();
+    // An earlier release wrote no measures, and a program may still append to its file.
+    fs::write(&path, without_last_columns(&text, 7)).unwrap();
     dir.append_run(&[plain.clone()]).unwrap();
     assert_eq!(
         read(&dir),
@@ -626,7 +626,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     );
 
     // An early version did not write the last columns.
-    fs::write(&path, without_last_columns(&text, 45)).unwrap();
+    fs::write(&path, without_last_columns(&text, 47)).unwrap();
     let without = RunRow {
         failover_ms: None,
         shard: Shard::default(),

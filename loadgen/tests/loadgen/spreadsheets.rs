@@ -160,3 +160,32 @@ fn unusual_runs_that_are_true_are_read() {
         assert_eq!(problems_with(cells), [""; 0], "{cells:?}");
     }
 }
+
+#[test]
+fn a_rate_may_be_far_from_the_successes_but_not_from_what_was_due() {
+    let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
+    let is_good = |[ok, unfinished, ok_per_s]: [&str; 3]| {
+        let mut row = rows[0].clone();
+        let own = [
+            ("ok", ok),
+            ("attempts", ok),
+            ("unfinished", unfinished),
+            ("ok_per_s", ok_per_s),
+            ("duration_s", "1.0"),
+        ];
+        for (column, text) in own {
+            row[names.iter().position(|it| it == column).unwrap()] = text.to_owned();
+        }
+        read::<RunLine>(&names, &[row]).0 == 1
+    };
+    assert!(
+        is_good(["0", "900", "52.875"]),
+        "all successes were due in the warm-up"
+    );
+    assert!(
+        is_good(["900", "0", "0.125"]),
+        "nearly all came after the measured time"
+    );
+    assert!(!is_good(["0", "900", "52875"]));
+    assert!(!is_good(["53", "0", "52875"]));
+}

@@ -36,6 +36,7 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
     let counts = Counts {
         attempts: response.len() + failed,
         ok: response.len(),
+        completed: response.len() as f64,
         failed,
         response: response.clone(),
         service: Some(service.clone()),

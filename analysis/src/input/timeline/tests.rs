@@ -13,7 +13,7 @@ fn second(second: u32, ok: u64) -> OpSecond {
     OpSecond {
         second,
         ok,
-        drained: 0,
+        answered: ok,
         missed: 1,
         p99_us: Some(900),
         p50_us: Some(400),

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::cause::{Cause, overload};
 use telegraft_formats::results::{LatencyUs, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
 
@@ -231,7 +231,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let text = within(context, group)?;
     let text = phrases::ended(context, &text, group, &said(context, group));
     let mut causes = group.counted.iter().flat_map(|run| run.causes());
-    let has_waited = causes.any(|it| matches!(it, Cause::Connections(..)));
+    let has_waited = causes.any(|it| matches!(it, Cause::Connections(..) | Cause::Opening(_)));
     Some(text + if has_waited { WAITED } else { "" })
 }
 
@@ -249,7 +249,16 @@ fn said(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
 /// Names the load of a group, and its p50 and p99 as the tables have them.
 fn within(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let op = whole(group);
-    let load = if group.is_open() {
+    let load = if group
+        .counted
+        .iter()
+        .any(|run| overload(run.line()).is_some())
+    {
+        format!(
+            "Overloaded at {}{PER_SECOND}",
+            sig3(group.any().target_rate_per_s?)
+        )
+    } else if group.is_open() {
         format!("At {}{PER_SECOND}", sig3(group.ok_per_s(op)?))
     } else {
         format!("With {}", Setting::Clients.phrase(group.any()))

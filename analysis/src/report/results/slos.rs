@@ -7,7 +7,6 @@ use telegraft_formats::workload::Workload;
 use crate::groups::group::{Group, pooled};
 use crate::input::op::Op;
 use crate::input::run::{Run, missed, sum};
-use crate::report::cells::count_f64;
 use crate::report::context::Context;
 use crate::report::lists::distinct;
 use crate::report::table::MARK;
@@ -64,7 +63,7 @@ fn misses_together(workload: &Workload, runs: &[&Run]) -> Option<Vec<String>> {
             operation,
             due: ok.saturating_add(missed),
             missed,
-            ok_per_s: count_f64(ok) / seconds,
+            ok_per_s: rows().map(|row| row.completed()).sum::<f64>() / seconds,
             response_p50: at(500),
             response_p90: at(900),
             response_p95: at(950),

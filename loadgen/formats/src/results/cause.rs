@@ -7,7 +7,7 @@ use std::fmt;
 use std::mem::discriminant;
 
 use super::{ArrivalModel, LatencyUs, Measure, RunLine, RunRow, RunVerdict};
-use crate::workload::AS_NEEDED;
+use crate::workload::{AS_NEEDED, with_commas};
 
 /// A generator thread that has a processor for a larger share of the time is the bottleneck.
 pub const MAX_BUSY: f64 = 0.95;
@@ -25,10 +25,14 @@ const LONG_WAIT_US: u64 = 5_000;
 /// Something that limited or disturbed a run. Shares are from 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub enum Cause {
+    /// The run kept completing less than it offered.
+    Overload(Overload),
     /// The generator's process stood still for so many seconds.
     Pause(f64),
     /// Operations waited for so many microseconds (p99), because the generator could have only so many connections.
     Connections(u64, usize),
+    /// Operations waited for so many microseconds (p99), because the generator had not opened all allowed connections yet.
+    Opening(u64),
     /// So many connections found no place in a listen queue.
     ListenQueue(f64),
     /// A thread of the generator was busy for this share of the time.
@@ -37,12 +41,51 @@ pub enum Cause {
     OtherPrograms(f64),
     /// The host of the virtual machine took this share.
     Host(f64),
-    /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up.
+    /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up. Only rows
+    /// that do not say whether they were overloaded have this cause.
     Backlog(u64, usize),
     /// The generator was late, and this share of the processors was in use.
     FullMachine(f64),
     /// The generator was late, although this share of the processors was idle.
     Stall(f64),
+}
+
+/// An overload. Of two with the same bottleneck, the worse one is greater.
+#[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
+pub struct Overload {
+    bottleneck: Bottleneck,
+    /// The share of the offered operations that was not completed.
+    shortfall: f64,
+    offered_per_s: f64,
+}
+
+/// What could not keep up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
+enum Bottleneck {
+    Cluster,
+    /// All allowed connections were busy, so the run cannot tell.
+    ClusterOrConnections,
+    Generator,
+}
+
+/// Returns the overload of a run, if it had one. The line is that of all operations.
+pub fn overload(line: &RunLine) -> Option<Cause> {
+    line.measures
+        .get(Measure::Overloaded)
+        .filter(|it| *it > 0.0 && line.due() > 0.0)?;
+    let [used, allowed] =
+        [Measure::ConnectionsUsed, Measure::ConnectionsAllowed].map(|it| line.measures.get(it));
+    Some(Cause::Overload(Overload {
+        bottleneck: if line.generator_busy > Some(MAX_BUSY) {
+            Bottleneck::Generator
+        } else if used >= allowed {
+            Bottleneck::ClusterOrConnections
+        } else {
+            Bottleneck::Cluster
+        },
+        shortfall: 1.0 - line.completed() / line.due(),
+        offered_per_s: line.due() / line.duration_s,
+    }))
 }
 
 /// Returns the causes that a line shows, in the order in which a reader should see them. The line is that of all operations.
@@ -52,6 +95,7 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
         !matches!(line.response_max_us, LatencyUs::Known(us) if us < RECONNECT_US);
     let is_scarce = processors_used(line).is_some_and(|share| share >= SCARCE);
     let found = [
+        overload(line),
         measured(Measure::PausedMs).map(|ms| Cause::Pause(ms / 1e3)),
         waits_for_connections(line),
         measured(Measure::ListenOverflows)
@@ -72,7 +116,7 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
     // A pause leaves a backlog, too. The cluster gets the blame only if nothing else explains it.
     let (is_alone, has_paused) = (found.len() == 1, measured(Measure::PausedMs).is_some());
     found.retain(|cause| match cause {
-        Cause::Connections(..) => !has_paused,
+        Cause::Connections(..) | Cause::Opening(_) => !has_paused,
         Cause::Backlog(..) => is_alone,
         _ => true,
     });
@@ -110,20 +154,24 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
         line.connections
     };
     let had_enough = line.measures.get(Measure::ConnectionsLacking) == Some(0.0);
-    Some(if had_enough && were_always_busy {
-        Cause::Backlog(wait_us, count)
-    } else {
-        Cause::Connections(wait_us, count)
-    })
+    match line.measures.get(Measure::Overloaded) {
+        None if had_enough && were_always_busy => Some(Cause::Backlog(wait_us, count)),
+        // The overload explains the wait.
+        Some(1.0) if had_enough => None,
+        _ if Some(used) < line.measures.get(Measure::ConnectionsAllowed) => {
+            Some(Cause::Opening(wait_us))
+        }
+        _ => Some(Cause::Connections(wait_us, count)),
+    }
 }
 
 /// Says why the generator was late; none if the line does not show it.
 pub fn why_late(line: &RunLine) -> Option<Cause> {
     let mut causes = causes(line).into_iter();
     let delays = |cause: &Cause| {
-        !matches!(
+        matches!(
             cause,
-            Cause::Connections(..) | Cause::ListenQueue(_) | Cause::Backlog(..)
+            Cause::Pause(_) | Cause::Generator(_) | Cause::OtherPrograms(_) | Cause::Host(_)
         )
     };
     causes.find(delays).or_else(|| {
@@ -140,9 +188,12 @@ pub fn why_late(line: &RunLine) -> Option<Cause> {
 pub fn why_invalid(line: &RunLine) -> Option<Cause> {
     match line.verdict.known()? {
         RunVerdict::ScheduleMissed => why_late(line),
-        RunVerdict::Errors => causes(line)
-            .into_iter()
-            .find(|cause| matches!(cause, Cause::Pause(_) | Cause::Connections(..))),
+        RunVerdict::Errors => causes(line).into_iter().find(|cause| {
+            matches!(
+                cause,
+                Cause::Overload(_) | Cause::Pause(_) | Cause::Connections(..)
+            )
+        }),
         _ => None,
     }
 }
@@ -182,15 +233,30 @@ pub fn verdict_advice(verdict: RunVerdict, arrival: ArrivalModel) -> &'static st
 impl Cause {
     /// Says what to change for the next run with this arrival.
     pub fn advice(self, arrival: ArrivalModel) -> &'static str {
+        let is_trace = arrival == ArrivalModel::Trace;
         match self {
+            Cause::Overload(overload) => match overload.bottleneck {
+                Bottleneck::Generator => verdict_advice(RunVerdict::GeneratorSaturated, arrival),
+                Bottleneck::Cluster if is_trace => "Take a lower --speed.",
+                Bottleneck::Cluster => "Take a lower --rate.",
+                Bottleneck::ClusterOrConnections if is_trace => {
+                    "Take a lower --speed, or allow more with --clients."
+                }
+                Bottleneck::ClusterOrConnections => {
+                    "Take a lower --rate, or allow more with --clients."
+                }
+            },
             Cause::Pause(_) => "Measure again without suspending the command or the machine.",
             Cause::Connections(..) => "Allow more with --clients (and ulimit -n).",
+            Cause::Opening(_) => {
+                "Take a longer --warmup, or open more at the start with --clients."
+            }
             Cause::ListenQueue(_) => {
                 "Raise net.core.somaxconn, and the backlog of your own server."
             }
             Cause::OtherPrograms(_) => "Close the other programs, and measure again.",
             Cause::Host(_) | Cause::Stall(_) => "Measure again, or on a quieter machine.",
-            Cause::Backlog(..) if arrival == ArrivalModel::Trace => "Take a lower --speed.",
+            Cause::Backlog(..) if is_trace => "Take a lower --speed.",
             Cause::Backlog(..) => "Take a lower --rate.",
             Cause::Generator(_) | Cause::FullMachine(_) => {
                 verdict_advice(RunVerdict::GeneratorSaturated, arrival)
@@ -200,7 +266,29 @@ impl Cause {
 
     /// Whether both are the same cause, perhaps of different sizes.
     pub fn is_like(self, other: Cause) -> bool {
-        discriminant(&self) == discriminant(&other)
+        match (self, other) {
+            (Cause::Overload(one), Cause::Overload(other)) => one.bottleneck == other.bottleneck,
+            _ => discriminant(&self) == discriminant(&other),
+        }
+    }
+}
+
+impl fmt::Display for Overload {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let who = match self.bottleneck {
+            Bottleneck::Cluster => "the cluster was overloaded",
+            Bottleneck::ClusterOrConnections => {
+                "the cluster was overloaded or had too few connections, which were all busy"
+            }
+            Bottleneck::Generator => "the generator was overloaded",
+        };
+        let rate = |per_s: f64| with_commas(&format!("{per_s:.*}", usize::from(per_s < 99.95)));
+        let [completed, offered] =
+            [1.0 - self.shortfall, 1.0].map(|share| rate(share * self.offered_per_s));
+        write!(
+            f,
+            "{who}: the run completed only {completed} of the {offered} operations a second that it offered"
+        )
     }
 }
 
@@ -211,8 +299,10 @@ impl fmt::Display for Cause {
         let percent = |share: f64| format!("{most}{:.0} %", share * 100.0);
         let wait = |us: u64| format!("operations waited {most}{:.0} ms (p99)", us as f64 / 1e3);
         f.write_str(&match *self {
+            Cause::Overload(overload) => overload.to_string(),
             Cause::Pause(seconds) => format!("this command stood still for {most}{seconds:.1} s, which the measured times may include"),
             Cause::Connections(us, count) => format!("{} for the generator's connections ({count}), which the response times include", wait(us)),
+            Cause::Opening(us) => format!("{} while the generator opened further connections, which the response times include", wait(us)),
             Cause::ListenQueue(count) => format!("a full listen queue made {most}{count} connections wait a second or more"),
             Cause::Generator(share) => format!("a thread of the generator was busy for {} of the time", percent(share)),
             Cause::OtherPrograms(share) => format!("other programs took {} of the processors' time", percent(share)),
@@ -279,6 +369,36 @@ mod tests {
             (Measure::PausedMs, 2_000.0),
         ];
         assert_eq!(causes(&line(waits, &paused)), [Cause::Pause(2.0)]);
+    }
+
+    #[test]
+    fn an_overload_gives_both_rates_and_names_its_bottleneck_beside_other_causes() {
+        let with = |busy, allowed, lacking| {
+            let change = |row: &mut RunRow| {
+                waits(row);
+                (row.duration_s, row.generator_busy) = (2.0, Some(busy));
+                row.machine_stolen = Some(0.5);
+            };
+            let measures = [
+                (Measure::Overloaded, 1.0),
+                (Measure::ConnectionsUsed, 100.0),
+                (Measure::ConnectionsAllowed, allowed),
+                (Measure::ConnectionsLacking, lacking),
+            ];
+            causes(&line(change, &measures))
+        };
+        let cluster = with(0.1, 4_096.0, 0.0);
+        assert_eq!(
+            cluster[0].to_string(),
+            "the cluster was overloaded: the run completed only 400 of the 1,200 operations a second that it offered"
+        );
+        assert_eq!(cluster[1..], [Cause::Host(0.5)]);
+        let both = with(0.1, 100.0, 860.0);
+        assert!(both[0].to_string().contains("or had too few connections"));
+        assert_eq!(both[1], Cause::Connections(2_000_000, 100));
+        let generator = with(0.99, 100.0, 0.0)[0];
+        assert!(generator.to_string().starts_with("the generator"));
+        assert!(!generator.is_like(both[0]));
     }
 
     #[test]

@@ -14,7 +14,7 @@ use super::{Setting, Value};
 pub struct Added(BTreeMap<Setting, String>);
 
 impl Added {
-    /// Returns the added settings, in the order of their columns.
+    /// Returns the added settings.
     pub(crate) fn settings() -> impl Iterator<Item = Setting> {
         Setting::further().filter(|setting| setting.is_added())
     }

@@ -344,8 +344,23 @@ impl<C: Connection> Session for MultiplexedSession<C> {
         self.delay = delay;
     }
 
-    fn another(&self, client: usize) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
-        let session = Self::boxed(&self.cluster, &self.slots, client);
+    fn connect(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            // After one turn through all servers, round robin is back at its first one.
+            for _ in 0..self.cluster.urls.len() {
+                let to = self.destination();
+                let _ = self.handle(to).await;
+            }
+        })
+    }
+
+    fn another(
+        &self,
+        client: usize,
+        pool: &Pool,
+    ) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
+        let mut session = Self::boxed(&self.cluster, &pool.get(), client);
+        session.set_delay(self.delay);
         Box::pin(async { Ok(session) })
     }
 

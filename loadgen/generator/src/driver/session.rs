@@ -91,9 +91,18 @@ pub trait Session: Debug + Send + Sync {
         None
     }
 
-    /// Opens a session like this one for the client with this number. Only an open loop without a fixed number of connections
-    /// needs it.
-    fn another(&self, _client: usize) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
+    /// Opens the connections that its first operation needs. If that fails, the operation tries again and counts the failure.
+    fn connect(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    /// Opens a session like this one for the client with this number, through the connections of `pool`. Only an open loop without
+    /// a fixed number of connections needs it.
+    fn another(
+        &self,
+        _client: usize,
+        _pool: &Pool,
+    ) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
         unreachable!("this system has a fixed number of sessions")
     }
 

@@ -4,12 +4,14 @@
 //! In a closed loop, each client has one operation open at a time. When it completes, the client
 //! pauses for its think time and begins the next. In an open loop, each operation has a due time. At
 //! that time it goes to an idle client; without one it waits (`queue.rs`). The queue stores no
-//! operations, because it can compute the due times again.
+//! operations, because it can compute the due times again. If operations wait, `growth.rs` adds clients.
 
+pub mod backlog;
 pub mod client;
 pub mod collect;
 pub mod deliveries;
 pub mod findings;
+pub mod growth;
 mod inbox;
 pub mod ledger;
 pub mod listeners;
@@ -20,17 +22,20 @@ mod thread;
 pub mod world;
 
 use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-pub use set_up::{add_clients, set_up};
+pub use set_up::set_up;
 use telegraft_formats::workload::Share;
 use telegraft_formats::workload::trace::RecordingPart;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
+use self::backlog::Backlog;
+use self::growth::Growth;
 use self::thread::ThreadLoad;
-use crate::driver::OPERATION_DEADLINE;
+use crate::driver::{OPERATION_DEADLINE, Pool};
 use crate::engine::client::Client;
 use crate::engine::recorder::{Second, Timing, Window, Writes};
 use crate::plan::{ClientPlan, Timeline};
@@ -41,6 +46,12 @@ pub const DRAIN: Duration = OPERATION_DEADLINE.saturating_add(Duration::from_sec
 /// The highest number of seconds, of all threads together, that wait to be collected. Each thread
 /// keeps its further ones.
 pub const SECONDS_CAPACITY: usize = 64;
+/// The most connections that are opened at a time before the load. More could overflow a replica's queue of new connections.
+const CONNECTING: usize = 64;
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// Why the generator failed.
 #[derive(Debug, thiserror::Error)]
@@ -68,17 +79,21 @@ pub enum LoadPlan {
     /// A closed loop: one plan for each client, in the order of the clients.
     Closed(Vec<ClientPlan>),
     /// An open loop: operations with due times, for any client.
-    Open(Timeline),
+    Open {
+        /// The operations.
+        timeline: Timeline,
+        /// The number of replicas if each client keeps to one, by its number; otherwise 1.
+        targets: usize,
+        /// The clients that the load may add; none if their number is fixed.
+        growth: Option<Arc<Growth>>,
+    },
 }
 
 /// A load, ready to run.
 #[derive(Debug)]
 pub struct Load {
-    /// The clients, one for each connection of the workload. At most so many connections are in use
-    /// at a time, and a few more may be open and idle: a connection returns to the pool a moment
-    /// after its answer, and a request that comes before that opens another. (To wait for the
-    /// connection instead would cost a tenth of a closed loop's throughput.)
-    pub clients: Vec<Client>,
+    /// The threads, with their clients.
+    pub threads: Threads,
     /// The operations.
     pub work: LoadPlan,
     /// The beginning of the warm-up. Due times count from here.
@@ -87,8 +102,6 @@ pub struct Load {
     pub window: Window,
     /// How long operations that were due may take after the window.
     pub drain: Duration,
-    /// The number of threads; at most one for each client is used.
-    pub threads: usize,
     /// Ends the load early.
     pub stop: Stop,
     /// Receives the measurements of each thread for each second of the window, in order.
@@ -98,7 +111,7 @@ pub struct Load {
 }
 
 /// The outcome of a load.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Loaded {
     /// The clients with their ledgers and findings, in any order.
     pub clients: Vec<Client>,
@@ -106,76 +119,142 @@ pub struct Loaded {
     pub writes: Writes,
     /// How well the generator kept time.
     pub timing: Timing,
+    /// The operations of an open loop over time.
+    pub backlog: Option<Backlog>,
     /// The recording of each thread.
     pub recording: Vec<RecordingPart>,
 }
 
-impl Load {
-    /// The number of threads that the load uses.
-    pub fn thread_count(&self) -> usize {
-        self.threads.clamp(1, self.clients.len().max(1))
+/// The threads of a load, whose clients have their connections and wait for it. Dropping this ends them.
+#[derive(Debug)]
+pub struct Threads {
+    numbers: Vec<usize>,
+    threads: Vec<Thread>,
+}
+
+#[derive(Debug)]
+struct Thread {
+    load: oneshot::Sender<ThreadLoad>,
+    outcome: oneshot::Receiver<Result<Loaded, LoadError>>,
+}
+
+impl Threads {
+    /// Deals the clients out to `count` threads, at most one for each client, and waits until they have opened their connections.
+    /// What is not open by `until` is opened when an operation needs it.
+    ///
+    /// # Errors
+    /// When a thread cannot be started.
+    pub async fn connect(
+        clients: Vec<Client>,
+        count: usize,
+        until: Instant,
+    ) -> Result<Self, LoadError> {
+        let count = count.clamp(1, clients.len().max(1));
+        let numbers = clients.iter().map(|it| it.number() as usize).collect();
+        let mut parts = Vec::from_iter((0..count).map(|_| (Pool::default(), Vec::new())));
+        for (nth, client) in clients.into_iter().enumerate() {
+            let (pool, own) = &mut parts[nth % count];
+            own.push(client.moved_to(pool));
+        }
+        // This closes the connections of the set-up, whose open files the threads may need.
+        tokio::task::yield_now().await;
+        let (connecting, mut all_connected) = mpsc::channel::<()>(1);
+        let mut threads = Vec::new();
+        for (nth, (pool, clients)) in parts.into_iter().enumerate() {
+            let ((load, given), (answer, outcome)) = (oneshot::channel(), oneshot::channel());
+            let (together, connecting) = (CONNECTING.div_ceil(count), connecting.clone());
+            let main = move || {
+                // The receiver may have been dropped; ignore the error.
+                let _ = answer.send(thread::main(
+                    clients,
+                    pool,
+                    (together, until),
+                    connecting,
+                    given,
+                ));
+            };
+            let builder = std::thread::Builder::new().name(format!("load-{nth}"));
+            builder.spawn(main).map_err(LoadError::Thread)?;
+            threads.push(Thread { load, outcome });
+        }
+        drop(connecting);
+        all_connected.recv().await;
+        Ok(Threads { numbers, threads })
     }
 
+    /// The number of threads.
+    pub fn count(&self) -> usize {
+        self.threads.len()
+    }
+
+    /// The numbers of the clients, in their order.
+    pub fn clients(&self) -> &[usize] {
+        &self.numbers
+    }
+}
+
+impl Load {
     /// Runs the load until its window and its drain are over, or until it is stopped.
     ///
     /// # Errors
-    /// When a thread cannot be started or fails.
+    /// When a thread fails.
     pub async fn run(self) -> Result<Loaded, LoadError> {
-        let mut done = Vec::new();
-        for (nth, part) in self.parts().into_iter().enumerate() {
-            let (answer, answered) = oneshot::channel();
-            std::thread::Builder::new()
-                .name(format!("load-{nth}"))
-                .spawn(move || {
-                    // The receiver may have been dropped; ignore the error.
-                    let _ = answer.send(part.main());
-                })
-                .map_err(LoadError::Thread)?;
-            done.push(answered);
-        }
-        let mut loaded = Loaded {
-            clients: Vec::new(),
-            writes: Writes::default(),
-            timing: Timing::default(),
-            recording: Vec::new(),
+        let (count, clients) = (self.threads.count(), self.threads.numbers.len());
+        let of = u32::try_from(count).expect("threads are few");
+        let mut backlog = None;
+        let plans: Vec<LoadPlan> = match self.work {
+            LoadPlan::Closed(plans) => {
+                let mut dealt = Vec::from_iter((0..count).map(|_| Vec::new()));
+                plans
+                    .into_iter()
+                    .enumerate()
+                    .for_each(|(nth, plan)| dealt[nth % count].push(plan));
+                dealt.into_iter().map(LoadPlan::Closed).collect()
+            }
+            LoadPlan::Open {
+                timeline,
+                targets,
+                growth,
+            } => {
+                backlog = Some(Backlog::new(&timeline, self.start, self.window));
+                let timeline = timeline.among(clients);
+                let own = |nth| LoadPlan::Open {
+                    timeline: timeline.of_thread(Share { nth, of }),
+                    targets,
+                    growth: growth.clone(),
+                };
+                (0..of).map(own).collect()
+            }
         };
-        for answered in done {
-            let part = answered.await.map_err(|_| LoadError::ThreadPanicked)??;
-            loaded.clients.extend(part.clients);
-            loaded.writes.add(&part.writes);
-            loaded.timing.add(&part.timing);
-            loaded.recording.extend(part.recording);
-        }
-        Ok(loaded)
-    }
-
-    /// Distributes the load over its threads.
-    fn parts(self) -> Vec<ThreadLoad> {
-        let threads = self.thread_count();
-        let of = u32::try_from(threads).expect("threads are few");
-        let mut recording = self.recording.into_iter();
-        let (mut plans, timeline) = match self.work {
-            LoadPlan::Closed(plans) => (plans.into_iter().map(Some).collect(), None),
-            LoadPlan::Open(timeline) => (Vec::new(), Some(timeline.among(self.clients.len()))),
-        };
-        plans.resize_with(self.clients.len(), || None);
-        let mut parts: Vec<ThreadLoad> = (0..of)
-            .map(|nth| ThreadLoad {
-                clients: Vec::new(),
-                timeline: timeline
-                    .as_ref()
-                    .map(|timeline| timeline.of_thread(Share { nth, of })),
+        let (mut recording, mut outcomes) = (self.recording.into_iter(), Vec::new());
+        for (thread, work) in self.threads.threads.into_iter().zip(plans) {
+            // If the thread has failed, its outcome says why.
+            let _ = thread.load.send(ThreadLoad {
+                work,
                 start: self.start,
                 window: self.window,
+                backlog: backlog.clone(),
                 drain: self.drain,
                 stop: self.stop.clone(),
                 seconds: self.seconds.clone(),
                 recording: recording.next(),
-            })
-            .collect();
-        for (nth, own) in self.clients.into_iter().zip(plans).enumerate() {
-            parts[nth % threads].clients.push(own);
+            });
+            outcomes.push(thread.outcome);
         }
-        parts
+        let mut loaded = Loaded {
+            backlog,
+            ..Loaded::default()
+        };
+        for outcome in outcomes {
+            let part = outcome.await.map_err(|_| LoadError::ThreadPanicked)??;
+            loaded.clients.extend(part.clients);
+            loaded.writes.add(&part.writes);
+            loaded.timing.add(&part.timing);
+            if let (Some(sum), Some(more)) = (&mut loaded.backlog, &part.backlog) {
+                sum.add(more);
+            }
+            loaded.recording.extend(part.recording);
+        }
+        Ok(loaded)
     }
 }

@@ -1,6 +1,6 @@
 //! The due operations of one thread in an open loop, and its idle clients.
 
-use telegraft_formats::workload::{Kind, Step};
+use telegraft_formats::workload::Step;
 
 use crate::plan::Timeline;
 
@@ -14,9 +14,13 @@ pub(super) struct Queue {
     taken: Timeline,
     /// The number of operations between the two.
     waiting: u64,
-    /// The numbers of the idle clients. The last one is woken first, so that no more clients work
-    /// than are needed.
-    idle: Vec<usize>,
+    /// The numbers of the idle clients, by the target that they keep to. The targets take turns. The last client of each is woken
+    /// first, so that no more clients work than are needed.
+    idle: Vec<(usize, Vec<usize>)>,
+    /// The index in `idle` of the target whose turn it is.
+    turn: usize,
+    /// How often a target has lost its turn because all its clients were busy.
+    skipped: u64,
     /// No client takes an operation that is due at this time or later.
     end_ns: u64,
 }
@@ -39,13 +43,15 @@ impl Queue {
             taken: timeline,
             waiting: 0,
             idle: Vec::new(),
+            turn: 0,
+            skipped: 0,
             end_ns: u64::MAX,
         }
     }
 
-    /// Returns what the client with number `place` does next. Before the start of the load `now_ns`
+    /// Returns what the client with number `place` does next. It keeps to `target`. Before the start of the load `now_ns`
     /// is none, and no operation is due, not even one that is due at 0.
-    pub(super) fn next(&mut self, place: usize, now_ns: Option<u64>) -> Next {
+    pub(super) fn next(&mut self, (place, target): (usize, usize), now_ns: Option<u64>) -> Next {
         match (self.taken.due_ns(), now_ns) {
             (Some(due), _) if due >= self.end_ns => Next::Over,
             (Some(due), Some(now_ns)) if due <= now_ns => {
@@ -55,7 +61,10 @@ impl Queue {
                 Next::Due(step, self.waiting)
             }
             (Some(_), _) => {
-                self.idle.push(place);
+                match self.idle.iter_mut().find(|(own, _)| *own == target) {
+                    Some((_, idle)) => idle.push(place),
+                    None => self.idle.push((target, vec![place])),
+                }
                 Next::Later
             }
             (None, _) => Next::Over,
@@ -74,12 +83,34 @@ impl Queue {
         }
     }
 
-    /// Calls `wake` for as many idle clients as operations wait at `now_ns`.
-    pub(super) fn release(&mut self, now_ns: u64, wake: impl FnMut(usize)) {
-        self.count(now_ns);
-        let many = usize::try_from(self.waiting).unwrap_or(usize::MAX);
-        let from = self.idle.len().saturating_sub(many);
-        self.idle.drain(from..).rev().for_each(wake);
+    /// Calls `wake` for as many idle clients as operations wait at `now_ns`. Returns whether clients are lacking.
+    pub(super) fn release(&mut self, now_ns: u64, mut wake: impl FnMut(usize)) -> bool {
+        let mut left = self.waiting(now_ns);
+        while left > 0 && self.has_idle() {
+            self.turn = (self.turn + 1) % self.idle.len();
+            match self.idle[self.turn].1.pop() {
+                Some(place) => {
+                    wake(place);
+                    left -= 1;
+                }
+                None => self.skipped += 1,
+            }
+        }
+        left + self.skipped > 0
+    }
+
+    fn has_idle(&self) -> bool {
+        self.idle.iter().any(|(_, idle)| !idle.is_empty())
+    }
+
+    /// Returns how many clients are lacking: for operations that wait, or for targets that have lost their turn since the last call.
+    pub(super) fn lacking(&mut self, now_ns: u64) -> u64 {
+        let waiting = if self.has_idle() {
+            0
+        } else {
+            self.waiting(now_ns)
+        };
+        waiting.max(std::mem::take(&mut self.skipped))
     }
 
     /// Returns when the next operation is due; none if there is no further one.
@@ -97,36 +128,33 @@ impl Queue {
     /// all idle clients, so that they end.
     pub(super) fn end_at(&mut self, end_ns: u64, wake: impl FnMut(usize)) {
         self.end_ns = end_ns;
-        self.idle.drain(..).for_each(wake);
+        self.idle
+            .drain(..)
+            .flat_map(|(_, idle)| idle)
+            .for_each(wake);
     }
 
-    /// Returns how many due operations of each kind no client has taken, counted from `from_ns` on.
-    pub(super) fn left(&mut self, from_ns: u64) -> [u64; Kind::ALL.len()] {
-        let mut left = [0; Kind::ALL.len()];
-        while self.taken.due_ns().is_some_and(|due| due < self.end_ns) {
-            let step = self.taken.next().expect("it has a due time");
-            if step.due_ns >= from_ns {
-                left[step.kind.index()] += 1;
-            }
-        }
-        left
+    /// Returns the due operations that no client has taken.
+    pub(super) fn left(&mut self) -> impl Iterator<Item = Step> {
+        self.taken
+            .by_ref()
+            .take_while(|step| step.due_ns < self.end_ns)
     }
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::sync::Arc;
 
-    use telegraft_formats::workload::NO_ROOM;
     use telegraft_formats::workload::trace::Trace;
+    use telegraft_formats::workload::{Kind, NO_ROOM};
 
     use super::*;
     use crate::plan::StepSource;
     use crate::plan::draw::Draws;
 
-    /// Creates a queue with operations that are due at these times: alternately sends and reads, each
-    /// by another user.
-    fn queue(dues: &[u64]) -> Queue {
+    /// Returns operations that are due at these times: alternately sends and reads, each by another user.
+    pub(in crate::engine) fn timeline(dues: &[u64]) -> Timeline {
         let steps = (0..).zip(dues).map(|(nth, due)| Step {
             due_ns: *due,
             kind: Kind::ALL[nth as usize % 2],
@@ -143,10 +171,11 @@ mod tests {
             hash: 0,
         };
         let trace = Arc::new(trace);
-        Queue::new(Timeline::new(
-            StepSource::Recorded { trace, speed: 1.0 },
-            u64::MAX,
-        ))
+        Timeline::new(StepSource::Recorded { trace, speed: 1.0 }, u64::MAX)
+    }
+
+    fn queue(dues: &[u64]) -> Queue {
+        Queue::new(timeline(dues))
     }
 
     fn released(queue: &mut Queue, now_ns: u64) -> Vec<usize> {
@@ -156,7 +185,7 @@ mod tests {
     }
 
     fn taken(queue: &mut Queue, place: usize, now_ns: u64) -> Option<(u32, u64)> {
-        match queue.next(place, Some(now_ns)) {
+        match queue.next((place, 0), Some(now_ns)) {
             Next::Due(step, waiting) => Some((step.user, waiting)),
             Next::Later | Next::Over => None,
         }
@@ -165,8 +194,8 @@ mod tests {
     #[test]
     fn due_operations_wait_and_are_counted_while_clients_are_busy() {
         let mut queue = queue(&[10, 20, 20, 30, 90]);
-        assert_eq!(queue.next(0, Some(5)), Next::Later);
-        assert_eq!(queue.next(1, Some(5)), Next::Later);
+        assert_eq!(queue.next((0, 0), Some(5)), Next::Later);
+        assert_eq!(queue.next((1, 0), Some(5)), Next::Later);
         assert_eq!((queue.waiting(9), queue.next_due_ns()), (0, Some(10)));
         assert_eq!(
             released(&mut queue, 10),
@@ -184,17 +213,50 @@ mod tests {
         assert_eq!(taken(&mut queue, 0, 50), Some((2, 1)));
         assert_eq!(taken(&mut queue, 1, 51), Some((3, 0)));
         assert_eq!(queue.waiting(60), 0);
-        assert_eq!(queue.next(0, Some(60)), Next::Later);
+        assert_eq!(queue.next((0, 0), Some(60)), Next::Later);
         assert_eq!(released(&mut queue, 90), [0]);
         assert_eq!(queue.next_due_ns(), None);
         assert_eq!(taken(&mut queue, 0, 95), Some((4, 0)));
-        assert_eq!(queue.next(0, Some(99)), Next::Over);
+        assert_eq!(queue.next((0, 0), Some(99)), Next::Over);
+    }
+
+    #[test]
+    fn targets_take_turns_and_one_without_idle_clients_lacks_some() {
+        let mut queue = queue(&[10, 20, 30, 40, 50, 60, 70]);
+        for client in [(0, 0), (1, 1), (2, 1), (3, 2), (4, 2)] {
+            assert_eq!(queue.next(client, None), Next::Later);
+        }
+        let mut at = |now_ns| {
+            let woken = released(&mut queue, now_ns);
+            woken
+                .iter()
+                .for_each(|place| assert!(taken(&mut queue, *place, now_ns).is_some()));
+            (woken, queue.lacking(now_ns))
+        };
+        assert_eq!(
+            [10, 20, 30, 40].map(&mut at),
+            [2, 4, 0, 1].map(|place| (vec![place], 0))
+        );
+        assert_eq!(at(50), (vec![3], 0));
+        assert_eq!(at(70), (vec![], 2));
+
+        let mut queue = self::queue(&[10, 20]);
+        for client in [(0, 0), (1, 0), (2, 1)] {
+            assert_eq!(queue.next(client, None), Next::Later);
+        }
+        queue.idle[1].1.clear();
+        assert_eq!(
+            released(&mut queue, 10),
+            [1],
+            "it does not wait for the busy target"
+        );
+        assert_eq!([queue.lacking(10), queue.lacking(10)], [1, 0]);
     }
 
     #[test]
     fn before_the_start_nothing_is_due() {
         let mut queue = queue(&[0, 10]);
-        assert_eq!(queue.next(0, None), Next::Later);
+        assert_eq!(queue.next((0, 0), None), Next::Later);
         assert_eq!(released(&mut queue, 0), [0]);
         assert_eq!(taken(&mut queue, 0, 0), Some((0, 0)));
     }
@@ -222,7 +284,7 @@ mod tests {
                 now += draws.below(15);
                 queue.release(now, |place| free.push(place));
                 if let Some(place) = free.pop() {
-                    match queue.next(place, Some(now)) {
+                    match queue.next((place, 0), Some(now)) {
                         Next::Due(step, waiting) => {
                             assert!(dues[step.user as usize] <= now, "seed {seed}");
                             done.push(step.user);
@@ -251,9 +313,9 @@ mod tests {
     }
 
     #[test]
-    fn the_end_counts_the_operations_that_no_client_took_by_kind() {
+    fn the_end_returns_the_operations_that_no_client_took() {
         let mut queue = queue(&[10, 20, 30, 40, 50, 60, 70]);
-        assert_eq!(queue.next(7, Some(0)), Next::Later);
+        assert_eq!(queue.next((7, 0), Some(0)), Next::Later);
         assert_eq!(taken(&mut queue, 0, 10), Some((0, 0)));
         assert_eq!(queue.waiting(45), 3);
         let mut woken = Vec::new();
@@ -263,8 +325,8 @@ mod tests {
         assert_eq!(taken(&mut queue, 7, 45), Some((1, 2)));
         assert_eq!(queue.waiting(1_000), 3, "30, 40 and 50");
         assert_eq!(queue.next_due_ns(), None);
-        assert_eq!(queue.left(40), [1, 1, 0, 0, 0], "those due at 40 and 50");
-        assert_eq!(queue.next(7, Some(1_000)), Next::Over);
-        assert_eq!(queue.left(0), [0; Kind::ALL.len()]);
+        assert!(queue.left().map(|step| step.due_ns).eq([30, 40, 50]));
+        assert_eq!(queue.next((7, 0), Some(1_000)), Next::Over);
+        assert_eq!(queue.left().count(), 0);
     }
 }

@@ -6,8 +6,11 @@
 //! operation that was due ends as ok, failed, unknown or unfinished, and a stall at the end of the
 //! window is not cut off. The operation counts in the second in which it completed.
 //!
+//! The rate counts other operations: those that were completed in the window, whenever they were due. A closed loop counts an
+//! operation at an edge of the window by its part inside it. `backlog.rs` has the rule for an open loop.
+//!
 //! In a closed loop nothing is due during a stall, so the operation that waits from the warm-up into the window is the only
-//! witness of it. To add it for each client would raise the rate. So it takes the place of the client's next success of its kind, if it
+//! witness of it. To add it for each client would raise the count. So it takes the place of the client's next success of its kind, if it
 //! was much slower (`Recorder::record_closed`).
 
 use std::collections::{BTreeMap, VecDeque};
@@ -20,6 +23,7 @@ use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
 use crate::driver::{Tries, Trouble};
+use crate::engine::backlog::Backlog;
 use crate::engine::client::Ending;
 use crate::stop::Stop;
 
@@ -49,11 +53,28 @@ impl Window {
         self.contains(due.max(self.from)) && done >= self.from
     }
 
+    /// Returns the share of a time of waiting that lies in the window.
+    fn part_of(&self, due: Instant, done: Instant) -> f64 {
+        if self.from <= due && done < self.to {
+            1.0
+        } else {
+            (done.min(self.to) - due.max(self.from))
+                .div_duration_f64((done - due).max(Duration::from_nanos(1)))
+        }
+    }
+
     /// Returns the length in seconds, rounded up; at least 1.
     pub fn seconds(&self) -> usize {
         let length = self.length();
         let whole = usize::try_from(length.as_secs()).expect("runs are bounded");
         (whole + usize::from(length.subsec_nanos() > 0)).max(1)
+    }
+
+    /// Returns the number of the second that has the moment `since` its beginning. Operations that complete while the run drains
+    /// count in the last second.
+    fn second_at(&self, since: Duration) -> usize {
+        let last = self.seconds() - 1;
+        usize::try_from(since.as_secs()).map_or(last, |second| second.min(last))
     }
 
     /// The length of the window.
@@ -83,7 +104,9 @@ pub struct Counts {
     pub unknown: u64,
     /// Operations that had not completed when the run had drained.
     pub unfinished: u64,
-    /// Successes in each tenth of one second. Successes while the run drained are not counted.
+    /// The operations that the rate counts.
+    pub completed: f64,
+    /// Successes in each tenth of one second, whenever they were due. Successes while the run drained are not counted.
     pub ok_per_100ms: Tenths,
     /// Failed attempts by kind, including those of operations that succeeded in the end.
     pub troubles: BTreeMap<Trouble, u64>,
@@ -109,6 +132,7 @@ impl Default for Counts {
             failed: 0,
             unknown: 0,
             unfinished: 0,
+            completed: 0.0,
             ok_per_100ms: Tenths::default(),
             troubles: BTreeMap::new(),
             response: histogram(),
@@ -118,6 +142,11 @@ impl Default for Counts {
 }
 
 impl Counts {
+    /// The successes in the tenths of one second.
+    pub fn answered(&self) -> u64 {
+        self.ok_per_100ms.0.into_iter().map(u64::from).sum()
+    }
+
     /// The number of operations that were due.
     pub fn due(&self) -> u64 {
         self.ok + self.missed()
@@ -149,7 +178,7 @@ impl Counts {
             failed: self.failed,
             unknown: self.unknown,
             unfinished: self.unfinished,
-            ok_per_s: self.ok as f64 / seconds,
+            ok_per_s: self.completed / seconds,
             response_mean_us: (!self.response.is_empty()).then(|| self.response.mean()),
             response_p50_us: response_at(500),
             response_p90_us: response_at(900),
@@ -180,6 +209,7 @@ impl Counts {
         self.failed += other.failed;
         self.unknown += other.unknown;
         self.unfinished += other.unfinished;
+        self.completed += other.completed;
         self.ok_per_100ms.add(&other.ok_per_100ms);
         for (trouble, count) in &other.troubles {
             *self.troubles.entry(*trouble).or_default() += count;
@@ -323,8 +353,8 @@ impl Writes {
 pub struct Recorder {
     window: Window,
     stop: Stop,
-    /// Whether response and service times differ.
-    open: bool,
+    /// The operations of an open loop over time; none in a closed loop.
+    pub(super) backlog: Option<Backlog>,
     /// The current second.
     second: usize,
     counts: Box<ByKind>,
@@ -341,12 +371,12 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Returns an empty recorder. In an `open` loop, operations are due on a schedule.
-    pub fn new(window: Window, stop: Stop, open: bool) -> Self {
+    /// Returns an empty recorder. An open loop has a `backlog`.
+    pub fn new(window: Window, stop: Stop, backlog: Option<Backlog>) -> Self {
         Recorder {
             window,
             stop,
-            open,
+            backlog,
             second: 0,
             counts: Box::default(),
             queued: 0,
@@ -360,12 +390,6 @@ impl Recorder {
     /// The window, which a stop has ended early.
     pub fn window(&self) -> Window {
         self.window.until(&self.stop)
-    }
-
-    /// Returns the counts of the second of `moment`.
-    fn at(&mut self, moment: Instant, kind: Kind) -> &mut Counts {
-        self.reach(self.second_of(moment));
-        &mut self.counts[kind.index()]
     }
 
     /// Ends all seconds before `second`.
@@ -385,7 +409,7 @@ impl Recorder {
     /// [`Recorder::finish`] ends the last second of the window.
     pub fn pass(&mut self, now: Instant, queued: u64) {
         self.queued = queued;
-        self.reach(self.second_of(now));
+        self.reach(self.window().second_at(now - self.window.from));
     }
 
     /// Ends the last second, once the run has drained.
@@ -399,32 +423,19 @@ impl Recorder {
         self.over.pop_front()
     }
 
-    /// Returns the number of the second of `moment`. Operations that complete while the run drains
-    /// were due within the window, and count in its last second.
-    fn second_of(&self, moment: Instant) -> usize {
-        let since = moment.saturating_duration_since(self.window.from);
-        let last = self.window().seconds() - 1;
-        usize::try_from(since.as_secs()).map_or(last, |second| second.min(last))
-    }
-
-    /// Returns the tenth of its second that `moment` is in; none after the window.
-    fn tenth_of(&self, moment: Instant) -> Option<usize> {
-        let since = moment.saturating_duration_since(self.window.from);
-        if moment >= self.window().to {
-            None
-        } else if since.as_secs() < self.second as u64 {
-            // That second was passed on already, so the operation counts at the start of the next one.
-            Some(0)
-        } else {
-            Some(since.subsec_millis() as usize / 100)
-        }
-    }
-
     /// Records the outcome of an operation.
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         self.started = self.started.saturating_sub(1);
-        self.note_write(kind, times.done, outcome);
-        if self.window().contains(times.due) {
+        // An answer such as 404 or a wrong one does not show that the cluster has too much to do.
+        let is_final = |it: &Trouble| !it.is_transient() && *it != Trouble::Status(429);
+        if let Some(backlog) = &mut self.backlog
+            && (outcome == Ending::Ok || !tries.troubles.last().is_some_and(is_final))
+        {
+            backlog.was_due(kind, times.due);
+        }
+        let window = self.window();
+        self.complete(window, kind, times, outcome);
+        if window.contains(times.due) {
             self.count(kind, times, outcome, tries);
         }
     }
@@ -439,8 +450,9 @@ impl Recorder {
         outcome: Ending,
         tries: &Tries,
     ) {
-        self.note_write(kind, times.done, outcome);
-        if !self.window().overlaps(times.due, times.done) {
+        let window = self.window();
+        self.complete(window, kind, times, outcome);
+        if !window.overlaps(times.due, times.done) {
             return;
         }
         let took = |times: Times| times.done - times.due;
@@ -464,26 +476,42 @@ impl Recorder {
         self.count(carried.kind, carried.times, Ending::Ok, &carried.tries);
     }
 
-    fn note_write(&mut self, kind: Kind, done: Instant, outcome: Ending) {
-        if kind == Kind::Send && outcome == Ending::Ok && done >= self.window.from {
-            self.writes.insert(done - self.window.from);
+    /// Goes on to the second in which an operation ended, and counts a success for the rate.
+    fn complete(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
+        let since = times.done - window.from;
+        self.reach(window.second_at(since));
+        if outcome != Ending::Ok {
+            return;
+        }
+        let counts = &mut self.counts[kind.index()];
+        counts.completed += match &mut self.backlog {
+            Some(backlog) => f64::from(window.contains(backlog.succeeded(kind, times))),
+            None => window.part_of(times.due, times.done),
+        };
+        if window.contains(times.done) {
+            // If its second was passed on already, it counts at the start of the next one.
+            let is_late = since.as_secs() < self.second as u64;
+            counts.ok_per_100ms.0[if is_late {
+                0
+            } else {
+                since.subsec_millis() as usize / 100
+            }] += 1;
+        }
+        if kind == Kind::Send && times.done >= window.from {
+            self.writes.insert(since);
         }
     }
 
+    /// Counts an operation with its times, in the current second.
     fn count(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         let Times { due, taken, done } = times;
-        let open = self.open;
-        let tenth = self.tenth_of(done);
-        let counts = self.at(done, kind);
+        let counts = &mut self.counts[kind.index()];
         counts.add_attempts(tries);
         match outcome {
             Ending::Ok => {
                 counts.ok += 1;
-                if let Some(tenth) = tenth {
-                    counts.ok_per_100ms.0[tenth] += 1;
-                }
                 put(&mut counts.response, done - due);
-                if open {
+                if self.backlog.is_some() {
                     put(counts.service.get_or_insert_with(histogram), done - taken);
                 }
             }
@@ -497,8 +525,10 @@ impl Recorder {
     pub fn taken(&mut self, due: Instant, free: Instant, taken: Instant, queued: u64) {
         self.queued = queued;
         self.started += 1;
-        if self.window().contains(due) {
+        if taken >= self.window.from {
             self.timing.most_open = self.timing.most_open.max(self.started);
+        }
+        if self.window().contains(due) {
             put(
                 &mut self.timing.lag,
                 taken.saturating_duration_since(due.max(free)),
@@ -514,20 +544,17 @@ impl Recorder {
         }
     }
 
-    /// Records that an operation was given up at `now`.
+    /// Records that an operation was given up at `now`, or that no client has taken it.
     pub fn unfinished(&mut self, kind: Kind, due: Instant, now: Instant, tries: &Tries) {
         let window = self.window();
-        if window.contains(due) || !self.open && window.overlaps(due, now) {
-            let counts = self.at(now, kind);
+        if let Some(backlog) = &mut self.backlog {
+            backlog.was_due(kind, due);
+        }
+        if window.contains(due) || self.backlog.is_none() && window.overlaps(due, now) {
+            self.reach(window.second_at(now - window.from));
+            let counts = &mut self.counts[kind.index()];
             counts.add_attempts(tries);
             counts.unfinished += 1;
-        }
-    }
-
-    /// Records, by kind, how many operations were due within the window and never started.
-    pub fn never_taken(&mut self, left: &[u64; Kind::ALL.len()], now: Instant) {
-        for (kind, count) in Kind::ALL.into_iter().zip(left) {
-            self.at(now, kind).unfinished += count;
         }
     }
 }
@@ -541,286 +568,4 @@ pub(super) fn put(histogram: &mut Histogram<u64>, time: Duration) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn millis(count: u64) -> Duration {
-        Duration::from_millis(count)
-    }
-
-    fn times(due: Instant, done: Instant) -> Times {
-        Times {
-            due,
-            taken: due,
-            done,
-        }
-    }
-
-    fn all(recorder: &mut Recorder) -> Vec<Second> {
-        std::iter::from_fn(|| recorder.take_over()).collect()
-    }
-
-    fn total(seconds: &[Second]) -> ByKind {
-        let mut total = ByKind::default();
-        for second in seconds {
-            add(&mut total, &second.counts);
-        }
-        total
-    }
-
-    #[test]
-    fn an_operation_counts_when_it_was_due_in_the_window() {
-        let from = Instant::now();
-        let window = Window {
-            from,
-            to: from + millis(1_500),
-        };
-        let mut recorder = Recorder::new(window, Stop::default(), false);
-        let once = Tries {
-            attempts: 1,
-            troubles: Vec::new(),
-        };
-        let thrice = Tries {
-            attempts: 3,
-            troubles: vec![Trouble::Refused, Trouble::Status(503)],
-        };
-        let mut done = |kind, due, at, outcome, tries: &Tries| {
-            recorder.record(kind, times(due, from + millis(at)), outcome, tries);
-        };
-        done(Kind::Send, from - millis(5), 10, Ending::Ok, &once);
-        done(Kind::Send, from, 20, Ending::Ok, &once);
-        done(Kind::Send, from, 1_100, Ending::Ok, &thrice);
-        let late = from + millis(1_499);
-        done(Kind::Send, late, 1_499, Ending::Unknown, &once);
-        done(Kind::Read, window.to, 1_600, Ending::Ok, &once);
-        done(Kind::Read, late, 9_000, Ending::Ok, &once);
-        recorder.unfinished(Kind::Inbox, late, from + millis(9_000), &thrice);
-        recorder.finish();
-        let seconds = all(&mut recorder);
-
-        assert_eq!(seconds.len(), 2);
-        let send = &seconds[0].counts[0];
-        assert_eq!((send.ok, send.attempts), (1, 1));
-        let [send, read, inbox, ..] = total(&seconds);
-        assert_eq!((send.ok, send.unknown, send.due()), (2, 1, 3));
-        assert_eq!((send.attempts, send.retries), (5, 2));
-        let troubles: Vec<(Trouble, u64)> = send.troubles.into_iter().collect();
-        assert_eq!(troubles, [(Trouble::Refused, 1), (Trouble::Status(503), 1)]);
-        assert_eq!(read.ok, 1);
-        assert!(read.response.max() >= 7_500_000, "a stall is not cut off");
-        assert_eq!(
-            (inbox.unfinished, inbox.retries, inbox.response.len()),
-            (1, 2, 0)
-        );
-    }
-
-    /// Records one client of a closed loop, whose window is from 100 to 450 ms. Its operations take 10 ms, but for those that
-    /// begin at the given times and take the given times. Returns the number of successes, and the times of the slow ones.
-    fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
-        let start = Instant::now();
-        let (from, to) = (start + millis(100), start + millis(450));
-        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), false);
-        let (mut carried, mut at) = (None, 5);
-        while at < 450 {
-            let stall = stalls.iter().find(|(begin, _)| *begin == at);
-            let done = at + stall.map_or(10, |(_, length)| *length);
-            let times = times(start + millis(at), start + millis(done));
-            recorder.record_closed(
-                &mut carried,
-                Kind::Send,
-                times,
-                Ending::Ok,
-                &Tries::default(),
-            );
-            at = done;
-        }
-        if let Some(carried) = carried {
-            recorder.count_carried(&carried);
-        }
-        recorder.finish();
-        let [send, ..] = total(&all(&mut recorder));
-        assert_eq!(send.response.len(), send.ok);
-        let all_ms = send
-            .response
-            .iter_recorded()
-            .map(|it| it.value_iterated_to() / 1_000);
-        (send.ok, all_ms.filter(|ms| *ms > 10).collect())
-    }
-
-    #[test]
-    fn a_closed_loop_counts_stalls_at_both_ends_and_keeps_its_rate() {
-        assert_eq!(closed_loop(&[]), (35, vec![]));
-        assert_eq!(
-            closed_loop(&[(5, 80)]),
-            (35, vec![]),
-            "it ends in the warm-up"
-        );
-        assert_eq!(closed_loop(&[(55, 250)]), (15, vec![250]));
-        assert_eq!(closed_loop(&[(405, 900)]), (31, vec![900]));
-        assert_eq!(closed_loop(&[(55, 250), (405, 900)]), (11, vec![250, 900]));
-        assert_eq!(
-            closed_loop(&[(55, 1_000)]),
-            (1, vec![1_000]),
-            "it spans the window"
-        );
-    }
-
-    #[test]
-    fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
-        let start = Instant::now();
-        let (from, to) = (start + millis(100), start + millis(450));
-        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), false);
-        let mut carried = None;
-        for (kind, due, done) in [
-            (Kind::Send, 80, 120),
-            (Kind::Read, 120, 121),
-            (Kind::Send, 121, 161),
-        ] {
-            let times = times(start + millis(due), start + millis(done));
-            recorder.record_closed(&mut carried, kind, times, Ending::Ok, &Tries::default());
-        }
-        recorder.finish();
-        let counts = total(&all(&mut recorder));
-        assert_eq!(
-            [Kind::Send, Kind::Read].map(|kind| counts[kind.index()].ok),
-            [1, 1]
-        );
-        assert!(carried.is_none());
-    }
-
-    #[test]
-    fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
-        let due = Instant::now();
-        let (from, to) = (due + millis(100), due + millis(450));
-        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), false);
-        let (late, once) = (due + millis(9_000), Tries::default());
-        for done in [due + millis(50), late] {
-            recorder.record_closed(
-                &mut None,
-                Kind::Send,
-                times(due, done),
-                Ending::Unknown,
-                &once,
-            );
-        }
-        recorder.unfinished(Kind::Send, due, late, &once);
-        recorder.finish();
-        let [send, ..] = total(&all(&mut recorder));
-        assert_eq!((send.ok, send.unknown, send.unfinished), (0, 1, 1));
-    }
-
-    #[test]
-    fn response_times_count_from_the_due_time_and_service_times_from_the_start() {
-        let from = Instant::now();
-        let to = from + millis(1_000);
-        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), true);
-        let (due, taken, done) = (from + millis(10), from + millis(700), from + millis(702));
-        recorder.taken(due, from + millis(699), taken, 0);
-        let times = Times { due, taken, done };
-        recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
-        recorder.finish();
-        let seconds = all(&mut recorder);
-        let send = &seconds[0].counts[0];
-        let near = |histogram: &Histogram<u64>, us: u64| {
-            assert!(histogram.equivalent(histogram.max(), us), "{us}");
-        };
-        near(&send.response, 692_000);
-        near(send.service(), 2_000);
-        near(&recorder.timing.lag, 1_000);
-        near(&recorder.timing.queue, 689_000);
-    }
-
-    #[test]
-    fn seconds_are_passed_on_and_a_stop_ends_the_window() {
-        let from = Instant::now();
-        let window = Window {
-            from,
-            to: from + millis(9_000),
-        };
-        let once = Tries::default();
-        let stop = Stop::default();
-        let mut recorder = Recorder::new(window, stop.clone(), false);
-        recorder.record(
-            Kind::Read,
-            times(from, from + millis(500)),
-            Ending::Ok,
-            &once,
-        );
-        recorder.pass(from + millis(999), 7);
-        assert!(all(&mut recorder).is_empty());
-        recorder.record(
-            Kind::Read,
-            times(from, from + millis(2_500)),
-            Ending::Ok,
-            &once,
-        );
-        recorder.pass(from + millis(3_000), 7);
-        let over = all(&mut recorder);
-        let ok: Vec<(usize, u64)> = over.iter().map(|s| (s.second, s.counts[1].ok)).collect();
-        assert_eq!(ok, [(0, 1), (1, 0), (2, 1)]);
-        assert_eq!(over[2].queued, 7);
-        // The stop ends the window almost at its start. Later operations count in the last second.
-        stop.stop();
-        recorder.record(
-            Kind::Read,
-            times(from, from + millis(8_500)),
-            Ending::Ok,
-            &once,
-        );
-        recorder.finish();
-        let rest = all(&mut recorder);
-        let ok: Vec<(usize, u64)> = rest.iter().map(|s| (s.second, s.counts[1].ok)).collect();
-        assert_eq!(
-            ok,
-            [(3, 1)],
-            "nothing is lost, although second 0 was passed on"
-        );
-    }
-
-    #[test]
-    fn the_tenths_show_an_outage_that_the_rest_of_the_second_makes_up_for() {
-        let from = Instant::now();
-        let to = from + millis(2_000);
-        let mut recorder = Recorder::new(Window { from, to }, Stop::default(), true);
-        // An operation is due every 10 ms. The answers from 110 to 950 ms all come at 950 ms.
-        for due in (0..2_000).step_by(10) {
-            let done = if (110..950).contains(&due) { 950 } else { due };
-            let times = times(from + millis(due), from + millis(done));
-            recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
-        }
-        let late = times(from + millis(1_990), from + millis(2_300));
-        recorder.record(Kind::Send, late, Ending::Ok, &Tries::default());
-        recorder.finish();
-        let seconds = all(&mut recorder);
-        let send = |second: usize| &seconds[second].counts[0];
-        assert_eq!((send(0).ok, send(1).ok), (100, 101));
-        assert_eq!(send(0).ok_per_100ms.0, [10, 1, 0, 0, 0, 0, 0, 0, 0, 89]);
-        assert_eq!(
-            send(1).ok_per_100ms.0,
-            [10; 10],
-            "a success while the run drains is in no tenth"
-        );
-    }
-
-    #[test]
-    fn the_longest_gap_counts_from_the_loss_of_the_leader() {
-        let (mut one, mut other) = (Writes::default(), Writes::default());
-        // The gap before 500 ms is no fail-over. The leader is killed at 1000, and writes succeed again
-        // from 1740.
-        for at in (500..1_000).step_by(2).chain((1_740..4_000).step_by(2)) {
-            one.insert(millis(at));
-            other.insert(millis(at + 1));
-        }
-        one.add(&other);
-        assert_eq!((one.last(), Writes::default().last()), (Some(3_999), None));
-        assert_eq!(one.longest_gap(1_000, 4_000), 740);
-        assert_eq!(
-            one.longest_gap(1_000, 1_100),
-            740,
-            "the window ends before the next write"
-        );
-        assert_eq!(one.longest_gap(3_000, 4_000), 1);
-        assert_eq!(one.longest_gap(3_000, 9_000), 5_001);
-        assert_eq!(Writes::default().longest_gap(1_000, 4_000), 3_000);
-    }
-}
+mod tests;

@@ -6,7 +6,7 @@ use telegraft_formats::workload::Share;
 
 use super::client::Client;
 use super::world::{Checks, World};
-use crate::driver::{Driver, Endpoint, MAX_OPENED_TOGETHER, Scene, SetUpError, distribute, paced};
+use crate::driver::{Driver, Endpoint, Scene, SetUpError, distribute};
 
 /// Prepares the cluster for the run, and returns this machine's clients, ready to load it.
 ///
@@ -45,19 +45,6 @@ pub async fn set_up(
     let mut clients: Vec<Client> = clients.collect();
     send_first_messages(&Arc::new(scene), &mut clients).await?;
     Ok(clients)
-}
-
-/// Adds a client for each of the `numbers`. There must be one already.
-///
-/// # Errors
-/// When a session cannot be opened.
-pub async fn add_clients(clients: &mut Vec<Client>, numbers: Vec<usize>) -> Result<(), SetUpError> {
-    let (more, _) = paced(numbers, MAX_OPENED_TOGETHER, |number| {
-        clients[0].another(number)
-    })
-    .await?;
-    clients.extend(more);
-    Ok(())
 }
 
 /// Sends the messages that this machine's rooms begin with.

@@ -2,24 +2,27 @@
 //! measurements on and watch how well it keeps time.
 
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::{StreamExt as _, stream};
 use rustix::time::{ClockId, clock_gettime};
 use telegraft_cluster::testbed::timer::Timer;
 use telegraft_formats::workload::Step;
 use telegraft_formats::workload::trace::RecordingPart;
 use tokio::runtime::Builder;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use super::backlog::Backlog;
+use super::growth::{Growth, MOST_OPENING, Pace};
 use super::queue::{Next, Queue};
-use super::{LoadError, Loaded, Stop};
-use crate::driver::Pool;
-use crate::engine::client::Client;
+use super::{LoadError, LoadPlan, Loaded, Stop, locked};
+use crate::driver::{Pool, Tries};
+use crate::engine::client::{Client, Ending};
 use crate::engine::recorder::{Carried, Recorder, Second, Times, Window};
-use crate::plan::{ClientPlan, Timeline};
+use crate::plan::ClientPlan;
 
 /// How long open operations may take after an interruption, when the user does not want to wait.
 const INTERRUPTED_DRAIN: Duration = Duration::from_secs(1);
@@ -28,13 +31,14 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 /// The highest number of tasks that a runtime runs before it polls its sockets and timers again. With
 /// tokio's default, 61, checking answers would take half a millisecond and more between polls.
 const EVENT_INTERVAL: u32 = 16;
+/// How long a thread watches a queue of operations before it adds clients for them.
+const GROWTH_PAUSE: Duration = Duration::from_millis(1);
 
 /// The part of a load that one thread runs.
+#[derive(Debug)]
 pub(super) struct ThreadLoad {
-    /// The clients, in a closed loop each with its plan.
-    pub(super) clients: Vec<(Client, Option<ClientPlan>)>,
-    /// The operations of an open loop.
-    pub(super) timeline: Option<Timeline>,
+    pub(super) work: LoadPlan,
+    pub(super) backlog: Option<Backlog>,
     pub(super) start: Instant,
     pub(super) window: Window,
     pub(super) drain: Duration,
@@ -53,14 +57,15 @@ struct Shared {
     recording: Mutex<Option<RecordingPart>>,
     /// The due operations of an open loop.
     queue: Option<Mutex<Queue>>,
-    /// For each client, wakes it when there is an operation for it.
+    /// See [`LoadPlan::Open`].
+    targets: usize,
+    /// For each client that the thread may get, wakes it when there is an operation for it.
     wake: Vec<Notify>,
+    /// Wakes the task that adds clients.
+    lack: Notify,
+    pace: Mutex<Pace>,
     /// Ends all clients when the drain is over.
-    give_up: Notify,
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    give_up: Stop,
 }
 
 impl Shared {
@@ -89,32 +94,57 @@ impl Shared {
     }
 }
 
-impl ThreadLoad {
-    /// Runs the part on the current thread.
-    pub(super) fn main(self) -> Result<Loaded, LoadError> {
-        let runtime = Builder::new_current_thread()
-            .enable_all()
-            .event_interval(EVENT_INTERVAL)
-            .build()
-            .map_err(LoadError::Runtime)?;
-        runtime.block_on(self.run())
-    }
+/// Runs a thread. It connects so many of its clients at a time, until the given moment at most. Then it drops `connecting`, and
+/// waits for its `load`.
+pub(super) fn main(
+    mut clients: Vec<Client>,
+    pool: Pool,
+    (together, until): (usize, Instant),
+    connecting: mpsc::Sender<()>,
+    load: oneshot::Receiver<ThreadLoad>,
+) -> Result<Loaded, LoadError> {
+    let runtime = Builder::new_current_thread()
+        .enable_all()
+        .event_interval(EVENT_INTERVAL)
+        .build()
+        .map_err(LoadError::Runtime)?;
+    runtime.block_on(async {
+        let all = stream::iter(&mut clients).for_each_concurrent(together, Client::connect);
+        let _ = timeout_at(until, all).await;
+        drop(connecting);
+        match load.await {
+            Ok(load) => load.run(clients, pool).await,
+            Err(_) => Ok(Loaded::default()),
+        }
+    })
+}
 
-    async fn run(self) -> Result<Loaded, LoadError> {
-        let pool = Pool::default();
+impl ThreadLoad {
+    async fn run(self, clients: Vec<Client>, pool: Pool) -> Result<Loaded, LoadError> {
         let timer = || Timer::new().map_err(LoadError::Timer);
-        let recorder = Recorder::new(self.window, self.stop.clone(), self.timeline.is_some());
+        let (plans, queue, targets, growth) = match self.work {
+            LoadPlan::Closed(plans) => (plans, None, 1, None),
+            LoadPlan::Open {
+                timeline,
+                targets,
+                growth,
+            } => (Vec::new(), Some(Queue::new(timeline)), targets, growth),
+        };
+        let most = growth
+            .as_ref()
+            .map_or(clients.len(), |it| it.most_clients());
         let shared = Arc::new(Shared {
             start: self.start,
             window: self.window,
             stop: self.stop.clone(),
-            recorder: Mutex::new(recorder),
+            recorder: Mutex::new(Recorder::new(self.window, self.stop.clone(), self.backlog)),
             recording: Mutex::new(self.recording),
-            queue: self
-                .timeline
-                .map(|timeline| Mutex::new(Queue::new(timeline))),
-            wake: self.clients.iter().map(|_| Notify::new()).collect(),
-            give_up: Notify::new(),
+            queue: queue.map(Mutex::new),
+            targets,
+            wake: (0..most).map(|_| Notify::new()).collect(),
+            lack: Notify::new(),
+            pace: Mutex::new(Pace::new(self.start)),
+            give_up: Stop::default(),
         });
         let mut background = JoinSet::new();
         background.spawn(send_seconds(Arc::clone(&shared), self.seconds.clone()));
@@ -122,10 +152,24 @@ impl ThreadLoad {
         if shared.queue.is_some() {
             background.spawn(dispatch(Arc::clone(&shared), timer()?));
         }
-        let mut running = JoinSet::new();
-        for (place, (client, plan)) in self.clients.into_iter().enumerate() {
-            let client = client.moved_to(&pool);
-            running.spawn(client_main(client, plan, place, Arc::clone(&shared)));
+        let (add, mut added) = mpsc::channel(MOST_OPENING);
+        if let Some(growth) = growth {
+            background.spawn(add_clients(
+                Arc::clone(&shared),
+                growth,
+                Arc::new(pool),
+                clients.len(),
+                add,
+            ));
+        }
+        let (mut running, mut plans) = (JoinSet::new(), plans.into_iter());
+        for (place, client) in clients.into_iter().enumerate() {
+            running.spawn(client_main(
+                client,
+                plans.next(),
+                place,
+                Arc::clone(&shared),
+            ));
         }
 
         let mut clients = Vec::new();
@@ -138,21 +182,21 @@ impl ThreadLoad {
                         () = stop.stopped() => {}
                     }
                 }
-                () = stop.stopped() => tokio::time::sleep(INTERRUPTED_DRAIN).await,
+                () = stop.stopped() => sleep(INTERRUPTED_DRAIN).await,
             }
         };
         let mut drained = pin!(drained);
-        let mut given_up = false;
         loop {
             tokio::select! {
                 client = running.join_next() => match client {
                     Some(client) => clients.push(client?),
                     None => break,
                 },
-                () = &mut drained, if !given_up => {
-                    given_up = true;
-                    shared.give_up.notify_waiters();
+                Some(client) = added.recv() => {
+                    let place = running.len() + clients.len();
+                    running.spawn(client_main(client, None, place, Arc::clone(&shared)));
                 }
+                () = &mut drained, if !shared.give_up.is_stopped() => shared.give_up.stop(),
             }
         }
         background.shutdown().await;
@@ -165,7 +209,6 @@ impl Shared {
     /// Sends the last seconds, and returns the outcome.
     async fn finish(self, clients: Vec<Client>, seconds: &mpsc::Sender<Second>) -> Loaded {
         let now = Instant::now();
-        let from_ns = self.nanos(self.window.from);
         let end_ns = self.nanos(self.window.until(&self.stop).to);
         let mut recorder = self
             .recorder
@@ -174,7 +217,10 @@ impl Shared {
         if let Some(queue) = self.queue {
             let mut queue = queue.into_inner().unwrap_or_else(PoisonError::into_inner);
             queue.end_at(end_ns, |_| {});
-            recorder.never_taken(&queue.left(from_ns), now);
+            for step in queue.left() {
+                let due = self.start + Duration::from_nanos(step.due_ns);
+                recorder.unfinished(step.kind, due, now, &Tries::default());
+            }
         }
         recorder.finish();
         while let Some(second) = recorder.take_over() {
@@ -189,6 +235,7 @@ impl Shared {
             clients,
             writes: recorder.writes,
             timing: recorder.timing,
+            backlog: recorder.backlog,
             recording: recording.into_iter().collect(),
         }
     }
@@ -212,12 +259,10 @@ async fn client_main(
                 None => open_loop(&mut client, place, &shared, &mut open).await,
             }
         };
-        let mut give_up = pin!(shared.give_up.notified());
-        give_up.as_mut().enable();
         tokio::select! {
             biased;
             () = operations => {}
-            () = give_up => {}
+            () = shared.give_up.stopped() => {}
         }
     }
     if let Some(carried) = carried {
@@ -277,12 +322,13 @@ async fn open_loop(
     open: &mut Option<(Step, Instant)>,
 ) {
     let queue = shared.queue.as_ref().expect("an open load has a queue");
-    let mut free = shared.start;
+    let target = client.number() as usize % shared.targets;
+    let mut free = Instant::now().max(shared.start);
     loop {
         let taken = Instant::now();
         let since = taken.checked_duration_since(shared.start);
         // The lock is released before the client waits.
-        let next = locked(queue).next(place, since.map(|_| shared.nanos(taken)));
+        let next = locked(queue).next((place, target), since.map(|_| shared.nanos(taken)));
         let (step, waiting) = match next {
             Next::Over => return,
             Next::Due(step, waiting) => (step, waiting),
@@ -293,6 +339,7 @@ async fn open_loop(
         };
         let due = shared.moment(step.due_ns);
         locked(&shared.recorder).taken(due, free, taken, waiting);
+        locked(&shared.pace).begun(step.kind);
         shared.record_step(&step);
         *open = Some((step, due));
         client.due = Some(due);
@@ -304,6 +351,9 @@ async fn open_loop(
             done: free,
         };
         locked(&shared.recorder).record(step.kind, times, outcome, &client.tries);
+        if outcome == Ending::Ok {
+            locked(&shared.pace).succeeded(step.kind, taken, free);
+        }
         *open = None;
     }
 }
@@ -326,12 +376,55 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
             () = shared.stop.stopped() => break,
         }
         let now = shared.nanos(Instant::now());
-        locked(queue).release(now, |place| shared.wake[place].notify_one());
+        if locked(queue).release(now, |place| shared.wake[place].notify_one()) {
+            shared.lack.notify_one();
+        }
     }
     // After a stop no operation begins, not even in the warm-up.
     let end = shared.stop.at().unwrap_or(shared.window.to);
     let end = shared.nanos(end.min(shared.window.to));
     locked(queue).end_at(end, |place| shared.wake[place].notify_one());
+}
+
+/// Adds clients while the thread lacks some, and passes each to `added` when it has its connection. It has `clients` at first.
+async fn add_clients(
+    shared: Arc<Shared>,
+    growth: Arc<Growth>,
+    pool: Arc<Pool>,
+    mut clients: usize,
+    added: mpsc::Sender<Client>,
+) {
+    let queue = shared.queue.as_ref().expect("an open load has a queue");
+    // Sessions are opened on other connections than those of the load, so that no operation finds its connection taken.
+    let (mut for_sessions, mut opening) = (Pool::default(), JoinSet::new());
+    while !shared.stop.is_stopped() {
+        let before = shared.waiting(Instant::now());
+        sleep(GROWTH_PAUSE).await;
+        let now = Instant::now();
+        while opening.try_join_next().is_some() {}
+        let lacking = locked(queue).lacking(shared.nanos(now));
+        // A queue that shrinks, as after a stall, needs no more clients.
+        let is_shrinking = shared.waiting(now) < before;
+        let useful = locked(&shared.pace).useful_clients(now);
+        while !is_shrinking
+            && (opening.len() as u64) < lacking
+            && clients < useful
+            && let Some(session) = growth.open(&for_sessions)
+        {
+            clients += 1;
+            let (pool, added) = (Arc::clone(&pool), added.clone());
+            opening.spawn(async move {
+                let mut client = session.await?.moved_to(&pool);
+                client.connect().await;
+                added.send(client).await.ok()
+            });
+        }
+        if lacking == 0 {
+            // This frees the open files of its connections.
+            for_sessions = Pool::default();
+            shared.lack.notified().await;
+        }
+    }
 }
 
 /// Sends the measurements of every second when it is over.

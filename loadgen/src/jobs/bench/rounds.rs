@@ -19,7 +19,8 @@ use crate::jobs::{JobError, Workplace};
 /// Fewer trials often look more alike than they are.
 const FEWEST_ROUNDS: u32 = 10;
 
-/// Returns half the width of the widest interval in a result directory, as a fraction; `None` if it has no interval.
+/// Returns half the width of the widest interval in a result directory, as a fraction. It is infinite if a row has no interval, and
+/// `None` if no trial counts.
 pub type MeasureWidth = fn(&Path) -> Option<f64>;
 
 /// The rounds of a suite with a precision.
@@ -29,15 +30,19 @@ pub(super) struct Rounds {
     goal: f64,
     fewest: u32,
     most: u32,
+    has_elections: bool,
 }
 
 impl Rounds {
     /// Gives all configurations of `suite` the most trials that they may need.
     pub(super) fn plan(suite: &mut Suite, goal: f64) -> Result<Rounds, SuiteError> {
-        let configurations = suite.configurations()?;
+        let (configurations, added) = suite.configurations_and_added()?;
         let planned = configurations.iter().map(|each| each.trials);
         let fewest = planned.fold(FEWEST_ROUNDS, u32::max);
         let (most, count) = (fewest.max(MOST_ROUNDS), configurations.len() as u64);
+        let has_elections = configurations
+            .iter()
+            .any(|each| added[&each.name].elections() > 0);
         let refused = |why: String| Err(SuiteError::Override(why));
         if goal <= 0.0 {
             return refused("no number of trials reaches a precision of 0%: try 5%".to_owned());
@@ -49,7 +54,12 @@ impl Rounds {
             ));
         }
         set_trials(suite, most);
-        Ok(Rounds { goal, fewest, most })
+        Ok(Rounds {
+            goal,
+            fewest,
+            most,
+            has_elections,
+        })
     }
 
     /// Returns the suite with the trials that it has in any case.
@@ -70,10 +80,15 @@ impl Rounds {
             return format!("The precision adds no rounds to {} trials.", self.most);
         }
         format!(
-            "After {} rounds, more follow until the 95 % intervals are within ±{} %, up to {} rounds.",
+            "After {} rounds, more follow until the 95 % intervals are within ±{} %, up to {} rounds.{}",
             self.fewest,
             (self.goal * 1e8).round() / 1e6,
-            self.most
+            self.most,
+            if self.has_elections {
+                " The precision is that of the load, and does not cover the elections."
+            } else {
+                ""
+            }
         )
     }
 
@@ -99,7 +114,7 @@ impl Rounds {
             let Some(width) = blocking(move || measure(&directory)).await else {
                 outcome
                     .notes
-                    .push("No rounds are added, because no figure has an interval.".to_owned());
+                    .push("No rounds are added, because no trial counts.".to_owned());
                 break;
             };
             if width <= self.goal {
@@ -116,7 +131,11 @@ impl Rounds {
             let rounds = (round..self.most).take_while(|it| f64::from(*it) < needed);
             work.outlook = Some(Outlook {
                 rounds: rounds.count(),
-                reached: format!("±{:.1} % so far", width * 100.0),
+                reached: if width.is_finite() {
+                    format!("±{:.1} % so far", width * 100.0)
+                } else {
+                    "a row has no interval yet".to_owned()
+                },
             });
         }
         Ok(outcome)

@@ -1,7 +1,7 @@
 //! Makes the probes of a search.
 
 use telegraft_formats::results::SCHEMA_VERSION;
-use telegraft_formats::results::cause::{Cause, causes, why_invalid};
+use telegraft_formats::results::cause::{Cause, causes, overload, why_invalid};
 use telegraft_formats::results::slo::Miss;
 use telegraft_formats::results::{ArrivalModel, LatencyUs, ResultDir};
 use telegraft_formats::suite::{Suite, configuration_name};
@@ -86,7 +86,7 @@ impl Prober {
             // Far above the highest rate, every probe is overloaded.
             let is_overload = matches!(
                 cause,
-                Cause::Connections(..) | Cause::Backlog(..) | Cause::Generator(_)
+                Cause::Overload(_) | Cause::Connections(..) | Cause::Generator(_)
             );
             if is_limit || !is_overload && !told.iter().any(|it| it.is_like(cause)) {
                 let advice = cause.advice(ArrivalModel::Open);
@@ -218,21 +218,26 @@ fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
     let misses = misses.filter(|miss| !absent.contains(&miss.operation.as_str()));
     let mut why: Vec<String> = misses.map(Miss::to_string).collect();
     // A longer probe would miss any bound on response times.
-    if done.unsteady == Some(Flaw::QueueGrew) {
+    if let Some(overload) = overload(&done.line) {
+        why.push(overload.to_string());
+    } else if done.unsteady == Some(Flaw::QueueGrew) {
         why.push(judgement.steady.to_string());
     }
     let meets = why.is_empty() && !wrong && counts.due() > 0;
     if wrong || !kept_up {
         why.insert(0, judgement.reason.clone());
     }
-    let cause = why_invalid(&done.line).or(causes(&done.line).first().copied());
+    let mut others = why_invalid(&done.line)
+        .into_iter()
+        .chain(causes(&done.line));
+    let cause = others.find(|cause| !matches!(cause, Cause::Overload(_)));
     let cause = cause.filter(|cause| !meets && !matches!(cause, Cause::Generator(_)));
     why.extend(cause.map(|cause| cause.to_string()));
     ProbeRow {
         schema_version: SCHEMA_VERSION,
         nth,
         rate_per_s: rate,
-        achieved_per_s: counts.ok as f64 / seconds,
+        achieved_per_s: counts.completed / seconds,
         p50_us: at(500),
         p99_us: at(990),
         p999_us: at(999),
@@ -315,6 +320,7 @@ mod tests {
             seen: Counts::default(),
             writes: Writes::default(),
             timing: Timing::default(),
+            backlog: None,
             window: run.window(Instant::now()),
             began: SystemTime::now(),
             generator_cpu_s: 0.0,

@@ -1,94 +1,130 @@
-//! Gives an open loop as many connections as it needs.
+//! Opens the connections with which a load begins, and says how many more an open loop may add.
 //!
-//! By Little's law, that is its rate times the response time. The time is that of the idle cluster, so the number is known before
-//! the load begins. A cluster that is overloaded or has no leader answers more slowly, and gets no more connections for that.
+//! By Little's law, an open loop needs its rate times the response time. It begins with enough for answers that are several times as
+//! slow as a write to the idle cluster, because a new session takes as long as a write.
 
+use std::sync::Arc;
+use std::thread::available_parallelism;
 use std::time::Duration;
 
+use telegraft_formats::results::Measure;
 use telegraft_formats::systems::Promise;
-use telegraft_formats::workload::Workload;
-use telegraft_formats::workload::bounds::{MIN_BODY_BYTES, NEEDED_CONNECTIONS};
+use telegraft_formats::workload::bounds::NEEDED_CONNECTIONS;
+use telegraft_formats::workload::{Kind, Workload};
 use telegraft_generator::driver;
-use telegraft_generator::driver::SetUpError;
-use telegraft_generator::engine::add_clients;
+use telegraft_generator::engine::Threads;
 use telegraft_generator::engine::client::Client;
+use telegraft_generator::engine::growth::{Growth, LEAST_SLOW, MOST_OPENING, SLOW};
+use telegraft_generator::engine::world::World;
 use telegraft_generator::plan::Scenario;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until};
 
-use super::Run;
+use super::{LEAD, Measured, Run, RunError, all};
 use crate::jobs::descriptors;
 
-/// The connections suffice until answers take so many times as long as at the idle cluster.
-const SLOWER: u32 = 4;
-/// They also suffice for answers that take this long. A near cluster reaches its highest rate only with large batches.
-const LEAST_TIME: Duration = Duration::from_millis(30);
-/// The most writes that are timed. The quickest counts, because any one may meet a stall.
-const WRITES: usize = 3;
+/// How long the first connections may take to open. They are not opened earlier either, because a server may close idle ones.
+const CONNECT_LIMIT: Duration = Duration::from_secs(10);
+
+/// The clients of a run, ready for its load.
+#[derive(Debug)]
+pub struct Connected {
+    pub(super) threads: Threads,
+    pub(super) growth: Option<Arc<Growth>>,
+    pub(super) world: Arc<World>,
+}
+
+impl Connected {
+    /// Returns the most clients that the load may have.
+    pub(super) fn allowed(&self) -> usize {
+        let growth = self.growth.as_ref();
+        growth.map_or(self.threads.clients().len(), |it| it.most_clients())
+    }
+}
 
 impl Run {
-    /// Adds the clients that an open loop needs, unless their number is fixed. Returns how many it still lacks; none if no write
-    /// could be timed.
-    pub(super) async fn add_needed_clients(
+    /// Adds the clients with which an open loop begins, and opens all connections. The load begins at `start_at`, if that is set.
+    ///
+    /// # Errors
+    /// A session cannot be opened, or a thread cannot be started.
+    pub async fn connect(
         &self,
         scenario: &Scenario,
-        clients: &mut Vec<Client>,
-    ) -> Result<Option<usize>, SetUpError> {
+        mut clients: Vec<Client>,
+        start_at: Option<Instant>,
+    ) -> Result<Connected, RunError> {
         let workload = scenario.workload();
-        if workload.is_closed() {
-            return Ok(None);
-        }
         let way = self.client_round_trip(workload.targets);
-        // The numbers of this machine's further clients, if answers take so long.
-        let further = |time: Duration| {
-            let all = workload.connections()..scenario.most_due_within(time);
-            all.filter(|number| self.share.has(*number as u64))
-        };
-        let mut allowed: Option<Duration> = None;
-        for _ in 0..WRITES {
-            let Some(time) = self.time_write(scenario, &mut clients[0]).await else {
-                break;
-            };
-            let time = (time + way) * SLOWER;
-            allowed = Some(time.min(allowed.unwrap_or(time)));
-            if further(time).next().is_none() {
-                break;
-            }
+        for client in &mut clients {
+            client.set_round_trip(way);
+            client.catches_up = workload.polling.is_some_and(|polling| polling.catch_up);
         }
-        let had = clients.len();
+        let (listeners, shares_sockets) = (workload.listeners(), self.shares_sockets(workload));
+        let files = listeners + if shares_sockets { 0 } else { clients.len() };
+        let threads = available_parallelism()
+            .map_or(1, usize::from)
+            .min(descriptors::most_threads(files));
+        let mut growth = None;
         if workload.fixed_connections().is_none() {
             let mut most = *NEEDED_CONNECTIONS.end();
-            if !self.shares_sockets(workload) {
+            if !shares_sockets {
                 most = most.min(descriptors::most_clients(
-                    workload.listeners(),
+                    listeners + MOST_OPENING,
+                    threads,
                     !way.is_zero(),
                 ));
             }
-            let numbers = further(LEAST_TIME.max(allowed.unwrap_or(way * SLOWER)));
-            add_clients(clients, numbers.take(most.saturating_sub(had)).collect()).await?;
+            let numbers =
+                (workload.connections()..).filter(|number| self.share.has(*number as u64));
+            let numbers = numbers.take(most.saturating_sub(clients.len())).collect();
+            let mut own = Growth::new(&clients, numbers).await?;
+            let first = scenario.most_due_within(LEAST_SLOW.max((own.idle_write() + way) * SLOW));
+            own.add_until(first, &mut clients).await?;
+            growth = Some(Arc::new(own));
         }
-        Ok(allowed.map(|time| further(time).count().saturating_sub(clients.len() - had)))
+        let until = start_at.map_or_else(|| Instant::now() + CONNECT_LIMIT, |at| at - LEAD);
+        sleep_until(until - CONNECT_LIMIT).await;
+        let world = Arc::clone(clients[0].world());
+        let threads = Threads::connect(clients, threads, until).await?;
+        Ok(Connected {
+            threads,
+            growth,
+            world,
+        })
     }
 
     /// Whether its clients need no open file each.
-    pub(super) fn shares_sockets(&self, workload: &Workload) -> bool {
+    fn shares_sockets(&self, workload: &Workload) -> bool {
         let files = workload.open_files(self.promises().has(Promise::Socket));
         files == workload.listeners() || driver::of(self.system).package().is_some()
     }
 
-    /// Times a write that the load's clients will not read. If it fails, the load will meet the same failure and count it.
-    async fn time_write(&self, scenario: &Scenario, client: &mut Client) -> Option<Duration> {
-        let people = scenario.people();
-        let users = (0..).take(people.users());
-        let mut own = users.filter(|user| self.share.has(u64::from(*user)));
-        let (user, room) = own.find_map(|user| Some((user, *people.rooms_of(user).first()?)))?;
-        let began = Instant::now();
-        if self.promises().has(Promise::Accounts) {
-            // The user is a member already, so this changes nothing.
-            client.join(user, room).await.ok()?;
-        } else {
-            let room_id = client.spare_room(user).await.ok()?;
-            client.send_to(user, room_id, MIN_BODY_BYTES).await.ok()?;
+    /// Notes how many connections an open loop used and lacked, if it could have so many.
+    pub(super) fn note_connections(
+        &self,
+        scenario: &Scenario,
+        measured: &mut Measured,
+        allowed: usize,
+    ) {
+        let Some(backlog) = &measured.backlog else {
+            return;
+        };
+        let total = &measured.collected.total;
+        let due = all(total).due().max(1) as f64;
+        let of_kind = |kind: Kind| {
+            Some(
+                backlog
+                    .fastest(kind)?
+                    .mul_f64(total[kind.index()].due() as f64 / due),
+            )
+        };
+        let idle: Duration = Kind::ALL.into_iter().filter_map(of_kind).sum();
+        let needed = scenario.most_due_within(idle * SLOW) / self.share.of as usize;
+        for (measure, count) in [
+            (Measure::ConnectionsUsed, measured.timing.most_open),
+            (Measure::ConnectionsLacking, needed.saturating_sub(allowed)),
+            (Measure::ConnectionsAllowed, allowed),
+        ] {
+            measured.measures.set(measure, Some(count as f64));
         }
-        Some(began.elapsed())
     }
 }

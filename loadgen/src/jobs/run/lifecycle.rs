@@ -17,7 +17,7 @@ use telegraft_generator::{audit, driver};
 use tokio::time::Instant;
 
 use super::summary::{caveat, delay_warning, unsteady_warning};
-use super::verdict::steadiness;
+use super::verdict::{is_overloaded, steadiness};
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Site};
 use crate::check::flushes;
 use crate::faults::FaultError;
@@ -65,7 +65,6 @@ impl Run {
         let preparing = async {
             let deadline = steps.start_at.unwrap_or_else(Instant::now);
             let mut clients = self.set_up(scenario, site, deadline).await?;
-            let lacking = self.add_needed_clients(scenario, &mut clients).await?;
             let flushes = match steps.sync_check {
                 Some(directory) => {
                     let user = scenario.people().creator(0);
@@ -80,12 +79,13 @@ impl Run {
                 }
                 None => None,
             };
-            Ok::<_, RunError>((clients, lacking, flushes, listeners))
+            let clients = self.connect(scenario, clients, steps.start_at).await?;
+            Ok::<_, RunError>((clients, flushes, listeners))
         };
         let Some(prepared) = site.stop.unless_stopped(preparing).await else {
             return Ok(None);
         };
-        let (clients, lacking, flushes_per_write, listeners) = prepared?;
+        let (clients, flushes_per_write, listeners) = prepared?;
         let start = match steps.start_at {
             None => Instant::now() + LEAD,
             Some(at) if Instant::now() <= at => at,
@@ -133,12 +133,23 @@ impl Run {
         }
         if let Some(deliveries) = first.world().deliveries.get() {
             measured.seen = deliveries.counts();
+            // The rate of deliveries follows from that of sends. It leaves out the end of the run, in which nobody polls any more.
+            let (sends, length) = (
+                &measured.collected.total[Kind::Send.index()],
+                measured.window.length(),
+            );
+            let polled = length
+                .saturating_sub(scenario.workload().unpolled())
+                .max(Duration::from_millis(1));
+            measured.seen.completed = measured.seen.ok as f64 * sends.completed
+                / sends.ok.max(1) as f64
+                * length.div_duration_f64(polled);
         }
         let overflows = listen_overflows().zip(overflows_before);
-        let used = (!scenario.workload().is_closed()).then_some(measured.timing.most_open);
+        let first_fault = steered.as_ref().and_then(|it| Some(it.hits.first()?.0));
+        let is_overloaded = is_overloaded(scenario, &measured, first_fault);
         for (measure, value) in [
-            (Measure::ConnectionsUsed, used.map(|it| it as f64)),
-            (Measure::ConnectionsLacking, lacking.map(|it| it as f64)),
+            (Measure::Overloaded, Some(f64::from(is_overloaded))),
             (
                 Measure::PausedMs,
                 Some(pauses.since(start).as_millis() as f64),

@@ -5,7 +5,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `lifecycle.rs` | the steps in their order |
-//! | `connections.rs` | how many connections an open loop gets |
+//! | `connections.rs` | the first connections, and how many an open loop may add |
 //! | `elections.rs` | the elections after the load |
 //! | `verdict.rs` | whether the run counts |
 //! | `outage.rs` | the time without writes after a fault |
@@ -24,9 +24,9 @@ mod verdict;
 use std::borrow::Cow;
 use std::path::Path;
 use std::sync::Arc;
-use std::thread;
 use std::time::{Duration, SystemTime};
 
+pub use connections::Connected;
 pub use error::RunError;
 #[cfg(test)]
 pub(crate) use lifecycle::Audited;
@@ -45,9 +45,10 @@ use telegraft_formats::results::{
 use telegraft_formats::settings::{Added, Setting, Value};
 use telegraft_formats::systems::{Promise, Promises, System};
 use telegraft_formats::workload::trace::{RecordError, Recording, RecordingPart};
-use telegraft_formats::workload::{Share, Targets, Tls};
+use telegraft_formats::workload::{Kind, Share, Targets, Tls};
 use telegraft_generator::audit::{Expected, audit};
 use telegraft_generator::driver::{Endpoint, Scene, SetUpError};
+use telegraft_generator::engine::backlog::Backlog;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::collect::{Collected, Collector, Tick};
 use telegraft_generator::engine::deliveries::Deliveries;
@@ -64,7 +65,6 @@ pub use verdict::{Flaw, Judgement, judge};
 pub(crate) use verdict::{all, misses, too_many_errors};
 
 use crate::hosts::blocking;
-use crate::jobs::descriptors;
 pub use crate::launch::machine::MachineUse;
 use crate::launch::machine::Reading;
 use crate::scrape::{Scraped, Scraper};
@@ -135,6 +135,8 @@ pub struct Measured {
     pub writes: Writes,
     /// How punctual the generator was.
     pub timing: Timing,
+    /// The operations of an open loop over time.
+    pub backlog: Option<Backlog>,
     /// The window that was measured. A stop ends it early.
     pub window: Window,
     /// When the window started.
@@ -293,13 +295,24 @@ impl Run {
     }
 
     /// Returns the work of this machine's clients.
-    fn work(&self, scenario: &Scenario, clients: &[Client]) -> Result<LoadPlan, ScenarioError> {
-        let numbers = clients.iter().map(|client| client.number() as usize);
+    fn work(
+        &self,
+        scenario: &Scenario,
+        site: &Site<'_>,
+        clients: &Connected,
+    ) -> Result<LoadPlan, ScenarioError> {
+        let numbers = clients.threads.clients().iter().copied();
         if let Some(plans) = scenario.client_plans(self.seed, numbers)? {
             return Ok(LoadPlan::Closed(plans));
         }
         let timeline = scenario.timeline(self.seed, self.warmup, self.duration)?;
-        Ok(LoadPlan::Open(timeline.of_machine(self.share)))
+        let targets = scenario.workload().targets;
+        let is_spread = targets == Targets::Any && self.entry(targets).is_none();
+        Ok(LoadPlan::Open {
+            timeline: timeline.of_machine(self.share),
+            targets: if is_spread { site.endpoints.len() } else { 1 },
+            growth: clients.growth.clone(),
+        })
     }
 
     /// Returns the measured window if the load starts at `start`.
@@ -319,33 +332,19 @@ impl Run {
         &self,
         scenario: &Scenario,
         site: &Site<'_>,
-        mut clients: Vec<Client>,
+        clients: Connected,
         start: Instant,
         record: Option<&Path>,
         mut look: impl FnMut(Tick, Option<u64>),
     ) -> Result<Measured, RunError> {
         let (workload, window) = (scenario.workload(), self.window(start));
-        for client in &mut clients {
-            client.set_round_trip(self.client_round_trip(workload.targets));
-            client.catches_up = workload.polling.is_some_and(|polling| polling.catch_up);
-        }
-        if let Some(client) = clients.first().filter(|_| workload.measures_seen()) {
+        if workload.measures_seen() {
             let deliveries = || Deliveries::new(workload, scenario.people(), window);
-            client.world().deliveries.get_or_init(deliveries);
+            clients.world.deliveries.get_or_init(deliveries);
         }
         let until_start = start.saturating_duration_since(Instant::now());
         let began = SystemTime::now() + until_start + self.warmup;
-        let threads = thread::available_parallelism().map_or(1, usize::from);
-        let own = if self.shares_sockets(workload) {
-            0
-        } else {
-            clients.len()
-        };
-        let files = workload.listeners() + own;
-        let threads = threads
-            .min(descriptors::most_threads(files))
-            .min(clients.len())
-            .max(1);
+        let (threads, allowed) = (clients.threads.count(), clients.allowed());
         let (recording, parts) = match record {
             Some(path) => {
                 let begun = Recording::begin(path, threads)?;
@@ -355,12 +354,11 @@ impl Run {
         };
         let (seconds, collected) = mpsc::channel(SECONDS_CAPACITY);
         let load = Load {
-            work: self.work(scenario, &clients)?,
-            clients,
+            work: self.work(scenario, site, &clients)?,
+            threads: clients.threads,
             start,
             window,
             drain: self.drain,
-            threads,
             stop: site.stop.clone(),
             seconds,
             recording: parts,
@@ -404,7 +402,17 @@ impl Run {
             scraping,
             processors_in(window, site.stop)
         );
-        let (mut loaded, collected) = (loaded?, collected?);
+        let (mut loaded, mut collected) = (loaded?, collected?);
+        if let Some(backlog) = &loaded.backlog {
+            // A load that keeps up completes what it offers. Which answers fall into the window is then a matter of chance.
+            for (kind, counts) in Kind::ALL.into_iter().zip(collected.total.iter_mut()) {
+                counts.completed = if backlog.ends_behind(kind, window.until(site.stop)) {
+                    counts.completed.min(counts.due() as f64)
+                } else {
+                    counts.ok as f64
+                };
+            }
+        }
         loaded.clients.sort_unstable_by_key(Client::number);
         let mut measured = Measured {
             clients: loaded.clients,
@@ -413,6 +421,7 @@ impl Run {
             elections: Vec::new(),
             writes: loaded.writes,
             timing: loaded.timing,
+            backlog: loaded.backlog,
             window: window.until(site.stop),
             began,
             generator_cpu_s,
@@ -424,6 +433,7 @@ impl Run {
             measures: Measures::default(),
             notes: Vec::new(),
         };
+        self.note_connections(scenario, &mut measured, allowed);
         if let Some(leader) = measured.outsider() {
             let note = format!(
                 "{leader} led during the run and is none of the targets: they passed writes on to it, \
@@ -466,7 +476,15 @@ impl Run {
             .clients
             .iter()
             .flat_map(|client| client.created.clone());
-        let ledgers: Vec<Ledger> = measured.clients.iter().map(|c| c.ledger.clone()).collect();
+        let mut ledgers: Vec<Ledger> = Vec::new();
+        for client in &measured.clients {
+            // A client whose session did not open in time has sent nothing.
+            ledgers.resize(
+                (client.number() / self.share.of) as usize,
+                Ledger::default(),
+            );
+            ledgers.push(client.ledger.clone());
+        }
         let last_index = ledgers.iter().map(|ledger| ledger.last_index).max();
         let expected = Expected {
             nonce: self.nonce.clone(),

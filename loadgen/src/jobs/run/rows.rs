@@ -128,21 +128,13 @@ impl RunFacts<'_> {
         let total = &self.measured.collected.total;
         let kinds = self.scenario.kinds().iter();
         let workload = self.scenario.workload();
-        let counted = self
-            .measured
-            .window
-            .length()
-            .saturating_sub(workload.unpolled());
         let seen = workload.measures_seen().then(|| RunRow {
             op: SEEN.into(),
-            ok_per_s: self.measured.seen.ok as f64 / counted.as_secs_f64().max(1e-3),
             ..self.row(Operation::All, &self.measured.seen)
         });
         let elections = elections::operations(&self.measured.elections).into_iter();
-        // They follow the load, so they have no rate.
         let elections = elections.map(|(op, counts)| RunRow {
             op: op.into(),
-            ok_per_s: 0.0,
             ..self.row(Operation::All, &counts)
         });
         kinds

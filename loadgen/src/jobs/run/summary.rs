@@ -130,7 +130,7 @@ fn numbers(measured: &Measured) -> String {
     let at = |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
     format!(
         "{:.0}/s, p50 {}, p99 {}, {} missed",
-        counts.ok as f64 / measured.window.length().as_secs_f64().max(1e-3),
+        counts.completed / measured.window.length().as_secs_f64().max(1e-3),
         at(500),
         at(990),
         counts.missed(),

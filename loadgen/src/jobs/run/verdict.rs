@@ -5,12 +5,13 @@ use std::time::Duration;
 use telegraft_formats::results::cause::{Cause, MAX_BUSY, verdict_advice};
 use telegraft_formats::results::slo::Miss;
 use telegraft_formats::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult, slo};
-use telegraft_formats::workload::{Arrival, Kind, SEEN, Workload};
+use telegraft_formats::workload::{Arrival, Kind, SEEN, Spacing, Workload};
 use telegraft_generator::audit;
 use telegraft_generator::driver::OPERATION_DEADLINE;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::recorder::{ByKind, Counts, Timing};
 use telegraft_generator::plan::Scenario;
+use tokio::time::Instant;
 
 use super::{ClusterFacts, Measured, Run};
 use crate::check::steady::{self, Steadiness};
@@ -210,7 +211,7 @@ pub(crate) fn misses(
             operation,
             due: counts.due(),
             missed: counts.missed(),
-            ok_per_s: counts.ok as f64 / seconds,
+            ok_per_s: counts.completed / seconds,
             response_p50: at(500),
             response_p90: at(900),
             response_p95: at(950),
@@ -221,6 +222,34 @@ pub(crate) fn misses(
         misses.extend(slo::judge(&measured, slo));
     }
     misses
+}
+
+/// Whether an open loop kept completing less than it offered. What follows a planned fault is the fault's effect.
+pub(super) fn is_overloaded(
+    scenario: &Scenario,
+    measured: &Measured,
+    first_fault: Option<Instant>,
+) -> bool {
+    let mut window = measured.window;
+    window.to = window.to.min(first_fault.unwrap_or(window.to));
+    let is_even = matches!(
+        scenario.workload().arrival,
+        Arrival::Open {
+            spacing: Spacing::Constant,
+            ..
+        }
+    );
+    // Each operation's kind is drawn at random.
+    let is_random = !is_even || scenario.kinds().len() > 1;
+    let is_overloaded = |kind| {
+        Some(
+            measured
+                .backlog
+                .as_ref()?
+                .is_overloaded(kind, window, is_random),
+        )
+    };
+    Kind::ALL.map(is_overloaded).contains(&Some(true))
 }
 
 /// Returns the text for the column `steady`, and how the run was not steady.
@@ -278,8 +307,8 @@ fn whole(measured: &Measured, per_second: &[u64]) -> Vec<f64> {
     seconds.map(|value| *value as f64).collect()
 }
 
-/// Says that the queue of an open loop grew, if it did. The throughput does not show this, because
-/// it follows the offered rate for a while. The response times do.
+/// Says that the queue of an open loop grew, if it did. In a long run, the response times show even an overload
+/// that is too slight for [`is_overloaded`].
 fn queue_grows(workload: &Workload, measured: &Measured) -> Option<String> {
     if workload.is_closed() {
         return None;

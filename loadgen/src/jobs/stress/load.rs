@@ -146,7 +146,7 @@ impl Running<'_> {
             to: from + job.duration,
         };
         let (began, cpu_before) = (SystemTime::now(), own_cpu_s());
-        let recorder = Recorder::new(window, Stop::clone(stop), false);
+        let recorder = Recorder::new(window, Stop::clone(stop), None);
         let recorder = Arc::new(Mutex::new(recorder));
         let hlog = files.results.create_interval_hlog(&files.run_id, began)?;
         let collector = Collector::new(&files.run_id, rows::kinds(plan), 1, window, hlog);

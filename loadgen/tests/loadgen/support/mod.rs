@@ -28,7 +28,9 @@ use telegraft_generator::driver::telegraft::session::HttpSession;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::recorder::{ByKind, Second, Window, add};
 use telegraft_generator::engine::world::{Checks, World};
-use telegraft_generator::engine::{Load, LoadPlan, Loaded, SECONDS_CAPACITY, Stop, set_up};
+use telegraft_generator::engine::{
+    Load, LoadPlan, Loaded, SECONDS_CAPACITY, Stop, Threads, set_up,
+};
 use telegraft_generator::plan::{People, Scenario};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -335,7 +337,11 @@ impl<'a> Loadable<'a> {
         let timeline = self
             .scenario
             .timeline(self.seed, self.warmup, self.duration);
-        LoadPlan::Open(timeline.unwrap().of_machine(self.share))
+        LoadPlan::Open {
+            timeline: timeline.unwrap().of_machine(self.share),
+            targets: 1,
+            growth: None,
+        }
     }
 
     /// Runs the load. Returns its outcome, and the measurements of every thread for every second.
@@ -349,10 +355,14 @@ impl<'a> Loadable<'a> {
             None => (None, Vec::new()),
         };
         let (seconds, mut measured) = mpsc::channel(SECONDS_CAPACITY);
+        let until = Instant::now() + Duration::from_secs(60);
+        let threads = Threads::connect(clients, self.threads, until)
+            .await
+            .unwrap();
         let start = Instant::now();
         let from = start + self.warmup;
         let load = Load {
-            clients,
+            threads,
             work,
             start,
             window: Window {
@@ -361,7 +371,6 @@ impl<'a> Loadable<'a> {
             },
             // Long enough for any machine. The load ends as soon as all operations have completed.
             drain: Duration::from_secs(60),
-            threads: self.threads,
             stop: self.stop.clone(),
             seconds,
             recording: parts,

@@ -42,7 +42,7 @@ pub struct IntervalRow {
     pub service_p99_us: Option<u64>,
     /// Operations that were due but waited for a connection at the end of the second.
     pub queued: Option<u64>,
-    /// Operations that succeeded in each tenth of the second. A short outage is visible here even if the
+    /// Operations that succeeded in each tenth of the second, also those from the warm-up. A short outage is visible here even if the
     /// rest of the second makes up for it.
     pub ok_per_100ms: Option<Tenths>,
 }

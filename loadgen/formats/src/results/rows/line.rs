@@ -1,4 +1,4 @@
-//! A whole line of `runs.csv`: a [`RunRow`], a column for each added setting, and one for each [`Measure`].
+//! A whole line of `runs.csv`: a [`RunRow`], and the added settings and [`Measure`]s that `column.rs` lists.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use serde::de::value::SeqAccessDeserializer;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use strum::VariantArray as _;
 
+use super::column::{Column, LATER_COLUMNS};
 use super::{Measure, Measures, RunRow};
 use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
@@ -95,10 +95,7 @@ impl Row for RunLine {
     fn columns() -> &'static [&'static str] {
         static COLUMNS: LazyLock<Vec<&str>> = LazyLock::new(|| {
             let own = RunRow::columns().iter().copied();
-            let measures = Measure::VARIANTS.iter().map(|measure| measure.column());
-            own.chain(Added::settings().map(Setting::key))
-                .chain(measures)
-                .collect()
+            own.chain(LATER_COLUMNS.iter().map(Column::name)).collect()
         });
         &COLUMNS
     }
@@ -122,13 +119,12 @@ impl Row for RunLine {
 
 impl Serialize for RunLine {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let cells = self.added_cells().map(|(_, text)| text);
-        // As text, a count has no decimals.
-        let measures = self
-            .measures
-            .cells()
-            .map(|(_, value)| value.map(|it| it.to_string()));
-        (&self.row, Vec::from_iter(cells), Vec::from_iter(measures)).serialize(serializer)
+        let cells = LATER_COLUMNS.iter().map(|column| match *column {
+            Column::Setting(setting) => self.added.text(setting).map(str::to_owned),
+            // As text, a count has no decimals.
+            Column::Measure(measure) => self.measures.get(measure).map(|it| it.to_string()),
+        });
+        (&self.row, Vec::from_iter(cells)).serialize(serializer)
     }
 }
 
@@ -150,19 +146,24 @@ impl<'de> Visitor<'de> for Cells {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<RunLine, A::Error> {
         let mut line = RunLine::from(RunRow::deserialize(SeqAccessDeserializer::new(&mut cells))?);
-        for setting in Added::settings() {
-            if let Some(Some(text)) = cells.next_element::<Option<String>>()? {
-                if text.len() >= CELL_CHARS && setting.definition().kind.parse(&text).is_err() {
-                    return Err(A::Error::custom(format!(
-                        "column {}: the text is cut off, as spreadsheets do with long cells: {USE_ORIGINAL}",
-                        setting.key()
-                    )));
+        for column in LATER_COLUMNS {
+            match *column {
+                Column::Measure(measure) => {
+                    line.measures.set(measure, cells.next_element()?.flatten())
                 }
-                line.added.set(setting, text);
+                Column::Setting(setting) => {
+                    let Some(Some(text)) = cells.next_element::<Option<String>>()? else {
+                        continue;
+                    };
+                    if text.len() >= CELL_CHARS && setting.definition().kind.parse(&text).is_err() {
+                        return Err(A::Error::custom(format!(
+                            "column {}: the text is cut off, as spreadsheets do with long cells: {USE_ORIGINAL}",
+                            setting.key()
+                        )));
+                    }
+                    line.added.set(setting, text);
+                }
             }
-        }
-        for measure in Measure::VARIANTS {
-            line.measures.set(*measure, cells.next_element()?.flatten());
         }
         Ok(line)
     }

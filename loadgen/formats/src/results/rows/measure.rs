@@ -1,6 +1,6 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
-//! A new column needs a variant of [`Measure`], the code that sets it, and a line in `docs/files.md`.
+//! A new column needs a variant of [`Measure`], its place in `column.rs`, the code that sets it, and a line in `docs/files.md`.
 
 use std::collections::BTreeMap;
 
@@ -20,6 +20,11 @@ pub enum Measure {
     PausedMs,
     /// How often a listen queue of this machine had no place for a new connection.
     ListenOverflows,
+    /// The fixed number of an open loop's connections, or their bound.
+    ConnectionsAllowed,
+    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack it, and so do earlier versions, whose
+    /// rate is `ok` divided by `duration_s`.
+    Overloaded,
 }
 
 impl Measure {
@@ -30,8 +35,13 @@ impl Measure {
     /// Combines the values of two generators that shared a load.
     fn of_both(self, one: f64, other: f64) -> f64 {
         match self {
-            Measure::ConnectionsUsed | Measure::ConnectionsLacking => one + other,
-            _ => one.max(other),
+            Measure::ConnectionsUsed
+            | Measure::ConnectionsLacking
+            | Measure::ConnectionsAllowed => one + other,
+            Measure::MachineOthers
+            | Measure::PausedMs
+            | Measure::ListenOverflows
+            | Measure::Overloaded => one.max(other),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The rows of the CSV files.
 
 mod cluster;
+mod column;
 mod election;
 mod event;
 mod interval;

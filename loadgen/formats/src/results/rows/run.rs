@@ -74,7 +74,8 @@ pub struct RunRow {
     pub unknown: u64,
     /// Operations that were due but not completed when the run drained.
     pub unfinished: u64,
-    /// `ok` over `duration_s`.
+    /// The operations that were completed in the measured time, per second. In results of earlier versions it is `ok` over
+    /// `duration_s`.
     pub ok_per_s: f64,
     /// Mean response time, which counts from the moment when the operation was due.
     pub response_mean_us: Option<f64>,
@@ -198,6 +199,17 @@ impl RunRow {
 
 #[doc(hidden)]
 impl RunRow {
+    /// Returns the operations that the rate counts. They are rounded, so that a whole number is exact.
+    pub fn completed(&self) -> f64 {
+        (self.ok_per_s * self.duration_s * 1e6).round() / 1e6
+    }
+
+    /// Returns the number of operations that were due.
+    pub fn due(&self) -> f64 {
+        let counts = [self.ok, self.failed, self.unknown, self.unfinished];
+        counts.map(|count| count as f64).iter().sum()
+    }
+
     /// Whether the system has one kind of reads, whatever a suite asks for.
     pub fn has_only_local_reads(&self) -> bool {
         self.promises().has(Promise::Stores) && !self.promises().has(Promise::FreshReads)
@@ -248,11 +260,10 @@ impl Row for RunRow {
             // Its rate leaves out the end of the run, in which nobody polls any more.
             all.push(Likely("ok_per_s", WIDE_SLACK * rate_of(ok + 1.0)));
         } else if self.ok_per_s > 0.0 {
-            all.push(Certain("ok_per_s", SLACK * rate_of(ok + 1.0)));
-            all.push(Certain(
-                "ok",
-                SLACK * (self.ok_per_s * self.duration_s + 1.0),
-            ));
+            // The rate of an overloaded run may be far from its successes, in either direction.
+            all.push(Certain("ok_per_s", SLACK * rate_of(self.due() + 1.0)));
+            let most = (self.completed() + 1.0).max(self.attempts as f64);
+            all.push(Certain("ok", SLACK * most));
         }
         for (column, higher, factor) in [
             ("response_p50_us", self.response_p90_us, 1.0),
@@ -269,9 +280,8 @@ impl Row for RunRow {
             }
         }
         if self.op == Operation::All && self.counts() {
-            let missed = [self.failed, self.unknown, self.unfinished].map(|count| count as f64);
             let shards = self.shard.share().map_or(1.0, |share| share.of.into());
-            let due = (ok + missed.iter().sum::<f64>() + 1.0) * shards;
+            let due = (self.due() + 1.0) * shards;
             all.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(due)));
         }
         all

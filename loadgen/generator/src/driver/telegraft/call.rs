@@ -1,6 +1,7 @@
 //! Sends a request and retries it until the operation's deadline. All tries of a write carry the
 //! same idempotency key, so the cluster applies it once. A write without a key is tried again only if it certainly had no effect.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +22,8 @@ use crate::driver::{Failed, Limits, Tries, Trouble};
 
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
+/// With round robin, so many clients connect to every replica before the load. The others share these connections, and add one each.
+const CONNECTED_TO_ALL: usize = 64;
 
 /// A failed try, with the replica's answer.
 #[derive(Debug)]
@@ -161,6 +164,28 @@ impl Caller {
             limits: Limits::default(),
             delay: Duration::ZERO,
             transport: Transport::Http,
+        }
+    }
+
+    /// Opens a connection to each replica that this client sends to.
+    pub(super) async fn connect(&self) {
+        let (routes, client) = (&self.routes, self.client);
+        let turns = if client < CONNECTED_TO_ALL {
+            routes.count()
+        } else {
+            1
+        };
+        let places: BTreeSet<_> = (0..)
+            .take(turns)
+            .map(|nth| routes.first(client, nth))
+            .collect();
+        for place in places {
+            if self.transport == Transport::WebSocket {
+                self.connections.sockets.open(routes, place, client).await;
+            } else {
+                // The first request tries again.
+                let _ = self.connections.pool.open(routes.server(place)).await;
+            }
         }
     }
 

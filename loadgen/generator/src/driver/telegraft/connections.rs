@@ -13,7 +13,7 @@ use crate::driver::retry::Trouble;
 /// connections live.
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
-    pool: Pool,
+    pub(super) pool: Pool,
     pub(super) sockets: Sockets,
 }
 

@@ -81,11 +81,16 @@ impl Routes {
         self.servers[place].address()
     }
 
+    /// Returns the replica that is believed to lead.
+    pub(super) fn leader(&self) -> ReplicaIndex {
+        self.leader.load(Ordering::Relaxed)
+    }
+
     /// Returns the replica to which the `nth` operation of `client` goes first.
     pub fn first(&self, client: usize, nth: u64) -> ReplicaIndex {
         let len = self.servers.len();
         match self.targets {
-            Targets::Leader => self.leader.load(Ordering::Relaxed),
+            Targets::Leader => self.leader(),
             Targets::Any => client % len,
             Targets::RoundRobin => {
                 let nth = usize::try_from(nth % len as u64).expect("below a usize");
@@ -96,12 +101,8 @@ impl Routes {
 
     /// Learns which replica leads: the one that the replica at `place` has `named` by its URL.
     pub fn learn(&self, place: ReplicaIndex, named: &[u8]) {
-        if self.targets != Targets::Leader {
-            return;
-        }
-        // Almost always the leader itself has answered, and nothing changes.
-        let leader = self.leader.load(Ordering::Relaxed);
-        if named == self.advertised[leader].as_bytes() {
+        // Almost always nothing changes.
+        if named == self.advertised[self.leader()].as_bytes() {
             return;
         }
         let known = self.advertised.iter();
@@ -110,6 +111,7 @@ impl Routes {
                 tracing::debug!(from = place, leader = new, "the leader has changed");
                 self.leader.store(new, Ordering::Relaxed);
             }
+            None if self.targets != Targets::Leader => {}
             None => {
                 let name = || String::from_utf8_lossy(named).into_owned();
                 self.outsider.get_or_init(name);
@@ -137,7 +139,7 @@ impl Routes {
                 .leader
                 .compare_exchange(place, next, Ordering::Relaxed, Ordering::Relaxed);
         }
-        self.leader.load(Ordering::Relaxed)
+        self.leader()
     }
 }
 

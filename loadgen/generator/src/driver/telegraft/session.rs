@@ -1,5 +1,6 @@
 //! A client's operations as requests of the HTTP interface.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Method;
@@ -61,13 +62,25 @@ impl Session for HttpSession {
         self.caller.routes.outsider()
     }
 
-    fn another(&self, client: usize) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
+    fn connect(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(self.caller.connect())
+    }
+
+    fn another(
+        &self,
+        client: usize,
+        pool: &Pool,
+    ) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
         let mut session = self.clone();
         (session.caller.client, session.caller.operations) = (client, 0);
+        // The client with the leader's number begins at the leader, which answers soonest.
+        let routes = &self.caller.routes;
+        let opener = Caller::new(pool.get(), Arc::clone(routes), routes.leader());
         Box::pin(async move {
             if session.keys.is_some() {
-                let once = Promises::of(&[Promise::Once]);
-                session.keys = Builder::open(session.caller.clone(), once).await?.keys;
+                session.keys = Builder::open(opener, Promises::of(&[Promise::Once]))
+                    .await?
+                    .keys;
             }
             Ok(Box::new(session) as Box<dyn Session>)
         })

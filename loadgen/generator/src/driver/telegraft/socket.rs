@@ -124,6 +124,14 @@ impl Sockets {
         Ok(AwaitedAnswer { socket, place })
     }
 
+    /// Opens the socket of a client to a replica, unless it is open.
+    pub(super) async fn open(&self, routes: &Routes, to: ReplicaIndex, client: usize) {
+        if let Err(slot) = self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
+            // The first request tries again.
+            let _ = slot.socket.get_or_try_init(|| start(routes, to)).await;
+        }
+    }
+
     /// Returns the socket to a replica, or the slot in which to open one.
     fn find(&self, address: &str, number: usize) -> Result<Arc<Mutex<Socket>>, Arc<Slot>> {
         let mut slots = locked(&self.0);

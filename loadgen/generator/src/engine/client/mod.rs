@@ -76,10 +76,27 @@ impl Client {
     }
 
     /// Opens a session for a further client of the same run.
-    pub(super) fn another(&self, number: usize) -> BoxFuture<'static, Result<Client, SetUpError>> {
-        let (world, opening) = (Arc::clone(&self.world), self.session.another(number));
-        let number = u32::try_from(number).expect("clients are bounded");
-        Box::pin(async move { Ok(Client::new(number, world, opening.await?)) })
+    pub(super) fn another(
+        &self,
+        number: usize,
+        pool: &Pool,
+    ) -> BoxFuture<'static, Result<Client, SetUpError>> {
+        let (world, opening) = (Arc::clone(&self.world), self.session.another(number, pool));
+        let (number, catches_up) = (
+            u32::try_from(number).expect("clients are bounded"),
+            self.catches_up,
+        );
+        Box::pin(async move {
+            Ok(Client {
+                catches_up,
+                ..Client::new(number, world, opening.await?)
+            })
+        })
+    }
+
+    /// Opens its connections on the current runtime.
+    pub(super) async fn connect(&mut self) {
+        self.session.connect().await;
     }
 
     /// Moves the client to the connection pool of another thread.
@@ -309,14 +326,6 @@ impl Client {
             }
         }
         self.session.join(room_id, user_id, &mut self.tries).await
-    }
-
-    /// Returns a room for writes before the load, which no other client uses.
-    pub async fn spare_room(&mut self, user: u32) -> Result<u64, Failed> {
-        match self.created.first() {
-            Some(room_id) => Ok(*room_id),
-            None => self.create_room(user).await,
-        }
     }
 
     /// Creates a room that no other client uses, and returns its id.

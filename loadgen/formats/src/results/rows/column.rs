@@ -1,0 +1,61 @@
+//! The columns of `runs.csv` that follow those of [`RunRow`](super::RunRow).
+
+use super::Measure;
+use crate::settings::Setting;
+
+/// What a column holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Column {
+    Setting(Setting),
+    Measure(Measure),
+}
+
+/// The columns in the order of the file. ⚠ A new one goes to the end, because other programs may read the columns by position.
+pub(super) const LATER_COLUMNS: &[Column] = &[
+    Column::Setting(Setting::Build),
+    Column::Setting(Setting::Ids),
+    Column::Setting(Setting::Batch),
+    Column::Setting(Setting::MailboxSize),
+    Column::Setting(Setting::ElectionTimeout),
+    Column::Setting(Setting::Heartbeat),
+    Column::Setting(Setting::Elections),
+    Column::Setting(Setting::RoundTrips),
+    Column::Setting(Setting::Placement),
+    Column::Setting(Setting::LeaderSite),
+    Column::Setting(Setting::ClientSite),
+    Column::Setting(Setting::SlowSyncTime),
+    Column::Setting(Setting::SlowReplica),
+    Column::Measure(Measure::ConnectionsUsed),
+    Column::Measure(Measure::ConnectionsLacking),
+    Column::Measure(Measure::MachineOthers),
+    Column::Measure(Measure::PausedMs),
+    Column::Measure(Measure::ListenOverflows),
+    Column::Measure(Measure::ConnectionsAllowed),
+    Column::Measure(Measure::Overloaded),
+];
+
+impl Column {
+    pub(super) fn name(&self) -> &'static str {
+        match self {
+            Column::Setting(setting) => setting.key(),
+            Column::Measure(measure) => measure.column(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use strum::VariantArray as _;
+
+    use super::*;
+    use crate::settings::Added;
+
+    #[test]
+    fn each_added_setting_and_each_measure_has_one_column() {
+        let measures = Measure::VARIANTS.iter().copied().map(Column::Measure);
+        for column in Added::settings().map(Column::Setting).chain(measures) {
+            let count = LATER_COLUMNS.iter().filter(|it| **it == column).count();
+            assert_eq!(count, 1, "{column:?}");
+        }
+    }
+}

@@ -1,0 +1,312 @@
+use super::*;
+use crate::engine::queue::tests::timeline;
+
+fn open_loop(window: Window) -> Recorder {
+    let backlog = Backlog::new(&timeline(&[]), window.from, window);
+    Recorder::new(window, Stop::default(), Some(backlog))
+}
+
+fn millis(count: u64) -> Duration {
+    Duration::from_millis(count)
+}
+
+fn times(due: Instant, done: Instant) -> Times {
+    Times {
+        due,
+        taken: due,
+        done,
+    }
+}
+
+fn all(recorder: &mut Recorder) -> Vec<Second> {
+    std::iter::from_fn(|| recorder.take_over()).collect()
+}
+
+fn total(seconds: &[Second]) -> ByKind {
+    let mut total = ByKind::default();
+    for second in seconds {
+        add(&mut total, &second.counts);
+    }
+    total
+}
+
+#[test]
+fn an_operation_counts_when_it_was_due_in_the_window() {
+    let from = Instant::now();
+    let window = Window {
+        from,
+        to: from + millis(1_500),
+    };
+    let mut recorder = Recorder::new(window, Stop::default(), None);
+    let once = Tries {
+        attempts: 1,
+        troubles: Vec::new(),
+    };
+    let thrice = Tries {
+        attempts: 3,
+        troubles: vec![Trouble::Refused, Trouble::Status(503)],
+    };
+    let mut done = |kind, due, at, outcome, tries: &Tries| {
+        recorder.record(kind, times(due, from + millis(at)), outcome, tries);
+    };
+    done(Kind::Send, from - millis(5), 10, Ending::Ok, &once);
+    done(Kind::Send, from, 20, Ending::Ok, &once);
+    done(Kind::Send, from, 1_100, Ending::Ok, &thrice);
+    let late = from + millis(1_499);
+    done(Kind::Send, late, 1_499, Ending::Unknown, &once);
+    done(Kind::Read, window.to, 1_600, Ending::Ok, &once);
+    done(Kind::Read, late, 9_000, Ending::Ok, &once);
+    recorder.unfinished(Kind::Inbox, late, from + millis(9_000), &thrice);
+    recorder.finish();
+    let seconds = all(&mut recorder);
+
+    assert_eq!(seconds.len(), 2);
+    let send = &seconds[0].counts[0];
+    assert_eq!((send.ok, send.attempts), (1, 1));
+    let [send, read, inbox, ..] = total(&seconds);
+    assert_eq!((send.ok, send.unknown, send.due()), (2, 1, 3));
+    assert_eq!((send.attempts, send.retries), (5, 2));
+    let troubles: Vec<(Trouble, u64)> = send.troubles.into_iter().collect();
+    assert_eq!(troubles, [(Trouble::Refused, 1), (Trouble::Status(503), 1)]);
+    assert_eq!(read.ok, 1);
+    assert!(read.response.max() >= 7_500_000, "a stall is not cut off");
+    assert_eq!(
+        (inbox.unfinished, inbox.retries, inbox.response.len()),
+        (1, 2, 0)
+    );
+}
+
+/// Records one client of a closed loop, whose window is from 100 to 450 ms. Its operations take 10 ms, but for those that
+/// begin at the given times and take the given times. Returns the number of successes, and the times of the slow ones.
+fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
+    let start = Instant::now();
+    let (from, to) = (start + millis(100), start + millis(450));
+    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
+    let (mut carried, mut at) = (None, 5);
+    while at < 450 {
+        let stall = stalls.iter().find(|(begin, _)| *begin == at);
+        let done = at + stall.map_or(10, |(_, length)| *length);
+        let times = times(start + millis(at), start + millis(done));
+        recorder.record_closed(
+            &mut carried,
+            Kind::Send,
+            times,
+            Ending::Ok,
+            &Tries::default(),
+        );
+        at = done;
+    }
+    if let Some(carried) = carried {
+        recorder.count_carried(&carried);
+    }
+    recorder.finish();
+    let [send, ..] = total(&all(&mut recorder));
+    assert_eq!(send.response.len(), send.ok);
+    let all_ms = send
+        .response
+        .iter_recorded()
+        .map(|it| it.value_iterated_to() / 1_000);
+    (send.ok, all_ms.filter(|ms| *ms > 10).collect())
+}
+
+#[test]
+fn a_closed_loop_counts_stalls_at_both_ends_and_keeps_its_rate() {
+    assert_eq!(closed_loop(&[]), (35, vec![]));
+    assert_eq!(
+        closed_loop(&[(5, 80)]),
+        (35, vec![]),
+        "it ends in the warm-up"
+    );
+    assert_eq!(closed_loop(&[(55, 250)]), (15, vec![250]));
+    assert_eq!(closed_loop(&[(405, 900)]), (31, vec![900]));
+    assert_eq!(closed_loop(&[(55, 250), (405, 900)]), (11, vec![250, 900]));
+    assert_eq!(
+        closed_loop(&[(55, 1_000)]),
+        (1, vec![1_000]),
+        "it spans the window"
+    );
+}
+
+#[test]
+fn a_closed_loop_counts_operations_at_the_edges_by_their_part_and_seconds_count_whole_ones() {
+    let start = Instant::now();
+    let (from, to) = (start + millis(200), start + millis(1_200));
+    let (mut recorder, mut carried) = (
+        Recorder::new(Window { from, to }, Stop::default(), None),
+        None,
+    );
+    for due in (0..1_200).step_by(230) {
+        let times = times(start + millis(due), start + millis(due + 230));
+        recorder.record_closed(
+            &mut carried,
+            Kind::Send,
+            times,
+            Ending::Ok,
+            &Tries::default(),
+        );
+    }
+    recorder.finish();
+    let [send, ..] = total(&all(&mut recorder));
+    assert!((send.completed - 1.0 / 0.23).abs() < 1e-9, "{send:?}");
+    assert_eq!(send.ok, 5);
+    assert_eq!(send.ok_per_100ms.0, [1, 0, 1, 0, 1, 0, 0, 1, 0, 1]);
+}
+
+#[test]
+fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
+    let start = Instant::now();
+    let (from, to) = (start + millis(100), start + millis(450));
+    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
+    let mut carried = None;
+    for (kind, due, done) in [
+        (Kind::Send, 80, 120),
+        (Kind::Read, 120, 121),
+        (Kind::Send, 121, 161),
+    ] {
+        let times = times(start + millis(due), start + millis(done));
+        recorder.record_closed(&mut carried, kind, times, Ending::Ok, &Tries::default());
+    }
+    recorder.finish();
+    let counts = total(&all(&mut recorder));
+    assert_eq!(
+        [Kind::Send, Kind::Read].map(|kind| counts[kind.index()].ok),
+        [1, 1]
+    );
+    assert!(carried.is_none());
+}
+
+#[test]
+fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
+    let due = Instant::now();
+    let (from, to) = (due + millis(100), due + millis(450));
+    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
+    let (late, once) = (due + millis(9_000), Tries::default());
+    for done in [due + millis(50), late] {
+        recorder.record_closed(
+            &mut None,
+            Kind::Send,
+            times(due, done),
+            Ending::Unknown,
+            &once,
+        );
+    }
+    recorder.unfinished(Kind::Send, due, late, &once);
+    recorder.finish();
+    let [send, ..] = total(&all(&mut recorder));
+    assert_eq!((send.ok, send.unknown, send.unfinished), (0, 1, 1));
+}
+
+#[test]
+fn response_times_count_from_the_due_time_and_service_times_from_the_start() {
+    let from = Instant::now();
+    let to = from + millis(1_000);
+    let mut recorder = open_loop(Window { from, to });
+    let (due, taken, done) = (from + millis(10), from + millis(700), from + millis(702));
+    recorder.taken(due, from + millis(699), taken, 0);
+    let times = Times { due, taken, done };
+    recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
+    recorder.finish();
+    let seconds = all(&mut recorder);
+    let send = &seconds[0].counts[0];
+    let near = |histogram: &Histogram<u64>, us: u64| {
+        assert!(histogram.equivalent(histogram.max(), us), "{us}");
+    };
+    near(&send.response, 692_000);
+    near(send.service(), 2_000);
+    near(&recorder.timing.lag, 1_000);
+    near(&recorder.timing.queue, 689_000);
+}
+
+#[test]
+fn seconds_are_passed_on_and_a_stop_ends_the_window() {
+    let from = Instant::now();
+    let window = Window {
+        from,
+        to: from + millis(9_000),
+    };
+    let once = Tries::default();
+    let stop = Stop::default();
+    let mut recorder = Recorder::new(window, stop.clone(), None);
+    recorder.record(
+        Kind::Read,
+        times(from, from + millis(500)),
+        Ending::Ok,
+        &once,
+    );
+    recorder.pass(from + millis(999), 7);
+    assert!(all(&mut recorder).is_empty());
+    recorder.record(
+        Kind::Read,
+        times(from, from + millis(2_500)),
+        Ending::Ok,
+        &once,
+    );
+    recorder.pass(from + millis(3_000), 7);
+    let over = all(&mut recorder);
+    let ok: Vec<(usize, u64)> = over.iter().map(|s| (s.second, s.counts[1].ok)).collect();
+    assert_eq!(ok, [(0, 1), (1, 0), (2, 1)]);
+    assert_eq!(over[2].queued, 7);
+    // The stop ends the window almost at its start. Later operations count in the last second.
+    stop.stop();
+    recorder.record(
+        Kind::Read,
+        times(from, from + millis(8_500)),
+        Ending::Ok,
+        &once,
+    );
+    recorder.finish();
+    let rest = all(&mut recorder);
+    let ok: Vec<(usize, u64)> = rest.iter().map(|s| (s.second, s.counts[1].ok)).collect();
+    assert_eq!(
+        ok,
+        [(3, 1)],
+        "nothing is lost, although second 0 was passed on"
+    );
+}
+
+#[test]
+fn the_tenths_show_an_outage_that_the_rest_of_the_second_makes_up_for() {
+    let from = Instant::now();
+    let to = from + millis(2_000);
+    let mut recorder = open_loop(Window { from, to });
+    // An operation is due every 10 ms. The answers from 110 to 950 ms all come at 950 ms.
+    for due in (0..2_000).step_by(10) {
+        let done = if (110..950).contains(&due) { 950 } else { due };
+        let times = times(from + millis(due), from + millis(done));
+        recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
+    }
+    let late = times(from + millis(1_990), from + millis(2_300));
+    recorder.record(Kind::Send, late, Ending::Ok, &Tries::default());
+    recorder.finish();
+    let seconds = all(&mut recorder);
+    let send = |second: usize| &seconds[second].counts[0];
+    assert_eq!((send(0).ok, send(1).ok), (100, 101));
+    assert_eq!(send(0).ok_per_100ms.0, [10, 1, 0, 0, 0, 0, 0, 0, 0, 89]);
+    assert_eq!(
+        send(1).ok_per_100ms.0,
+        [10; 10],
+        "a success while the run drains is in no tenth"
+    );
+}
+
+#[test]
+fn the_longest_gap_counts_from_the_loss_of_the_leader() {
+    let (mut one, mut other) = (Writes::default(), Writes::default());
+    // The gap before 500 ms is no fail-over. The leader is killed at 1000, and writes succeed again
+    // from 1740.
+    for at in (500..1_000).step_by(2).chain((1_740..4_000).step_by(2)) {
+        one.insert(millis(at));
+        other.insert(millis(at + 1));
+    }
+    one.add(&other);
+    assert_eq!((one.last(), Writes::default().last()), (Some(3_999), None));
+    assert_eq!(one.longest_gap(1_000, 4_000), 740);
+    assert_eq!(
+        one.longest_gap(1_000, 1_100),
+        740,
+        "the window ends before the next write"
+    );
+    assert_eq!(one.longest_gap(3_000, 4_000), 1);
+    assert_eq!(one.longest_gap(3_000, 9_000), 5_001);
+    assert_eq!(Writes::default().longest_gap(1_000, 4_000), 3_000);
+}
