@@ -14,7 +14,7 @@ use super::expiry::Expiry;
 use super::explain::{flaw, key_flaw};
 use super::files::{CA, CERTIFICATE, CertsError, KEY};
 use super::token::{Right, Token};
-use super::{provider, replica_name};
+use super::{GROUPS, provider, provider_with, replica_name};
 
 /// What a replica shows, whom it trusts, and the tokens that it accepts.
 #[derive(Debug)]
@@ -22,7 +22,8 @@ pub(super) struct Credentials {
     pub(super) contents: Contents,
     pub(super) certificate: CertificateDer<'static>,
     pub(super) expiry: Expiry,
-    pub(super) for_clients: Arc<ServerConfig>,
+    /// The first one lacks P-384, which rustls would prefer to the cheaper groups. The second is for clients that have no other.
+    pub(super) for_clients: [Arc<ServerConfig>; 2],
     pub(super) for_peers: Arc<ServerConfig>,
     pub(super) to_peers: Arc<ClientConfig>,
     pub(super) chat: Token,
@@ -76,12 +77,17 @@ impl Credentials {
 
         let wrong_key = |error| contents.invalid(KEY, key_flaw(&error));
         let has_versions = "the provider has these versions";
-        let server =
-            ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
-        let server = server.expect(has_versions);
-        let for_clients = server.clone().with_no_client_auth();
-        let for_clients = for_clients.with_single_cert(chain.clone(), key.clone_key());
-        let for_peers = server.with_client_cert_verifier(of_clients);
+        let server = |groups| {
+            let server = ServerConfig::builder_with_provider(provider_with(groups));
+            let server = server.with_safe_default_protocol_versions();
+            server.expect(has_versions)
+        };
+        let for_clients = |groups| {
+            let config = server(groups).with_no_client_auth();
+            let config = config.with_single_cert(chain.clone(), key.clone_key());
+            config.map(Arc::new).map_err(wrong_key)
+        };
+        let for_peers = server(&GROUPS[..2]).with_client_cert_verifier(of_clients);
         let mut for_peers = for_peers
             .with_single_cert(chain.clone(), key.clone_key())
             .map_err(wrong_key)?;
@@ -95,7 +101,7 @@ impl Credentials {
         Ok(Credentials {
             certificate: own.clone(),
             expiry,
-            for_clients: Arc::new(for_clients.map_err(wrong_key)?),
+            for_clients: [for_clients(&GROUPS[..2])?, for_clients(&GROUPS)?],
             for_peers: Arc::new(for_peers),
             to_peers: Arc::new(
                 to_peers

@@ -31,7 +31,8 @@ pub use client::ClientCerts;
 pub(crate) use explain::explained;
 pub use files::{CertFiles, CertsError};
 pub use replica::ReplicaCerts;
-use rustls::crypto::CryptoProvider;
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls::pki_types::ServerName;
 pub use token::Right;
 
@@ -48,15 +49,20 @@ fn replica_name() -> ServerName<'static> {
     ServerName::try_from(REPLICA_NAME).expect("it is a valid name")
 }
 
+/// The groups for the key exchange. A client offers a key of the first one. P-384 takes several times as long as the others.
+static GROUPS: [&dyn SupportedKxGroup; 3] = [X25519, SECP256R1, SECP384R1];
+
+fn provider() -> Arc<CryptoProvider> {
+    provider_with(&GROUPS)
+}
+
 #[expect(
     deprecated,
     reason = "ring has no post-quantum key exchange, but the provider that has one takes minutes to build"
 )]
-fn provider() -> Arc<CryptoProvider> {
-    use rustls::crypto::ring::{default_provider, kx_group};
+fn provider_with(groups: &[&'static dyn SupportedKxGroup]) -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider {
-        // A client offers a key of the first group, so the cheapest comes first.
-        kx_groups: vec![kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1],
-        ..default_provider()
+        kx_groups: groups.to_vec(),
+        ..rustls::crypto::ring::default_provider()
     })
 }

@@ -8,10 +8,11 @@ use std::time::UNIX_EPOCH;
 use hyper::header::HeaderValue;
 use rustls::ServerConfig;
 use rustls::pki_types::ServerName;
+use rustls::server::Acceptor;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 
 use super::credentials::{Credentials, check_name};
 use super::files::CertsError;
@@ -83,8 +84,7 @@ impl ReplicaCerts {
         &self,
         stream: Box<dyn Stream>,
     ) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> {
-        let config = Arc::clone(&self.0.credentials().for_clients);
-        apart(accept(config, stream))
+        apart(accept(self.0.credentials().for_clients.clone(), stream))
     }
 
     /// Returns a transport that encrypts the connections of `plain`.
@@ -114,8 +114,18 @@ fn apart(
     })
 }
 
-async fn accept(config: Arc<ServerConfig>, stream: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
-    let accepting = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(config).accept(stream));
+/// Makes a handshake with the `usual` settings, unless the other side has none of their groups for the key exchange.
+async fn accept(
+    [usual, other]: [Arc<ServerConfig>; 2],
+    stream: Box<dyn Stream>,
+) -> io::Result<Box<dyn Stream>> {
+    let accepting = timeout(HANDSHAKE_TIMEOUT, async {
+        let begun = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+        let offered = begun.client_hello().named_groups().unwrap_or_default();
+        let groups = &usual.crypto_provider().kx_groups;
+        let fits = groups.iter().any(|it| offered.contains(&it.name()));
+        begun.into_stream(if fits { usual } else { other }).await
+    });
     let stream = accepting.await?.map_err(explained)?;
     // ⚠ rustls checks no name of a client. The user's own authority may have signed certificates for other purposes.
     if let Some([own, ..]) = stream.get_ref().1.peer_certificates() {
@@ -157,6 +167,6 @@ impl Listener for TlsListener {
 
     fn secure(&self, stream: Box<dyn Stream>) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> {
         let config = Arc::clone(&self.certs.credentials().for_peers);
-        apart(accept(config, stream))
+        apart(accept([Arc::clone(&config), config], stream))
     }
 }
