@@ -32,7 +32,6 @@ impl Number {
     }
 
     /// Returns a whole number with all digits.
-    #[allow(clippy::cast_precision_loss, reason = "counts stay below 2^52")]
     pub(crate) fn count(value: u64) -> Self {
         Number {
             value: value as f64,

@@ -95,7 +95,6 @@ impl Comparison {
     /// Returns the losses that the intervals do not prove, but that must not pass: gross ones, and those that only the trials without
     /// stalls show. One stall among few trials widens an interval until even a tenfold p99 lies within it. Two trials may be all that
     /// remain, so the p-value stands in for the interval.
-    #[allow(clippy::cast_precision_loss, reason = "rows are few")]
     fn unproven(&self, limit: f64) -> Vec<String> {
         let (calm, _) = self.compare(Selection::WithoutStalls, true);
         let is_beyond = |row: &MetricRow, least: f64| {

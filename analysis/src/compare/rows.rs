@@ -266,7 +266,6 @@ impl Sample {
             }
         }
         let total: Option<f64> = lengths.iter().copied().sum();
-        #[allow(clippy::cast_precision_loss, reason = "trials are few")]
         let seconds = total
             .filter(|total| *total > 0.0)
             .map(|total| total / lengths.len() as f64);
@@ -332,7 +331,6 @@ mod tests {
     use crate::compare::trial::Reading;
 
     /// Compares five identical trials of `a_us` with five of `b_us`, without a noise threshold.
-    #[allow(clippy::cast_precision_loss, reason = "they are far below 2^52")]
     fn outcome(a_us: u64, b_us: u64) -> Option<Verdict> {
         let side = |us: u64| {
             let reading = Reading {

@@ -2,8 +2,6 @@
 //!
 //! `cargo test --lib real_trials -- --ignored --nocapture` prints the shares of 2,000 draws each.
 
-#![allow(clippy::cast_precision_loss, reason = "all numbers are small")]
-
 use std::path::Path;
 
 use super::comparison::{Compared, Comparison};

@@ -102,7 +102,6 @@ impl Measure {
     }
 
     /// Returns the value in a run; `None` if the measure does not apply to the operation.
-    #[allow(clippy::cast_precision_loss, reason = "counts stay below 2^52")]
     fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
         match (self, op.as_str() == SEEN) {
             (Measure::Arrived, true) => {

@@ -105,10 +105,6 @@ impl Distribution {
 
     /// Returns the text, with each value divided by `unit`. If `missing` operations have no value,
     /// a comment says so.
-    #[allow(
-        clippy::cast_precision_loss,
-        reason = "it is printed with fewer digits"
-    )]
     pub(super) fn text(&self, unit: f64, missing: u64) -> String {
         let mut text = format!(
             "{:>12} {:>14} {:>10} {:>14}\n\n",
@@ -148,10 +144,6 @@ impl Distribution {
     }
 
     /// Calls `see` with the value, the percentile and the number of values up to it, for each step.
-    #[allow(
-        clippy::cast_precision_loss,
-        reason = "as the Java library computes it"
-    )]
     fn each_step(&self, mut see: impl FnMut(u64, f64, u64)) {
         let (mut level, mut total) = (0.0, 0_u64);
         for (value, bucket) in &self.buckets {
@@ -177,10 +169,6 @@ impl Distribution {
         }
     }
 
-    #[allow(
-        clippy::cast_precision_loss,
-        reason = "it is printed with fewer digits"
-    )]
     fn mean_and_deviation(&self) -> (f64, f64) {
         let count = self.count as f64;
         if count == 0.0 {

@@ -31,7 +31,6 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<(Cause, 
 }
 
 /// Warns if some of the runs have a rate by the rule of earlier versions, which may differ from the rule of the others.
-#[allow(clippy::cast_precision_loss, reason = "counts stay below 2^52")]
 pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
     let lines = runs.filter(|run| !run.is_stress()).map(Run::line);
     let (current, earlier): (Vec<_>, Vec<_>) =

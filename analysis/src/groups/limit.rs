@@ -112,7 +112,6 @@ pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
 }
 
 /// Returns the replica that completes a majority of the busiest disks, and the share of the time for which it synced.
-#[allow(clippy::cast_precision_loss, reason = "no run has 2^52 syncs")]
 fn disk(run: &Run) -> Option<(u64, f64)> {
     let row = run.any();
     let mut shares: BTreeMap<u64, f64> = BTreeMap::new();
@@ -127,7 +126,6 @@ fn disk(run: &Run) -> Option<(u64, f64)> {
 }
 
 /// Returns the share of a send's response time that the added round trips take, and those between its hosts.
-#[allow(clippy::cast_precision_loss, reason = "conditions are below a second")]
 fn network(run: &Run) -> f64 {
     let Some(row) = run.row(SEND).or(run.row(ALL)) else {
         return 0.0;

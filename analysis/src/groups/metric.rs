@@ -63,7 +63,6 @@ impl TrialValue {
 
     fn of(latency: LatencyUs) -> Option<TrialValue> {
         match latency {
-            #[allow(clippy::cast_precision_loss, reason = "latencies stay below 2^52 µs")]
             LatencyUs::Known(us) => Some(TrialValue::Known(us as f64)),
             LatencyUs::BeyondTimeout => Some(TrialValue::BeyondTimeout),
             LatencyUs::None => None,
@@ -188,7 +187,6 @@ mod tests {
     use super::*;
 
     #[test]
-    #[allow(clippy::cast_precision_loss, reason = "they are far below 2^52")]
     fn steps_match_the_width_of_buckets() {
         let histogram = latency_histogram();
         let doublings = (10..32).map(|power| 1_u64 << power);

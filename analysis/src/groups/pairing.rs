@@ -138,7 +138,6 @@ impl Difference {
     }
 
     /// Widens the interval, so that those of so many `tests` hold together.
-    #[allow(clippy::cast_precision_loss, reason = "rows are few")]
     pub(crate) fn among(self, tests: usize) -> Difference {
         let tests = tests.max(1) as f64;
         Difference {

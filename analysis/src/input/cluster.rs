@@ -30,7 +30,6 @@ pub(crate) struct Actor {
 }
 
 impl Actor {
-    #[allow(clippy::cast_precision_loss, reason = "depths and times are small")]
     fn of(row: &ClusterRow) -> [Option<f64>; 4] {
         [
             row.mailbox_depth_p99.map(|depth| depth as f64),
@@ -87,7 +86,6 @@ pub(crate) struct Rate {
 
 impl Rate {
     /// The mean per second.
-    #[allow(clippy::cast_precision_loss, reason = "seconds are few")]
     pub(crate) fn per_s(self) -> f64 {
         self.sum / self.seconds as f64
     }

@@ -329,7 +329,6 @@ fn per_s(count: f64, seconds: f64) -> f64 {
     if seconds > 0.0 { count / seconds } else { 0.0 }
 }
 
-#[allow(clippy::cast_precision_loss, reason = "no run has 2^52 operations")]
 fn mean(all: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
     if let Some(all) = all {
         return (all.count() > 0).then(|| all.mean_us());

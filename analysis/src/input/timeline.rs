@@ -42,7 +42,6 @@ pub(crate) struct OpSecond {
 
 impl OpSecond {
     /// Returns the rate of successes in a run of this length. The run may end within the second; too short a rest has no rate.
-    #[allow(clippy::cast_precision_loss, reason = "no second has 2^52 operations")]
     pub(crate) fn ok_per_s(&self, duration_s: f64) -> Option<f64> {
         let measured_s = (duration_s - f64::from(self.second)).min(1.0);
         (measured_s >= SHORTEST_REST_S).then(|| self.answered as f64 / measured_s)

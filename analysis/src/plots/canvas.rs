@@ -17,7 +17,6 @@ pub(super) struct Canvas {
 }
 
 /// Converts pixels of the plot to tenths.
-#[allow(clippy::cast_possible_truncation, reason = "a canvas is small")]
 pub(super) fn tenths(pixels: f64) -> i32 {
     (pixels.clamp(-1e5, 1e5) * TENTHS).round() as i32
 }

@@ -91,7 +91,6 @@ pub(super) fn pdf(drawing: &[Element], height: f64, title: &str, alt: &str) -> V
     pdf.finish()
 }
 
-#[allow(clippy::cast_possible_truncation, reason = "coordinates are small")]
 fn short(value: f64) -> f32 {
     value as f32
 }

@@ -143,7 +143,6 @@ fn line(series: &Series) -> Vec<(f64, f64)> {
 /// never falls, these are also the column's lowest and highest points, which is enough to draw it
 /// (Jugel et al., "M4: A Visualization-Oriented Time Series Data Aggregation", VLDB 2014).
 fn thin(line: &[(f64, f64)], panel: &Panel) -> Vec<(f64, f64)> {
-    #[allow(clippy::cast_possible_truncation, reason = "a canvas has few columns")]
     let column = |point: &(f64, f64)| (panel.at(point.0, point.1).0 * 2.0) as i64;
     let columns = line.chunk_by(|one, other| column(one) == column(other));
     columns

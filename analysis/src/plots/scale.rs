@@ -55,7 +55,6 @@ fn nice_step(least: f64) -> f64 {
     steps.into_iter().find(fits).unwrap_or(10.0 * power)
 }
 
-#[allow(clippy::cast_possible_truncation, reason = "it is from 0 to 9")]
 fn decimals(step: f64) -> usize {
     // A step of 0.02 needs two decimals. The tolerance compensates for rounding errors.
     let exponent = (step.log10() + 1e-9).floor();

@@ -93,7 +93,6 @@ pub(super) fn wrap(text: &str, most: f64, font: FontStyle) -> Vec<String> {
 }
 
 /// Converts a count for computing positions.
-#[allow(clippy::cast_precision_loss, reason = "a plot has few elements")]
 pub(super) fn float(count: usize) -> f64 {
     count as f64
 }

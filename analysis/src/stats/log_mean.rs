@@ -16,7 +16,6 @@ pub(crate) struct LogMean {
 
 impl LogMean {
     /// Takes the `deviations` of the trials from the logarithm of `value`. They add up to 0.
-    #[allow(clippy::cast_precision_loss, reason = "trials are few")]
     pub(super) fn new(value: f64, deviations: &[f64]) -> LogMean {
         let count = deviations.len() as f64;
         let df = (count - 1.0).max(1.0);

@@ -76,7 +76,6 @@ impl Sample {
     }
 }
 
-#[allow(clippy::cast_precision_loss, reason = "trials are few")]
 fn mean(values: impl ExactSizeIterator<Item = f64>) -> f64 {
     let count = values.len() as f64;
     values.sum::<f64>() / count

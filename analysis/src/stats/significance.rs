@@ -42,10 +42,6 @@ pub fn welch(a: &[f64], b: &[f64]) -> Option<Welch> {
 /// Source: Holm, "A simple sequentially rejective multiple test procedure", Scand. J. Statist. 6,
 /// 1979: the i-th smallest of m p-values is multiplied by m + 1 − i, and is at least as large as
 /// the adjusted one before it.
-#[allow(
-    clippy::cast_precision_loss,
-    reason = "a table has far fewer than 2^52 rows"
-)]
 pub fn holm(p: &[f64]) -> Vec<f64> {
     assert!(p.iter().all(|p| !p.is_nan()), "NaN is no p-value");
     let mut order: Vec<usize> = (0..p.len()).collect();

@@ -32,7 +32,6 @@ impl Random {
     }
 
     /// Uniform between 0 and 1, both excluded.
-    #[allow(clippy::cast_precision_loss, reason = "53 bits are exact")]
     fn uniform(&mut self) -> f64 {
         ((self.next() >> 11) as f64 + 0.5) / (1_u64 << 53) as f64
     }
@@ -162,12 +161,6 @@ fn intervals_of_rates_mostly_hold_the_truth_despite_stalls() {
 /// Trials differ in their speed by 10 %, and one in 20 has a stall that holds a tenth of its operations. A sample
 /// without a stall has too low a p99, and cannot know it.
 #[test]
-#[allow(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    clippy::cast_precision_loss,
-    reason = "all are small and positive"
-)]
 fn intervals_of_percentiles_mostly_hold_the_truth() {
     let mut random = Random(SEED + 5);
     let trial = |nth: usize| {

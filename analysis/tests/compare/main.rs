@@ -3,11 +3,7 @@
 //! `UPDATE_GOLDENFILES=1 cargo test -p telegraft-analysis --test compare` rewrites the golden
 //! files. Review the difference before committing it.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::cast_precision_loss,
-    reason = "tests may stop at the first surprise, and their numbers are small"
-)]
+#![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
 
 mod foreign;
 mod gate;

@@ -32,11 +32,7 @@
 //!
 //! `TELEGRAFT_HISTORIES=100000 cargo test -p telegraft-history --test judges` generates more histories.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::cast_possible_truncation,
-    reason = "a failed expectation is a failed test; the histories are small"
-)]
+#![allow(clippy::unwrap_used, reason = "a failed expectation is a failed test")]
 
 mod breaks;
 mod case;

@@ -84,7 +84,6 @@ impl Comparison {
         })
     }
 
-    #[allow(clippy::cast_precision_loss, reason = "trials are few")]
     fn stalls_row(&self, stalls: &Stalls) -> Value {
         let (pair, found) = (&self.pairs[stalls.pair], stalls.difference);
         let share = |[stalled, all]: [usize; 2]| json!({"value": stalled as f64 / all as f64, "low": null, "high": null, "trials": all});

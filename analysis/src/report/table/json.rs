@@ -114,10 +114,6 @@ impl Serialize for JsonNumber {
         match measured(self.0) {
             None => serializer.serialize_none(),
             // Write `12` instead of `12.0`.
-            #[allow(
-                clippy::cast_possible_truncation,
-                reason = "it is whole and below 2^53"
-            )]
             Some(value) if value.fract() == 0.0 && value.abs() < EXACT => {
                 serializer.serialize_i64(value as i64)
             }

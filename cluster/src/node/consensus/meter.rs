@@ -47,7 +47,6 @@ impl Heartbeats {
 }
 
 /// Records a wake-up at which the actor has taken so many messages from its mailbox.
-#[allow(clippy::cast_precision_loss, reason = "the mailbox holds thousands")]
 pub(super) fn wake_up(taken: usize, mailbox: &Mailbox, metrics: &Metrics) {
     if taken > 0 {
         metrics.batch.observe(taken as f64);

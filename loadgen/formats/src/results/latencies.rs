@@ -49,10 +49,6 @@ impl Latencies {
     }
 
     /// Returns the mean, in which each latency counts as the middle of its bucket; 0 without latencies.
-    #[allow(
-        clippy::cast_precision_loss,
-        reason = "a mean of 53 bits is far finer than a bucket"
-    )]
     pub fn mean_us(&self) -> f64 {
         match self.count {
             0 => 0.0,
@@ -141,10 +137,6 @@ impl Latencies {
 
     /// Returns, for each bucket in ascending order, the share of operations with a latency up to
     /// its value, and that value in microseconds. The `missed` operations count as longer than all.
-    #[allow(
-        clippy::cast_precision_loss,
-        reason = "a share of 53 bits is finer than any plot"
-    )]
     pub fn steps(&self, missed: u64) -> impl Iterator<Item = (f64, u64)> {
         let due = (u128::from(self.count) + u128::from(missed)) as f64;
         self.buckets().scan(0_u128, move |counted, (value, count)| {

@@ -282,11 +282,6 @@ impl Iterator for Timeline {
     }
 }
 
-#[allow(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "casts to integers saturate, and no recording is centuries long"
-)]
 fn scaled(due_ns: u64, speed: f64) -> u64 {
     if speed == 1.0 {
         due_ns

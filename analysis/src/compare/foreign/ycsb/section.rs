@@ -106,7 +106,6 @@ impl<'a> YcsbSection<'a> {
     }
 
     /// Whether the statuses count as many operations as there are latencies.
-    #[allow(clippy::float_cmp, reason = "counts are whole numbers")]
     fn adds_up(&self) -> bool {
         let succeeded = self.with_status(true);
         let all = succeeded + self.with_status(false);
