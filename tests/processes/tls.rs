@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use rustls::client::verify_server_name;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::ParsedCertificate;
@@ -167,6 +168,47 @@ async fn each_token_allows_its_routes_at_every_replica() {
         r#"{"id":1,"op":"read","room_id":1}"#.to_owned(),
     ] {
         assert!(first_answer(frame).contains(r#""status":401"#));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_handshake_takes_the_cheap_group_unless_the_client_has_only_p384() {
+    use rustls::crypto::ring::kx_group::{SECP384R1, X25519};
+    let dir = tempfile::tempdir().unwrap();
+    let certs = make_certs(dir.path(), "certs").await;
+    let data = path_in(dir.path(), "data");
+    let cluster = Launched::start(&["--certs", &certs, "--data-dir", &data]).await;
+    let mut roots = RootCertStore::empty();
+    roots
+        .add(CertificateDer::from_pem_slice(read(&certs, "ca.pem").as_bytes()).unwrap())
+        .unwrap();
+    for (kx_groups, chosen) in [
+        (vec![SECP384R1, X25519], X25519),
+        (vec![SECP384R1], SECP384R1),
+    ] {
+        #[expect(deprecated, reason = "the build has one provider")]
+        let provider = CryptoProvider {
+            kx_groups,
+            ..rustls::crypto::ring::default_provider()
+        };
+        let config = ClientConfig::builder_with_provider(Arc::new(provider))
+            .with_safe_default_protocol_versions();
+        let config = config
+            .unwrap()
+            .with_root_certificates(roots.clone())
+            .with_no_client_auth();
+        let mut stream = connect(&cluster.replicas[0].url, &certs, None);
+        stream.conn =
+            ClientConnection::new(Arc::new(config), "localhost".try_into().unwrap()).unwrap();
+        assert!(
+            ask(&mut stream, "GET /healthz", "", "")
+                .unwrap()
+                .contains(" 200 ")
+        );
+        assert_eq!(
+            stream.conn.negotiated_key_exchange_group().unwrap().name(),
+            chosen.name()
+        );
     }
 }
 
