@@ -1,22 +1,23 @@
 //! Reads a table of round trips as pages, spreadsheets and programs write it: perhaps a caption, then a line of sites, and
-//! then a line for each site with its name and its round trips.
+//! then a line for each site with its name and its round trips. `list.rs` splits tables with one pair on each line.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
+use super::list;
 use super::unit::{self, BareUnit};
 use crate::csv_reader::number::{self, DecimalMark};
 use crate::csv_reader::{Cause, shown};
 use crate::workload::units::parse_duration;
 
 /// What may stand between cells. The first of these in the line of sites separates the cells.
-const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
+pub(super) const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
 
 /// What tables have in the place of a round trip that they lack.
 const GAPS: [&str; 8] = ["", "-", "–", "—", "n/a", "#n/a", "na", "nan"];
 
 /// The most lines above the line of sites, such as a title, a date and a source.
-const MAX_CAPTION_LINES: usize = 5;
+pub(super) const MAX_CAPTION_LINES: usize = 5;
 
 /// Why a text is no table of round trips.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +38,16 @@ pub enum MatrixError {
         "the row {0:?} has {1} cells, and the first line has {2}: give each row a cell for each site, and put notes above the table"
     )]
     Width(String, usize, usize),
+    /// A line of a list has more or fewer than three cells.
+    #[error(
+        "the line {0:?} is no pair: a list has two sites and one round trip on each line, as in a,b,85.3, and its notes stand above"
+    )]
+    NoPair(String),
+    /// A label speaks of one-way delays.
+    #[error(
+        "{0:?} speaks of one-way delays, and the table must have round trips: double one-way delays, and write \"Round trips (ms)\" there instead"
+    )]
+    OneWay(String),
     /// The words that may name a unit, and a number without one.
     #[error(
         "the unit of {1} is unclear, because the first cell or the caption may mean {0}: write (ms), (µs) or (seconds) there instead"
@@ -60,6 +71,26 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
     // Markdown has a rule below the line of sites.
     let has_content = |line: &&str| line.contains(char::is_alphanumeric);
     let lines: Vec<&str> = text.lines().filter(has_content).collect();
+    let (separator, labels, mut values) = list::read(&lines).unwrap_or_else(|| grid(&lines))?;
+    values.retain(|(_, text)| !is_gap(text));
+    if let Some(label) = labels.iter().find(|it| unit::is_one_way(it)) {
+        return Err(MatrixError::OneWay(shown(label.trim())));
+    }
+    let unit = unit::named_in(labels.into_iter());
+    let shown_mark = decimal_mark(values.iter().map(|(_, text)| *text));
+    // A point marks a fraction, unless other numbers have a comma for that. But a spreadsheet that writes semicolons may
+    // also put points between the thousands of a small unit.
+    let is_grouped = separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
+    let mark = |text: &str| shown_mark.or((!is_grouped && !text.contains(',')).then_some('.'));
+    let read = |(sites, text)| Ok((sites, time(sites, text, &unit, mark(text))?));
+    values.into_iter().map(read).collect()
+}
+
+/// A table of either shape: its separator, the texts that may say what its numbers mean, and each cell with its two sites.
+pub(super) type Cells<'a> = (char, Vec<&'a str>, Vec<([&'a str; 2], &'a str)>);
+
+/// Returns the cells of a table with a row and a column for each site.
+fn grid<'a>(lines: &[&'a str]) -> Result<Cells<'a>, MatrixError> {
     // A caption may name sites too, but then so does the line below it.
     let is_top = |at: &usize| {
         let matrix = lines.get(*at..).and_then(Matrix::split);
@@ -71,17 +102,11 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
         return Err(MatrixError::SecondTable(shown(lines[at + 1].trim())));
     }
     matrix.check_rows()?;
-    let unit = unit::named_in(caption.iter().copied().chain(matrix.labels()));
-    let shown_mark = matrix.decimal_mark();
-    // A point marks a fraction, unless other numbers have a comma for that. But a spreadsheet that writes semicolons may
-    // also put points between the thousands of a small unit.
-    let is_grouped = matrix.separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
-    let mark = |text: &str| shown_mark.or((!is_grouped && !text.contains(',')).then_some('.'));
-    let read = |(sites, text)| Ok((sites, time(sites, text, &unit, mark(text))?));
-    matrix.values().map(read).collect()
+    let labels = caption.iter().copied().chain(matrix.labels()).collect();
+    Ok((matrix.separator, labels, matrix.values().collect()))
 }
 
-/// The cells of a table.
+/// The rows and columns of a table.
 struct Matrix<'a> {
     separator: char,
     /// The cell above the rows' names, and then the sites.
@@ -97,11 +122,12 @@ impl<'a> Matrix<'a> {
         let (head, rows) = lines.split_first()?;
         let separator = SEPARATORS.into_iter().find(|it| head.contains(*it))?;
         let rows: Vec<_> = rows.iter().map(|row| cells(row, separator)).collect();
-        let is_word = |name: &&str| name.starts_with(char::is_alphabetic) && !is_gap(name);
+        let names = rows.iter().map(|row| row[0]).filter(|it| is_word(it));
+        let names = names.collect();
         Some(Matrix {
             separator,
             head: cells(head, separator),
-            names: rows.iter().map(|row| row[0]).filter(is_word).collect(),
+            names,
             rows,
         })
     }
@@ -159,26 +185,24 @@ impl<'a> Matrix<'a> {
         Ok(())
     }
 
-    /// Returns the cells that have a round trip, each with its two sites.
+    /// Returns the cells below the sites, each with its two sites.
     fn values(&self) -> impl Iterator<Item = ([&'a str; 2], &'a str)> {
-        let all = self.rows.iter().flat_map(|row| {
+        self.rows.iter().flat_map(|row| {
             let cells = self.head.iter().zip(row).skip(1);
             cells.map(|(to, text)| ([row[0], *to], *text))
-        });
-        all.filter(|(_, text)| !is_gap(text))
-    }
-
-    /// Returns the decimal mark, if some numbers show it and all of these agree.
-    fn decimal_mark(&self) -> DecimalMark {
-        let numbers = self.values().map(|(_, text)| without_unit(text));
-        let mut marks = numbers.filter_map(number::shown_mark);
-        let first = marks.next()?;
-        marks.all(|mark| mark == first).then_some(first)
+        })
     }
 }
 
+/// Returns the decimal mark, if some numbers show it and all of these agree.
+fn decimal_mark<'a>(cells: impl Iterator<Item = &'a str>) -> DecimalMark {
+    let mut marks = cells.map(without_unit).filter_map(number::shown_mark);
+    let first = marks.next()?;
+    marks.all(|mark| mark == first).then_some(first)
+}
+
 /// Splits a line, except within quotation marks. The cells lose their padding and Markdown's emphasis.
-fn cells(line: &str, separator: char) -> Vec<&str> {
+pub(super) fn cells(line: &str, separator: char) -> Vec<&str> {
     let inner = line.trim().strip_prefix('|');
     let line = inner.and_then(|it| it.strip_suffix('|')).unwrap_or(line);
     let mut is_quoted = false;
@@ -188,6 +212,10 @@ fn cells(line: &str, separator: char) -> Vec<&str> {
     });
     let is_padding = |c: char| c.is_whitespace() || "*\"`".contains(c);
     cells.map(|it| it.trim_matches(is_padding)).collect()
+}
+
+pub(super) fn is_word(cell: &str) -> bool {
+    cell.starts_with(char::is_alphabetic) && !is_gap(cell)
 }
 
 fn is_gap(cell: &str) -> bool {

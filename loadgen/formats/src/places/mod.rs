@@ -4,6 +4,7 @@
 //! read pasted tables of round trips.
 
 mod floor;
+mod list;
 mod matrix;
 mod unit;
 

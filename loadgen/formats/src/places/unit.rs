@@ -1,9 +1,12 @@
-//! Finds the unit of a table of round trips in its caption and its first cell.
+//! Finds out what the numbers of a table of round trips mean, from its caption and its first cell.
 
 use std::collections::BTreeSet;
 
 /// Words that show a text to be about times.
 const TIME_WORDS: [&str; 6] = ["rtt", "latenc", "ping", "time", "trip", "delay"];
+
+/// Words that speak of half a round trip, without their hyphens and spaces.
+const ONE_WAY_WORDS: &str = "oneway 1way onedirection unidirection halfrtt halfround rtt/2";
 
 /// What a number without a unit counts.
 pub(super) enum BareUnit {
@@ -26,6 +29,14 @@ pub(super) fn symbol(word: &str) -> Option<&'static str> {
             .into_iter()
             .find_map(|(stem, symbol)| long.contains(stem).then_some(symbol)),
     }
+}
+
+/// Whether a text speaks of one-way delays.
+pub(super) fn is_one_way(text: &str) -> bool {
+    let text = text.to_lowercase();
+    let words = Vec::from_iter(text.split(|c: char| !c.is_alphanumeric() && c != '/'));
+    let joined = words.concat();
+    words.contains(&"owd") || ONE_WAY_WORDS.split(' ').any(|it| joined.contains(it))
 }
 
 /// Returns the unit that these texts name. Without one, numbers count milliseconds, as in nearly all published tables.
@@ -53,6 +64,9 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
                     .iter()
                     .any(|it| text.contains(&format!("{it}{word}")))
                 || (is_last && at < 3 && !before.ends_with(char::is_numeric));
+            // Nor do `in ns-3` and `in Sec. 5`.
+            let is_name = words.get(at + 1).is_some_and(|it| it.parse::<u8>().is_ok())
+                && !text.contains(&format!("{word})"));
             let unit = match symbol(word) {
                 Some("s") => symbol(&format!("{before}{word}")).or(Some("s")),
                 other => other,
@@ -64,7 +78,7 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
                 _ => false,
             };
             match unit {
-                Some(unit) if is_label => certain.insert(unit),
+                Some(unit) if is_label && !is_name => certain.insert(unit),
                 Some(unit) => unit != "ms" && possible.insert(unit),
                 None if may_be_us => possible.insert("us"),
                 None => word.eq_ignore_ascii_case("s") && possible.insert("s"),

@@ -125,7 +125,8 @@ fn split_excerpt(text: &str) -> Option<(&str, &str)> {
 
 /// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for `São Paulo`.
 fn site_name(written: &str) -> Result<String, BadText> {
-    let words = written.split(|c: char| c.is_whitespace() || "-.()".contains(c));
+    let words = region_code(written).unwrap_or(written);
+    let words = words.split(|c: char| c.is_whitespace() || "-.()".contains(c));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
     let plain = |c: char| match c {
         // macOS writes an accent as a character of its own.
@@ -138,6 +139,14 @@ fn site_name(written: &str) -> Result<String, BadText> {
         return Ok(name);
     }
     Err(BadText::Name(written.to_owned()))
+}
+
+/// Returns the code in a name like `Asia Pacific (Tokyo) ap-northeast-1`.
+fn region_code(written: &str) -> Option<&str> {
+    let code = written.rsplit_once(')')?.1.trim();
+    let is_one_word = !code.contains(char::is_whitespace);
+    (is_one_word && code.matches('-').count() > 1 && code.ends_with(char::is_numeric))
+        .then_some(code)
 }
 
 fn is_name(name: &str) -> bool {

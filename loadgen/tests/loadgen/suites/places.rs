@@ -211,6 +211,12 @@ fn numbers_and_shapes_with_one_reading_are_read() {
         "rtt_us,a,b,c\na,,85333,75000\nb,,,20000\n",
         "RTT in µs:\n,a,b,c\na,,85333,75000\nb,,,20000\n",
         "Sekunden;a;b;c\na;;0,085333;0,075\nb;;;0,02\n",
+        "Simulated in ns-3 (ms)\n,a,b,c\na,,85.333,75\nb,,,20\n",
+        "from,to,ms\na,b,85.333\na,c,75\nb,c,20\n",
+        "a\tb\t85.333\na\tc\t75 ms\nb\tc\t20\nc\tb\tn/a\n",
+        "Pings in May, 2024\nsrc;dst;rtt_us\na;b;85333\nc;a;75000\nb;c;20000\n",
+        "| A | B | µs |\n|-|-|-|\n| a | b | 85333 |\n| a | c | 75000 |\n| b | c | 20000 |\n",
+        "from;to;ms;\na;b;85,333;\na;c;75,0;\nb;c;20;\n",
     ] {
         let expected = [("a", "b", 85_333), ("a", "c", 75_000), ("b", "c", 20_000)];
         assert_eq!(times(matrix), expected, "{matrix}");
@@ -263,10 +269,47 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ),
         ("From,a,b\na,,1\nFrom,c,d\nc,,2\n", "a second table begins"),
         ("a b\na 0 1\n", "must name the sites"),
+        (
+            "One-way latency (ms),a,b\na,,1\n",
+            "\"One-way latency (ms)\" speaks of one-way delays",
+        ),
+        ("Table 2: RTT / 2\n,a,b\na,,1ms\n", "speaks of one-way"),
+        ("from,to,owd_ms\na,b,1\n", "speaks of one-way"),
+        ("Delays in ns-3\n,a,b\na,,40\n", "may mean ns: write (ms)"),
+        ("As in Sec. 5\n,a,b\na,,40\n", "may mean s: write (ms)"),
+        ("from,to,s\na,b,0.4\n", "may mean s:"),
+        ("from,to,min,avg\na,b,1,2\n", "\"a,b,1,2\" is no pair"),
+        ("a,b,85,3\na,c,75\n", "\"a,b,85,3\" is no pair"),
+        (
+            "a,b,900\na,c,800\nAll in µs,,\n",
+            "\"All in µs,,\" is no pair",
+        ),
+        (
+            ",a,b,c\na,0,1,2\nb,1,0,3\nc,lost,3,0\n",
+            "\"lost\" is no round trip",
+        ),
+        ("a,b,lost\nb,a,2\n", "\"lost\" is no round trip"),
+        ("a,b,1\na,c\nb,c,2\n", "\"a,c\" is no pair"),
     ] {
         let found = pasted("", matrix).unwrap_err();
         assert!(found.contains(error), "{matrix}: {found}");
     }
+}
+
+#[test]
+fn a_region_is_named_by_its_code_and_a_list_may_number_its_sites() {
+    let [tokyo, ireland] = [
+        "Asia Pacific (Tokyo) ap-northeast-1",
+        "EU (Ireland) eu-west-1",
+    ];
+    let table = format!(",{tokyo},{ireland}\n{tokyo},,201\n{ireland},201,\n");
+    let places = pasted(
+        &format!("placement = 'eu-west-1+{tokyo}+ap_northeast_1'"),
+        &table,
+    );
+    assert_eq!(pairs(&places.unwrap()), ["ap_northeast_1 eu_west_1 201ms"]);
+    let numbered = pasted("", "from,to,ms\n1,2,10\n2,3,20\n3,1,30\n").unwrap();
+    assert_eq!(pairs(&numbered), ["1 2 10ms", "2 3 20ms", "3 1 30ms"]);
 }
 
 #[test]
