@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::client::{AskError, ReplicaClient};
 use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::MemberWanted;
@@ -67,7 +68,7 @@ impl Change {
             let is_wrong = refused.is("wrong-peer");
             wrong_since = is_wrong.then(|| wrong_since.unwrap_or_else(Instant::now));
             let passes = BUSY.iter().chain(&NO_WAY_TO_LEADER).any(|kind| refused.is(kind))
-                || wrong_since.is_some_and(|since| since.elapsed() < WRONG_PEER_TIMEOUT)
+                || wrong_since.is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT))
                 || matches!(refused, RequestError::Unknown { .. })
                 // The target may lag behind the leader.
                 || may_be_made && is_gone

@@ -15,6 +15,7 @@ use digest::Comparison;
 pub(crate) use remote::{Remote, RequestError};
 use serde::Serialize;
 use table::Members;
+use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::http::{MemberStatus, NodeStatus};
 use telegraft_cluster::say;
@@ -235,7 +236,7 @@ fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
 
 /// Says what is wrong with a replica that has just moved, once its peers have tried the new address.
 async fn warn_of_trouble(remote: &Remote, id: u64) {
-    tokio::time::sleep(REDIAL_TIME).await;
+    tokio::time::sleep(limit_across(REDIAL_TIME)).await;
     let Ok(status) = remote.full_status().await else {
         return;
     };

@@ -6,6 +6,7 @@ use std::path::Path;
 use rustix::process::Signal;
 
 use crate::harness::{slot, until};
+use crate::launched::kill;
 use crate::runs::{Results, Running, file, path_in, processes_in, run, telegraft};
 
 /// Writes a hosts file with the hosts `a` and `b`, and `more` below them.
@@ -53,7 +54,10 @@ async fn a_generator_host_measures_and_the_results_come_back() {
     );
     let command = "bench send-only --replicas 3 --systems telegraft --clients 2 --trials 1 --warmup 0s --duration 500ms";
     let ended = start(command, &hosts, &out).ended().await;
-    ended.exits_with(0).says(&["3 replicas run on 2 hosts"]);
+    ended.exits_with(0).says(&[
+        "3 replicas run on 2 hosts",
+        "these share one machine: a, b, the generator",
+    ]);
     let results = Results::open(out);
     let row = results.only();
     assert_eq!(
@@ -95,6 +99,81 @@ async fn nothing_stays_after_the_command_is_killed() {
     .await;
     running.signal(Signal::KILL);
     nothing_stays(dir.path()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_resumed_suite_says_how_its_hosts_differ() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let (hosts, out) = (hosts_file(dir.path(), ""), path_in(dir.path(), "out"));
+    let command = "bench send-only --replicas 1 --systems telegraft --clients 2 --trials 1 --warmup 0s --duration 300ms";
+    start(command, &hosts, &out).ended().await.exits_with(0);
+    let results = Results::open(&out);
+    let suite = results
+        .text("suite.toml")
+        .replace("trials = 1", "trials = 2");
+    file(Path::new(&out), "suite.toml", &suite);
+
+    // The first host had another address, more processors, and was far away.
+    let mut first = results.dir.read_testbed().unwrap().unwrap();
+    first.hosts[0].address = [192, 0, 2, 1].into();
+    first.hosts[0].environment.cpus = 4096;
+    first.round_trips_us.insert("a".to_owned(), 900_000.0);
+    results.dir.write_testbed(&first).unwrap();
+    let resumed = run(&["bench", "--resume", &out, "--hosts", &hosts]).await;
+    resumed.exits_with(0).says(&[
+        "  a at 127.0.0.1: ",
+        "a at 127.0.0.1 takes the place of a at 192.0.2.1",
+        "a: processors: 4096 → ",
+        "from the generator to a: 900.0ms → ",
+        "hosts-2.json",
+    ]);
+    assert_eq!(results.dir.read_testbed().unwrap(), Some(first));
+    let report = results.text("report.md");
+    let warning = "do not compare them with the others: telegraft-1-send-only-t2";
+    for text in [warning, "2 hosts", "| 192.0.2.1 |", "| a (hosts-2.json) |"] {
+        assert!(report.contains(text), "{text}: {report}");
+    }
+
+    let with_generator = hosts_file(dir.path(), GENERATOR);
+    let refused = run(&["bench", "--resume", &out, "--hosts", &with_generator]).await;
+    refused.says(&["its load came from the machine of the command"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_host_fails_a_stress_run() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let (hosts, out) = (hosts_file(dir.path(), ""), path_in(dir.path(), "out"));
+    let launcher = format!(
+        "['sh', '-c', 'echo $$ > {}/{{host}}.pid; exec $0']",
+        dir.path().display()
+    );
+    let text = fs::read_to_string(&hosts).unwrap();
+    fs::write(&hosts, text.replace("['env', 'HOST={host}']", &launcher)).unwrap();
+    let running = start(
+        "stress --replicas 3 --faults kill --clients 2 --duration 10m --seed 1",
+        &hosts,
+        &out,
+    );
+    let has_load = async || {
+        let history = fs::read_dir(Path::new(&out).join("history"))
+            .ok()?
+            .next()?
+            .ok()?;
+        fs::read_to_string(history.path())
+            .ok()?
+            .contains("\"ok\"")
+            .then_some(())
+    };
+    until("the load runs", has_load).await;
+    let agent = fs::read_to_string(dir.path().join("b.pid")).unwrap();
+    kill(agent.trim().parse().unwrap(), Signal::TERM);
+    running
+        .ended()
+        .await
+        .exits_with(1)
+        .says(&["host b is lost"]);
 }
 
 #[tokio::test]

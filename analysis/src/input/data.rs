@@ -8,6 +8,7 @@ use telegraft_formats::results::{
 use telegraft_formats::workload::Workload;
 
 use crate::AnalysisError;
+use crate::input::machine_and_build::UNLIKE;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
 
@@ -45,6 +46,8 @@ pub(crate) struct Source {
     pub(crate) sync_stalls: Option<SyncStalls>,
     /// The hosts, if the job had any.
     pub(crate) testbed: Option<Testbed>,
+    /// The hosts with which the suite was resumed.
+    pub(crate) later_testbeds: Vec<Testbed>,
     /// The number of runs, or of shares of runs.
     pub(crate) runs: usize,
     /// The probes in `find-max.csv`, in their order.
@@ -72,7 +75,8 @@ impl Data {
             .collect()
     }
 
-    /// Names the files that a spreadsheet has damaged, and the directories whose replicas synced their logs to a shared folder.
+    /// Names the files that a spreadsheet has damaged, the directories whose replicas synced their logs to a shared folder, and
+    /// the runs that were resumed on other machines.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let damaged = self.problems.iter().filter(|it| it.is_spreadsheet_damage());
         let files = BTreeSet::from_iter(damaged.map(|it| &it.file)).into_iter();
@@ -93,7 +97,9 @@ impl Data {
             ))
         };
         let shared = self.sources.iter().enumerate().filter_map(shared);
-        damaged.chain(shared).collect()
+        let mixed = self.problems.iter().map(ToString::to_string);
+        let mixed = mixed.filter(|text| text.contains(UNLIKE));
+        damaged.chain(shared).chain(mixed).collect()
     }
 
     /// Checks that a report may replace an earlier one.

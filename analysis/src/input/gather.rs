@@ -72,6 +72,7 @@ impl Data {
             environment: read.environment.take(),
             sync_stalls: read.sync_stalls,
             testbed: read.testbed.take(),
+            later_testbeds: std::mem::take(&mut read.later_testbeds),
             runs: read.runs.len(),
             probes: std::mem::take(&mut read.probes),
         };
@@ -85,7 +86,9 @@ impl Data {
             stress.source = at;
         }
         for run in &mut read.runs {
-            let testbed = source.testbed.as_ref();
+            let mut later = source.later_testbeds.iter();
+            let later = later.rfind(|it| it.runs.contains(&run.any().run_id));
+            let testbed = later.or(source.testbed.as_ref());
             run.write_path = testbed.and_then(|it| hosts::write_path(it, run.any()));
             run.source = at;
             run.machine_and_build = machine_and_build;

@@ -1,7 +1,10 @@
 //! The machine and the build of a measurement. Trials of one configuration must have the same.
 
 pub(crate) use telegraft_formats::results::{BUILD, HOST, MACHINE, OfEnvironment};
-use telegraft_formats::results::{Environment, Testbed};
+use telegraft_formats::results::{Environment, Problem, Testbed};
+
+/// Begins the list of runs that a resumed suite has measured on other machines.
+pub(crate) const UNLIKE: &str = "measured these runs, so do not compare them with the others";
 
 /// Whether two directories have equal machines and the same build. A directory without an
 /// environment differs from all others.
@@ -13,11 +16,26 @@ pub(crate) fn same(one: Option<&Environment>, other: Option<&Environment>) -> bo
     of_both.all(|(_, value)| value(one) == value(other))
 }
 
-/// Whether two directories have equal hosts, or both have none.
+/// Whether two directories have equal hosts with equal round trips, or both have none.
 pub(crate) fn same_hosts(one: Option<&Testbed>, other: Option<&Testbed>) -> bool {
-    let [one, other] = [one, other].map(|testbed| testbed.map_or(&[][..], |it| &it.hosts));
-    let mut pairs = one.iter().zip(other);
-    one.len() == other.len() && pairs.all(|(a, b)| same(Some(&a.environment), Some(&b.environment)))
+    one.zip(other).map_or(one == other, |(one, other)| {
+        one.differences(other).is_empty()
+    })
+}
+
+/// Names the runs that `what` has measured. `later` has, for each file `<stem>-<n>.json`, whether it is like the first, and its runs.
+pub(crate) fn unlike(stem: &str, what: &str, later: Vec<(bool, Vec<String>)>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (at, (is_same, runs)) in later.iter().enumerate() {
+        // The next file names the runs that were still missing at the next resume.
+        let next = later.get(at + 1).map_or(&[][..], |(_, runs)| runs);
+        let runs = Vec::from_iter(runs.iter().filter(|it| !next.contains(it)).cloned()).join(", ");
+        if !is_same && !runs.is_empty() {
+            let reason = format!("{what} {UNLIKE}: {runs}");
+            problems.push(Problem::of_file(format!("{stem}-{}.json", at + 2), reason));
+        }
+    }
+    problems
 }
 
 #[cfg(test)]

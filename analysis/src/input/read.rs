@@ -17,7 +17,7 @@ use telegraft_formats::results::{
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 
-use crate::input::machine_and_build;
+use crate::input::machine_and_build::{same, same_hosts, unlike};
 use crate::input::run::Run;
 use crate::input::stress::Stress;
 use crate::io_failure;
@@ -46,6 +46,8 @@ pub(crate) struct Directory {
     pub(crate) sync_stalls: Option<SyncStalls>,
     /// The hosts, if the job had any.
     pub(crate) testbed: Option<Testbed>,
+    /// The hosts with which the suite was resumed.
+    pub(crate) later_testbeds: Vec<Testbed>,
     /// The runs, in the file's order.
     pub(crate) runs: Vec<Run>,
     /// The probes in `find-max.csv`.
@@ -130,6 +132,7 @@ impl Directory {
             environment: None,
             sync_stalls: None,
             testbed: None,
+            later_testbeds: Vec::new(),
             runs: Vec::new(),
             probes: Vec::new(),
             stress: Vec::new(),
@@ -146,7 +149,9 @@ impl Directory {
                 .flatten();
         }
         data.testbed = data.text("hosts.json", ResultDir::read_testbed).flatten();
-        data.note_later_environments();
+        if let Err(error) = data.note_later_machines() {
+            data.problems.push(error.into());
+        }
         data.read_runs();
         data.stress = verdicts::read(&mut data);
         data.probes = data.rows().into_iter().map(|(_, row)| row).collect();
@@ -187,34 +192,20 @@ impl Directory {
             .unwrap_or_default()
     }
 
-    /// Lists the runs that a resumed suite measured on another machine or with another build.
-    fn note_later_environments(&mut self) {
-        let later = match self.dir.read_later_environments() {
-            Ok(later) => later,
-            Err(error) => return self.problems.push(error.into()),
-        };
-        for (at, one) in later.iter().enumerate() {
-            if machine_and_build::same(self.environment.as_ref(), Some(&one.environment)) {
-                continue;
-            }
-            // The next file names the runs that were still missing at the next resume.
-            let next = later.get(at + 1).map_or(&[][..], |next| &next.runs);
-            let runs: Vec<&str> = one
-                .runs
-                .iter()
-                .filter(|run| !next.contains(run))
-                .map(String::as_str)
-                .collect();
-            if !runs.is_empty() {
-                let reason = format!(
-                    "another machine or another build measured these runs, so do not compare \
-                         them with the others: {}",
-                    runs.join(", ")
-                );
-                let file = format!("environment-{}.json", at + 2);
-                self.problems.push(Problem::of_file(file, reason));
-            }
-        }
+    /// Lists the runs that a resumed suite measured on other machines or with another build.
+    fn note_later_machines(&mut self) -> Result<(), ResultsError> {
+        let (environment, testbed) = (self.environment.as_ref(), self.testbed.as_ref());
+        let later = self.dir.read_later_environments()?.into_iter();
+        let later = later.map(|it| (same(environment, Some(&it.environment)), it.runs));
+        let what = "another machine or another build";
+        self.problems
+            .extend(unlike("environment", what, later.collect()));
+        self.later_testbeds = self.dir.read_later("hosts")?;
+        let later = self.later_testbeds.iter();
+        let later = later.map(|it| (same_hosts(testbed, Some(it)), it.runs.clone()));
+        let what = "hosts with other hardware, round trips or builds";
+        self.problems.extend(unlike("hosts", what, later.collect()));
+        Ok(())
     }
 
     fn text<T>(

@@ -16,10 +16,14 @@ const CAPTION: &str = "\
 Medians, measured before the first run on the idle hosts. A round trip is that of one byte over TCP.";
 
 /// Returns the round trips from a host to the others, in milliseconds.
-fn round_trips_ms(host: &TestbedHost) -> impl Iterator<Item = f64> {
+fn to_others_ms(host: &TestbedHost) -> impl Iterator<Item = (&String, f64)> {
     let others = host.round_trips_us.iter();
     let others = others.filter(|(name, _)| **name != host.name);
-    others.map(|(_, us)| us / 1e3)
+    others.map(|(name, us)| (name, us / 1e3))
+}
+
+fn round_trips_ms(host: &TestbedHost) -> impl Iterator<Item = f64> {
+    to_others_ms(host).map(|(_, ms)| ms)
 }
 
 fn sync_ms(host: &TestbedHost) -> f64 {
@@ -56,26 +60,37 @@ pub(super) fn table(data: &Data) -> Table {
         Column::number("fdatasync_ms", "fdatasync", "ms"),
         Column::number("generator_rtt_ms", "round trip from the generator", "ms"),
         Column::number("farthest_rtt_ms", "to the farthest host", "ms"),
+        Column::text("round_trips_ms", "to each host (ms)"),
+        Column::text("address", "address"),
     ];
     let mut table = Table::new("hosts", Text::parse(CAPTION), &columns);
     for source in &data.sources {
-        let Some(testbed) = &source.testbed else {
-            continue;
-        };
-        for host in &testbed.hosts {
-            let from_generator = testbed.round_trips_us.get(&host.name);
-            table.row(vec![
-                Cell::text(match data.sources.len() {
-                    1 => host.name.clone(),
-                    _ => format!("{}/{}", source.name, host.name),
-                }),
-                Cell::text(processor(&host.environment)),
-                Cell::text(memory(&host.environment)),
-                Cell::text(&host.environment.file_system),
-                Cell::number(Some(sync_ms(host))),
-                Cell::number(from_generator.map(|us| us / 1e3)),
-                Cell::number(round_trips_ms(host).reduce(f64::max)),
-            ]);
+        let later = (2..).zip(&source.later_testbeds);
+        let later = later.map(|(n, it)| (format!(" (hosts-{n}.json)"), it));
+        for (file, testbed) in source
+            .testbed
+            .iter()
+            .map(|it| (String::new(), it))
+            .chain(later)
+        {
+            for host in &testbed.hosts {
+                let from_generator = testbed.round_trips_us.get(&host.name);
+                let to_others = to_others_ms(host).map(|(to, ms)| format!("{to}: {}", sig3(ms)));
+                table.row(vec![
+                    Cell::text(match data.sources.len() {
+                        1 => format!("{}{file}", host.name),
+                        _ => format!("{}/{}{file}", source.name, host.name),
+                    }),
+                    Cell::text(processor(&host.environment)),
+                    Cell::text(memory(&host.environment)),
+                    Cell::text(&host.environment.file_system),
+                    Cell::number(Some(sync_ms(host))),
+                    Cell::number(from_generator.map(|us| us / 1e3)),
+                    Cell::number(round_trips_ms(host).reduce(f64::max)),
+                    Cell::text(Vec::from_iter(to_others).join(", ")),
+                    Cell::text(host.address.to_string()),
+                ]);
+            }
         }
     }
     table.without_empty_columns()
@@ -92,24 +107,12 @@ pub(super) fn limits(data: &Data) -> Vec<String> {
         ));
     }
     for source in &data.sources {
-        let Some(testbed) = &source.testbed else {
-            continue;
-        };
-        let hosts = testbed.hosts.iter();
-        let hosts = hosts.map(|host| (&*host.name, Some(&host.environment)));
-        let all = hosts.chain([("the generator", source.environment.as_ref())]);
-        let boots: Vec<_> = all
-            .filter_map(|(name, e)| Some((e?.boot_id.as_ref()?, name)))
-            .collect();
-        for boot in distinct(boots.iter().map(|(boot, _)| boot)) {
-            let together = boots.iter().filter(|(other, _)| other == boot);
-            let together: Vec<String> = together.map(|(_, name)| (*name).to_owned()).collect();
-            if together.len() > 1 {
-                found.push(format!(
-                    "One kernel runs {}. They are one machine, so the numbers do not show a real network between them.",
-                    listed(&together, "and")
-                ));
-            }
+        let testbed = source.testbed.iter();
+        for together in testbed.flat_map(|it| it.sharing_kernels(source.environment.as_ref())) {
+            found.push(format!(
+                "One kernel runs {}. They are one machine, so the numbers do not show a real network between them.",
+                listed(&together, "and")
+            ));
         }
     }
     distinct(found)

@@ -2,6 +2,7 @@
 //!
 //! A URL may have a user with a password, a path prefix and a trailing slash. Errors never quote it.
 
+pub mod distance;
 mod pool;
 mod server;
 
@@ -63,8 +64,8 @@ enum Cause {
 }
 
 impl ReplicaClient {
-    /// Creates a client whose requests take `limit` at most, each with its whole answer. It keeps connections open. The
-    /// runtime that has opened one drops it when its replica ends.
+    /// Creates a client whose requests take `limit` at most, each with its whole answer. A far replica gets [more](distance). The
+    /// client keeps connections open. The runtime that has opened one drops it when its replica ends.
     pub fn new(limit: Duration) -> Self {
         ReplicaClient {
             pool: Some(Pool::default()),
@@ -210,9 +211,10 @@ impl ReplicaClient {
     ) -> Result<(HeaderMap, Bytes), AskError> {
         // A boxed future keeps the futures of all callers small.
         let asking = Box::pin(self.exchange(method.clone(), url, path, json));
-        let answer = timeout(self.limit, asking).await;
+        let limit = distance::limit_at(url, self.limit);
+        let answer = timeout(limit, asking).await;
         answer
-            .unwrap_or(Err(Cause::Timeout(self.limit)))
+            .unwrap_or(Err(Cause::Timeout(limit)))
             .map_err(|cause| AskError {
                 method,
                 path: path.to_owned(),

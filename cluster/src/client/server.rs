@@ -1,7 +1,7 @@
 //! The URL of a replica, as requests and connections need it.
 
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
@@ -12,10 +12,11 @@ use percent_encoding::percent_decode_str;
 use tokio::time::timeout;
 use url::Url;
 
+use super::distance;
 use crate::env::{Stream, TcpTransport, Transport};
 use crate::tls::ClientCerts;
 
-/// The time limit for opening a connection, without the handshake of TLS. On one machine or network it takes far less.
+/// The time limit for opening a connection, without the handshake of TLS. A far server gets [more](distance).
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a URL cannot be used.
@@ -106,17 +107,20 @@ impl Server {
         request
     }
 
-    /// Opens a connection.
+    /// Opens a connection, and notes the round trip that this takes.
     ///
     /// # Errors
     /// The server takes none in time, or the handshake of TLS fails.
     pub async fn dial(&self) -> io::Result<Box<dyn Stream>> {
-        let connected = timeout(CONNECT_TIMEOUT, TcpTransport.connect(self.address.clone())).await;
+        let (host, _) = self.address.rsplit_once(':').expect("it has a port");
+        let (began, limit) = (Instant::now(), distance::limit_to(host, CONNECT_TIMEOUT));
+        let connected = timeout(limit, TcpTransport.connect(self.address.clone())).await;
         let late = |_| {
-            let text = format!("no connection within {} s", CONNECT_TIMEOUT.as_secs());
+            let text = format!("no connection within {} s", limit.as_secs_f64());
             io::Error::new(io::ErrorKind::TimedOut, text)
         };
         let stream = connected.map_err(late)??;
+        distance::note(host.to_owned(), began.elapsed());
         match &self.certs {
             Some(certs) => Box::pin(certs.connect(stream)).await,
             None => Ok(stream),

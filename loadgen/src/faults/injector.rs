@@ -197,16 +197,12 @@ impl<'a> Injector<'a> {
             let sum = wanted.entry(link).or_default();
             *sum = together(*sum, fault);
         }
-        let mut outcome = Ok(());
-        for (link, fault) in wanted {
-            if self.links.get(&link).copied().unwrap_or_default() != fault {
-                let set = self.cluster.set_link(link.0, link.1, fault);
-                if set.is_ok() {
-                    self.links.insert(link, fault);
-                }
-                outcome = outcome.and(set);
-            }
-        }
+        wanted.retain(|link, fault| self.links.get(link).copied().unwrap_or_default() != *fault);
+        let changes = wanted.iter().map(|(link, fault)| (link.0, link.1, *fault));
+        let outcome = self.cluster.set_links(&Vec::from_iter(changes));
+        // After an error, no link is known to be mended.
+        wanted.retain(|_, fault| outcome.is_ok() || *fault != LinkFault::default());
+        self.links.extend(wanted);
         self.links.retain(|_, fault| *fault != LinkFault::default());
         outcome.map_err(FaultError::Links)
     }

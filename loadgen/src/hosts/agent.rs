@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use serde_json::Value;
-use telegraft_cluster::local::{Extras, FindDialer, free_addresses};
+use telegraft_cluster::local::{Extras, FindDialer, free_addresses, with_ip};
 use telegraft_cluster::tls::{ClientCerts, Right};
 use telegraft_formats::results::{BuildInfo, Probed};
 use telegraft_formats::systems::System;
@@ -60,7 +60,10 @@ struct Agent {
 struct Role {
     hosts: Arc<Hosts>,
     own: HostIndex,
+    /// Where its replicas listen.
     address: Option<IpAddr>,
+    /// Where the others reach them, if the host is behind NAT.
+    public_address: Option<IpAddr>,
     base_port: Option<u16>,
     certs: Option<PathBuf>,
 }
@@ -127,7 +130,9 @@ impl Agent {
                 .with_part(|part| part.steer(step, &self.runtime))?
                 .map_err(text),
             Request::FindDialer { source, proxy } => {
-                let find = lock(&self.dialers).clone();
+                let (find, role) = (lock(&self.dialers).clone(), self.role()?);
+                let is_translated = role.public_address == Some(source.ip());
+                let source = with_ip(source, role.address.filter(|_| is_translated));
                 Ok(json(find.and_then(|find| find(source, proxy))))
             }
             Request::Measure(from, to) => self.measure(from, to).map(json),
@@ -212,6 +217,7 @@ impl Agent {
             hosts: Arc::new(Hosts::new(preparation.roster, way, self.stop.clone())),
             own: preparation.own,
             address,
+            public_address: preparation.public_address,
             base_port: preparation.base_port,
             certs: certs.transpose()?,
         };
@@ -219,7 +225,7 @@ impl Agent {
             .set(role)
             .map_err(|_| "the agent is prepared already")?;
         Ok(Described {
-            address,
+            address: preparation.public_address.or(address),
             environment,
         })
     }
@@ -229,7 +235,8 @@ impl Agent {
         self.runtime.block_on(echoes.shutdown());
         let ip = role.address.ok_or("the generator does not listen")?;
         let pairs = free_addresses(ip, role.base_port, replicas).map_err(text)?;
-        let addresses = pairs.iter().map(|pair| pair.addresses());
+        let public = |address| with_ip(address, role.public_address);
+        let addresses = pairs.iter().map(|pair| pair.addresses().map(public));
         let addresses: Vec<_> = addresses.collect();
         for pair in pairs {
             let [for_clients, for_peers] = pair.addresses().map(|address| {
@@ -267,6 +274,7 @@ impl Agent {
         let kept = self.workspace.kept(&cluster_id);
         let extras = Extras {
             address: role.address,
+            public_address: role.public_address,
             cluster_id: Some(cluster_id),
             ..spec.extras(role.certs.clone())
         };
@@ -322,7 +330,7 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
         return resolve(given)
             .into_iter()
             .find(is_own)
-            .ok_or_else(|| format!("{given:?} is no address of this host"));
+            .ok_or_else(|| format!("{given:?} is no address of this host. If NAT leads from it to the host, write it as public_address"));
     }
     // The name may be an alias of ssh, or that of a pod.
     let name = &preparation.roster.names[preparation.own];

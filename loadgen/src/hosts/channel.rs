@@ -7,8 +7,9 @@ use std::io::{self, BufRead, Read, Write};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -57,6 +58,25 @@ struct Calls {
     waiting: HashMap<u64, SyncSender<Reply>>,
     /// Why the channel has ended.
     ended: Option<String>,
+    /// When this process was last seen running, in seconds since the machine started.
+    awake_s: Option<i64>,
+}
+
+impl Calls {
+    /// Ends the channel if this process has stood still for so long that the other end gives up. The other end is not to blame
+    /// then. Unlike that of `Instant`, this clock goes on while the machine sleeps.
+    fn check_awake(&mut self) {
+        let now_s = clock_gettime(ClockId::Boottime).tv_sec;
+        let gap_s = self
+            .awake_s
+            .replace(now_s)
+            .map_or(0, |then| now_s.abs_diff(then));
+        if gap_s >= (SILENCE_LIMIT - HEARTBEAT).as_secs() {
+            self.ended.get_or_insert(format!(
+                "this command stood still for {gap_s} s, as after Ctrl-Z or sleep, and the hosts do not wait so long"
+            ));
+        }
+    }
 }
 
 impl Channel {
@@ -79,8 +99,14 @@ impl Channel {
         thread::spawn(move || channel.write(&queued, output));
         thread::spawn(move || read(input, &received));
         let answer = Arc::new(answer);
+        let mut heard = Instant::now();
         let why = loop {
-            match incoming.recv_timeout(SILENCE_LIMIT) {
+            lock(&self.calls).check_awake();
+            let message = incoming.recv_timeout(HEARTBEAT / 2);
+            if message.is_ok() {
+                heard = Instant::now();
+            }
+            match message {
                 Ok(Ok(Message::Heartbeat)) => {}
                 Ok(Ok(Message::Answer(id, reply))) => {
                     let caller = lock(&self.calls).waiting.remove(&id);
@@ -105,6 +131,7 @@ impl Channel {
                     }
                 }
                 Ok(Err(error)) => break format!("its messages cannot be read: {error}"),
+                Err(RecvTimeoutError::Timeout) if heard.elapsed() < SILENCE_LIMIT => {}
                 Err(RecvTimeoutError::Timeout) => {
                     break format!("nothing came from it for {} s", SILENCE_LIMIT.as_secs());
                 }
@@ -145,6 +172,7 @@ impl Channel {
     /// Fails all requests, and closes the output. Returns the first reason for that.
     pub(super) fn end(&self, why: String) -> String {
         let mut calls = lock(&self.calls);
+        calls.check_awake();
         calls.waiting.clear();
         // This wakes the writer. If the queue is full, it is awake.
         drop(self.outgoing.try_send(Message::Heartbeat));
@@ -185,6 +213,21 @@ fn read(mut input: impl BufRead, received: &SyncSender<io::Result<Message>>) {
         };
         if received.send(message).is_err() {
             return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_process_that_has_stood_still_does_not_blame_the_other_end() {
+        for (pause_s, why) in [(0, "it is silent"), (13, "this command stood still for ")] {
+            let (channel, _queued) = Channel::new();
+            lock(&channel.calls).awake_s = Some(clock_gettime(ClockId::Boottime).tv_sec - pause_s);
+            let found = channel.end("it is silent".to_owned());
+            assert!(found.starts_with(why), "{found}");
         }
     }
 }

@@ -201,6 +201,21 @@ impl OnHosts {
     }
 }
 
+/// Sends each host one step with all its items, so that a fault on far hosts begins within one round trip.
+fn steer_at_once<T: Clone + Sync>(
+    hosts: &Hosts,
+    placed: Vec<(HostIndex, T)>,
+    step: fn(Vec<T>) -> Step,
+) -> Result<(), LocalError> {
+    let mut by_host = BTreeMap::<_, Vec<T>>::new();
+    for (host, item) in placed {
+        by_host.entry(host).or_default().push(item);
+    }
+    let asked: Vec<_> = by_host.keys().copied().collect();
+    hosts.ask_all::<()>(&asked, |host| Request::Steer(step(by_host[&host].clone())))?;
+    Ok(())
+}
+
 impl Drop for OnHosts {
     fn drop(&mut self) {
         // An agent that cannot be reached ends its replicas by itself.
@@ -261,17 +276,7 @@ impl Launcher for OnHosts {
             .iter()
             .map(|id| self.host_of(*id).map(|host| (host, *id)));
         let placed: Result<Vec<_>, _> = placed.collect();
-        Box::pin(blocking(move || {
-            let mut by_host = BTreeMap::<_, Vec<NodeId>>::new();
-            for (host, id) in placed? {
-                by_host.entry(host).or_default().push(id);
-            }
-            let asked: Vec<_> = by_host.keys().copied().collect();
-            hosts.ask_all::<()>(&asked, |host| {
-                Request::Steer(Step::Kill(by_host[&host].clone()))
-            })?;
-            Ok(())
-        }))
+        Box::pin(blocking(move || steer_at_once(&hosts, placed?, Step::Kill)))
     }
 
     fn terminate(&mut self, id: NodeId) -> Launching<'_> {
@@ -301,13 +306,17 @@ impl Launcher for OnHosts {
     }
 
     fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError> {
-        // The proxies at both ends carry something of this link, because either replica may have dialed.
-        let mut hosts = vec![self.host_of(from)?, self.host_of(to)?];
-        hosts.dedup();
-        let step = Step::SetLink(from, to, together(self.spec.delay, fault));
-        self.hosts
-            .ask_all::<()>(&hosts, |_| Request::Steer(step.clone()))?;
-        Ok(())
+        self.set_links(&[(from, to, fault)])
+    }
+
+    fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
+        let mut placed = Vec::new();
+        for &(from, to, fault) in links {
+            // The proxies at both ends carry something of this link, because either replica may have dialed.
+            let link = (from, to, together(self.spec.delay, fault));
+            placed.extend([(self.host_of(from)?, link), (self.host_of(to)?, link)]);
+        }
+        steer_at_once(&self.hosts, placed, Step::SetLinks)
     }
 
     fn link_counts(&self) -> Result<LinkCounts, LocalError> {

@@ -8,6 +8,7 @@
 //! | `protocol.rs`, `channel.rs` | the requests, and how they travel with heartbeats |
 //! | `connect.rs`, `connect.sh` | logs in, copies this program, and starts it as the agent |
 //! | `survey.rs`, `echo.rs` | checks the hosts before the first run, and measures their network |
+//! | `overview.rs` | tells the user what that check has found |
 //! | `cluster.rs` | the launcher of a cluster on the hosts |
 //! | `transfer.rs` | files to and from the generator's host |
 //! | `agent.rs`, `part.rs`, `workspace.rs` | the agent, its replicas, and its directory |
@@ -17,6 +18,7 @@ mod channel;
 pub(crate) mod cluster;
 mod connect;
 mod echo;
+pub(crate) mod overview;
 mod part;
 pub(crate) mod protocol;
 pub(crate) mod survey;

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 use telegraft_cluster::local::{
-    Extras, FindDialer, LocalCluster, LocalError, LocalOptions, Replica,
+    Extras, FindDialer, LocalCluster, LocalError, LocalOptions, Replica, with_ip,
 };
 use telegraft_cluster::raft::NodeId;
 use tokio::runtime::Handle;
@@ -38,7 +38,9 @@ impl Part {
         let ids: Vec<NodeId> = ids.map(|(id, _)| id).collect();
         let (data_dir, addresses) = (options.data_dir.clone(), Arc::new(OnceLock::new()));
         let known: Arc<OnceLock<Vec<IpAddr>>> = Arc::clone(&addresses);
+        let public_address = extras.public_address;
         let find: FindDialer = Arc::new(move |source, proxy| {
+            let proxy = with_ip(proxy, public_address);
             let addresses = known.get().map_or(&[][..], Vec::as_slice);
             find_dialer(&hosts, &placement, addresses, source, proxy)
         });
@@ -69,7 +71,7 @@ impl Part {
             Step::Restart(id) => runtime.block_on(local.restart(id)),
             Step::Pause(id) => runtime.block_on(local.pause(id)),
             Step::Resume(id) => runtime.block_on(local.resume(id)),
-            Step::SetLink(from, to, fault) => local.set_link(from, to, fault),
+            Step::SetLinks(links) => local.set_links(&links),
             Step::Look => {
                 // The data of a replica that has ended is kept, and the user looks for its log there.
                 let [now, later] =

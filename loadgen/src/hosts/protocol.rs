@@ -22,8 +22,8 @@ use crate::launch::Spec;
 pub(crate) enum Request {
     /// Comes first. The answer is [`Described`].
     Prepare(Box<Preparation>),
-    /// Listens for echoes on the ports that so many replicas would get, instead of earlier ones. The answer has each one's address
-    /// for clients and for peers.
+    /// Listens for echoes on the ports that so many replicas would get, instead of earlier ones. The answer has the addresses
+    /// at which clients and peers reach each one.
     Echo(usize),
     /// Measures the round trips to these addresses. The answer has the result of each, in microseconds.
     Reach(Vec<SocketAddr>),
@@ -33,7 +33,7 @@ pub(crate) enum Request {
     Reserve(Box<Reservation>),
     /// Does something to the replicas that were reserved last.
     Steer(Step),
-    /// Finds the replica that has dialed a proxy from a source address. The answer may have its id.
+    /// Finds the replica that has dialed a proxy from a source address. Behind NAT, both are public addresses. The answer may have its id.
     FindDialer {
         source: SocketAddr,
         proxy: SocketAddr,
@@ -55,11 +55,12 @@ pub(crate) enum Request {
 }
 
 impl Request {
-    /// Whether it takes as long as a run.
+    /// Whether it may take as long as a run. Measuring the way to many far hosts does, and has time limits of its own.
     pub(super) fn is_long(&self) -> bool {
         match self {
             Request::Relay(_, request) => request.is_long(),
-            other => matches!(other, Request::Generate(_) | Request::Measure(..)),
+            Request::Generate(_) | Request::Measure(..) | Request::Reach(_) => true,
+            _ => false,
         }
     }
 }
@@ -69,8 +70,9 @@ impl Request {
 pub(crate) struct Preparation {
     pub(super) roster: Roster,
     pub(super) own: HostIndex,
-    /// The address that the user has given.
+    /// The addresses that the user has given.
     pub(super) address: Option<String>,
+    pub(super) public_address: Option<IpAddr>,
     /// The addresses that the host's name has on the user's machine.
     pub(super) resolved: Vec<IpAddr>,
     pub(super) base_port: Option<u16>,
@@ -82,7 +84,7 @@ pub(crate) struct Preparation {
 /// A host, as its agent sees it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Described {
-    /// None for the generator, which does not listen.
+    /// The address at which the others reach it; none for the generator, which does not listen.
     pub(super) address: Option<IpAddr>,
     pub(super) environment: Environment,
 }
@@ -118,7 +120,7 @@ pub(crate) enum Step {
     Restart(NodeId),
     Pause(NodeId),
     Resume(NodeId),
-    SetLink(NodeId, NodeId, LinkFault),
+    SetLinks(Vec<(NodeId, NodeId, LinkFault)>),
     /// The answer is [`PartState`].
     Look,
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
+use telegraft_cluster::client::distance;
 use telegraft_cluster::tls::CertFiles;
 use telegraft_formats::results::{Environment, Testbed, TestbedHost};
 use telegraft_formats::suite::HostList;
@@ -43,6 +44,7 @@ impl Hosts {
                     Vec::new()
                 },
                 address,
+                public_address: list.hosts[own].public_address,
                 base_port: list.base_port,
                 replicas: each,
                 certs: certs.cloned(),
@@ -61,11 +63,11 @@ impl Hosts {
         // Followers forward requests to the leader's port for clients.
         let (for_clients, for_both) = (ports(0), [ports(0), ports(1)].concat());
         let mut reached = vec![self.round_trips(self.roster.generator, &for_clients)];
-        reached.extend(
-            serving
-                .iter()
-                .map(|host| self.round_trips(Some(*host), &for_both)),
-        );
+        for host in &serving {
+            // A single replica never dials its own host, which some kinds of NAT would not allow.
+            let needed = for_both.iter().filter(|(to, _)| to != host || each > 1);
+            reached.push(self.round_trips(Some(*host), &Vec::from_iter(needed.copied())));
+        }
         let mut reached = all_or_problems(reached)?.into_iter();
         self.ask_all::<Vec<[SocketAddr; 2]>>(&serving, |_| Request::Echo(0))?;
 
@@ -123,10 +125,22 @@ impl Hosts {
             ),
         };
         let why = format!(
-            "cannot reach {}. Open these ports in the firewall, or set another address or base_port in a hosts file.{or_generator}",
+            "cannot reach {}. Open these ports in the firewall, or set another address or base_port in a hosts file. A host behind NAT needs a public_address there.{or_generator}",
             blocked.join(", ")
         );
         Err(HostError::Failed { host, why })
+    }
+}
+
+/// Lets the time limits of this process follow the measured round trips. The process must be the generator.
+pub(crate) fn note_distances(testbed: &Testbed) {
+    for ([from, to], time) in testbed.links(usize::MAX) {
+        let link = match testbed.host(to).filter(|_| testbed.host(from).is_none()) {
+            Some(host) if host.address.is_ipv6() => format!("[{}]", host.address),
+            Some(host) => host.address.to_string(),
+            None => format!("{from} to {to}"),
+        };
+        distance::note(link, time);
     }
 }
 

@@ -10,7 +10,7 @@ use std::{fs, io};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use telegraft_formats::results::{BuildInfo, ResultDir};
+use telegraft_formats::results::{BuildInfo, ResultDir, Testbed};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::Arrival;
@@ -19,6 +19,7 @@ use tokio::runtime::Handle;
 
 use super::{DATA, JobError, Machines, Workplace, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
+use crate::hosts::survey::note_distances;
 use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
 
 /// The part of a job that makes its runs.
@@ -35,6 +36,7 @@ struct Task {
     work: Delegation,
     /// The text of the suite, if the job has one.
     suite: Option<String>,
+    testbed: Option<Testbed>,
     nonce: String,
     is_in_memory: bool,
     quiet: bool,
@@ -79,6 +81,7 @@ impl Workplace {
         let task = Task {
             work,
             suite: suite.map(|suite| suite::resolved_text(&suite, &self.nonce)),
+            testbed: self.machines.testbed().cloned(),
             nonce: self.nonce.clone(),
             is_in_memory: self.is_in_memory,
             quiet: self.quiet,
@@ -137,6 +140,7 @@ fn carry_out(
     task: Value,
 ) -> Result<Value, String> {
     let task = Task::deserialize(task).map_err(|error| error.to_string())?;
+    task.testbed.iter().for_each(note_distances);
     let path = directory.join("results");
     let work = || -> Result<Value, Box<dyn std::error::Error>> {
         fs::create_dir_all(path.join("latency"))?;

@@ -9,7 +9,9 @@ use telegraft_cluster::local::LocalError;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::say;
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
-use telegraft_formats::results::{BuildInfo, Environment, Probed, ResultDir, ResultsError};
+use telegraft_formats::results::{
+    BuildInfo, Environment, Probed, ResultDir, ResultsError, Testbed,
+};
 use telegraft_formats::suite::HostList;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
@@ -21,8 +23,8 @@ use tempfile::TempDir;
 use super::run::RunError;
 use super::{JobError, environment, new_nonce};
 use crate::hosts::protocol::Request;
-use crate::hosts::survey::Survey;
-use crate::hosts::{HostError, Hosts, blocking, cluster};
+use crate::hosts::survey::{Survey, note_distances};
+use crate::hosts::{HostError, Hosts, blocking, cluster, overview};
 use crate::launch::{Launcher, Spec, local};
 
 /// Starts the clusters of a job. Dropping it ends the agents.
@@ -76,11 +78,13 @@ impl Machines {
             hosts.connect(&list, program)?;
             hosts.survey(&list, replicas, files.as_ref())
         });
-        match (stop.unless_stopped(checking).await, machines.lost()) {
+        let survey = match (stop.unless_stopped(checking).await, machines.lost()) {
             (_, Some(lost)) => return Err(lost.into()),
             (None, None) => return Err(JobError::in_run("hosts")(RunError::Interrupted)),
-            (Some(survey), None) => machines.survey = Some(survey?),
-        }
+            (Some(survey), None) => machines.survey.insert(survey?),
+        };
+        note_distances(&survey.testbed);
+        overview::show(survey, replicas, quiet);
         if replicas > serving {
             say!(
                 "warning: {replicas} replicas run on {}, so some share a processor and a disk",
@@ -132,30 +136,23 @@ impl Machines {
         }
     }
 
-    /// Says why these hosts cannot go on with the runs in `results`.
-    pub(crate) fn conflict_with(
-        &self,
-        results: &ResultDir,
-    ) -> Result<Option<String>, ResultsError> {
-        let both = results.read_testbed()?.zip(self.survey.as_ref());
-        Ok(both.and_then(|(earlier, now)| earlier.conflict_with(&now.testbed)))
+    /// Writes `hosts.json`, if there are hosts.
+    pub(crate) fn record(&self, results: &ResultDir) -> Result<(), ResultsError> {
+        self.testbed()
+            .map_or(Ok(()), |it| results.write_testbed(it))
     }
 
-    /// Writes what is known of the hosts. Returns whether replicas have their data on a tmpfs.
-    pub(crate) fn record(
-        &self,
-        results: &ResultDir,
-        generator: &Environment,
-    ) -> Result<bool, ResultsError> {
+    /// Whether replicas have their data on a tmpfs.
+    pub(crate) fn is_in_memory(&self, generator: &Environment) -> bool {
         let is_in_memory = |environment: &Environment| environment.file_system == "tmpfs";
-        let Some(Survey { testbed, .. }) = &self.survey else {
-            return Ok(is_in_memory(generator));
-        };
-        results.write_testbed(testbed.clone())?;
-        Ok(testbed
-            .hosts
-            .iter()
-            .any(|host| is_in_memory(&host.environment)))
+        self.testbed().map_or(is_in_memory(generator), |testbed| {
+            testbed.hosts.iter().any(|it| is_in_memory(&it.environment))
+        })
+    }
+
+    /// The hosts and their network. Only the user's command knows them.
+    pub(crate) fn testbed(&self) -> Option<&Testbed> {
+        Some(&self.survey.as_ref()?.testbed)
     }
 
     /// Finds the program of a system wherever replicas run. Returns `None` if it needs none.

@@ -78,6 +78,15 @@ pub(crate) trait Launcher: Send + Sync {
     /// Sets the fault of a link. It adds to the delay that all links of the cluster have.
     fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError>;
 
+    /// Sets the faults of several links. If one fails, it sets the rest and returns the first error.
+    fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
+        let mut outcome = Ok(());
+        for &(from, to, fault) in links {
+            outcome = outcome.and(self.set_link(from, to, fault));
+        }
+        outcome
+    }
+
     /// Returns what the links have done so far.
     fn link_counts(&self) -> Result<LinkCounts, LocalError>;
 

@@ -23,6 +23,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
+use telegraft_cluster::client::distance::limit_at;
 use telegraft_cluster::http::MAX_MEMBERS;
 use telegraft_formats::results::{ClusterRow, EventRow, RefusalRow, SCHEMA_VERSION, StageRow};
 use telegraft_formats::workload::Targets;
@@ -37,7 +38,7 @@ use self::stages::Stages;
 
 /// The usual time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);
-/// How long a replica may take to answer. It is less than a second, so that the next scrape is punctual.
+/// How long a near replica may take to answer. It is less than a second, so that the next scrape is punctual.
 const SCRAPE_TIMEOUT: Duration = Duration::from_millis(800);
 /// If the load ends this shortly before a scrape, that scrape still happens. Timers are not exact,
 /// and the last second of a run needs the scrape at its end.
@@ -185,7 +186,7 @@ async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
         let client = client.clone();
         asking.spawn(async move {
             let scrape = Scrape::take(&client, &replica);
-            let scrape = timeout(SCRAPE_TIMEOUT, scrape).await;
+            let scrape = timeout(limit_at(&replica, SCRAPE_TIMEOUT), scrape).await;
             (
                 place,
                 scrape.unwrap_or_else(|_| Err("no answer in time".to_owned())),

@@ -69,6 +69,9 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                 .args(["node", "--id", &id.to_string()])
                 .args(["--listen", &listen])
                 .args(["--peer-listen", &member.reservation.peer_listen.to_string()]);
+            if extras.public_address.is_some() {
+                command.args(["--advertise-url", &member.replica.url]);
+            }
             if known.joined.contains_key(&id) {
                 let others = cluster
                     .all_replicas()

@@ -39,7 +39,7 @@ pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};
 pub use options::{Extras, LocalOptions, System, this_program};
 #[doc(hidden)]
-pub use part::{FindDialer, FreeAddresses, free_addresses};
+pub use part::{FindDialer, FreeAddresses, free_addresses, with_ip};
 pub use program::{NotReady, Program, become_companion};
 
 use disks::SmallDisk;
@@ -366,16 +366,11 @@ impl Member {
     ) -> Result<Self, LocalError> {
         let data_dir = options.data_dir.join(format!("node-{id}"));
         let disk = options.disk.map(|limit| SmallDisk::mount(&data_dir, limit));
-        let scheme = if extras.certs.is_some() {
-            "https"
-        } else {
-            "http"
-        };
         Ok(Member {
             replica: Replica {
                 id,
-                url: format!("{scheme}://{}", reservation.listen),
-                peer: reservation.peer.to_string(),
+                url: extras.url(with_ip(reservation.listen, extras.public_address)),
+                peer: with_ip(reservation.peer, extras.public_address).to_string(),
                 pid: 0,
                 data_dir,
             },

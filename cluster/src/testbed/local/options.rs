@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,6 +102,8 @@ pub struct Extras {
     pub cluster_id: Option<String>,
     /// The address of this machine at which the replicas listen; by default that of loopback.
     pub address: Option<IpAddr>,
+    /// The address at which other machines reach the replicas, if NAT makes it another one.
+    pub public_address: Option<IpAddr>,
     /// The origins of pages that may open sockets to the replicas.
     pub origins: Vec<String>,
     /// The delays of single links, and a single slow disk.
@@ -113,6 +115,14 @@ pub struct Extras {
 impl Extras {
     pub(super) fn ip(&self) -> IpAddr {
         self.address.unwrap_or(LOOPBACK)
+    }
+
+    /// Returns the URL of a replica at `address`.
+    pub(super) fn url(&self, address: SocketAddr) -> String {
+        match self.certs {
+            Some(_) => format!("https://{address}"),
+            None => format!("http://{address}"),
+        }
     }
 }
 

@@ -15,6 +15,11 @@ use crate::raft::NodeId;
 /// Returns the replica that has dialed a proxy, from the source of the connection and the proxy's address. It may block.
 pub type FindDialer = Arc<dyn Fn(SocketAddr, SocketAddr) -> Option<NodeId> + Send + Sync>;
 
+/// Returns `address` with another IP address, if there is one. NAT in a cloud keeps the port.
+pub fn with_ip(address: SocketAddr, ip: Option<IpAddr>) -> SocketAddr {
+    ip.map_or(address, |ip| SocketAddr::new(ip, address.port()))
+}
+
 /// The ports of a replica. No cluster on this machine takes them while this exists.
 #[derive(Debug)]
 pub struct FreeAddresses(PortPair);

@@ -27,8 +27,8 @@ pub trait Program: Debug + Send + Sync {
     /// arguments and working directory, and the variables that it sets or removes by name.
     ///
     /// In `members`, each `peer` is the address that the others dial. `member.peer` is the address that this process binds.
-    /// The two differ only with [`Links::Faulty`](super::Links::Faulty), where the first one is a proxy. A process that tells its
-    /// peers an address must then tell them the one in `members`, or they get around the proxy.
+    /// The two differ only with [`Links::Faulty`](super::Links::Faulty), where the first one is a proxy, and behind NAT. A
+    /// process that tells its peers an address must then tell them the one in `members`, or they get around the proxy.
     ///
     /// # Errors
     /// If a file that the program needs cannot be written.
@@ -60,6 +60,7 @@ impl LocalCluster {
         member: &Member,
     ) -> io::Result<Command> {
         let replica = Replica {
+            url: self.extras.url(member.reservation.listen),
             peer: member.reservation.peer_listen.to_string(),
             ..member.replica.clone()
         };

@@ -1,7 +1,7 @@
 //! Where the replicas, the leader and the clients of a run pretend to be, and which replica has a slow disk.
 //!
-//! The settings of [`Topic::Places`] say this. `floor.rs` computes what an operation then takes at least. `matrix.rs` and `unit.rs`
-//! read pasted tables of round trips.
+//! The settings of [`Topic::Places`] say this. `floor.rs` computes what an operation then takes at least. `matrix.rs`, `list.rs`
+//! and `unit.rs` read pasted tables of round trips.
 
 mod floor;
 mod list;
@@ -23,10 +23,14 @@ use crate::workload::Targets;
 use crate::workload::names::did_you_mean;
 use crate::workload::units::duration_text;
 
-/// Two directions differ much if the longer one takes more than this many times as long, and [`NOTABLE_GAP`] more.
+/// Two round trips differ much if the longer one takes more than this many times as long, and [`NOTABLE_GAP`] more.
 const NOTABLE_RATIO: f64 = 1.2;
 /// Published tables are rounded to milliseconds.
 const NOTABLE_GAP: Duration = Duration::from_millis(2);
+
+pub(crate) fn differ_much(longer: Duration, shorter: Duration) -> bool {
+    longer > shorter.mul_f64(NOTABLE_RATIO) && longer > shorter + NOTABLE_GAP
+}
 
 /// The places of one cluster and its clients.
 #[derive(Clone, Debug, PartialEq)]
@@ -219,7 +223,7 @@ impl Places {
         let pairs = self.round_trips.pairs.iter();
         pairs.filter_map(|&([from, to], there)| {
             let back = self.round_trips.directed(to, from)?;
-            let differs = there > back.mul_f64(NOTABLE_RATIO) && there > back + NOTABLE_GAP;
+            let differs = differ_much(there, back);
             let mean = self.round_trips.between(from, to)?;
             let [there, back, mean] = [there, back, mean].map(|it| it.as_micros() as f64 / 1e3);
             differs.then(|| {

@@ -1,16 +1,20 @@
 //! `hosts.json`: the machines of a job that has run on several.
 
 use std::collections::BTreeMap;
+use std::iter::once;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::directory::ResultDir;
 use super::environment::Environment;
 use super::error::ResultsError;
-use crate::workload::printable;
+use crate::places::differ_much;
 
 const FILE: &str = "hosts.json";
+/// What texts call the machine that makes the load. No host can have this name.
+const GENERATOR: &str = "the generator";
 
 /// The machines of a job, and the network between them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,6 +28,9 @@ pub struct Testbed {
     pub round_trips_us: BTreeMap<String, f64>,
     /// The hosts of the replicas.
     pub hosts: Vec<TestbedHost>,
+    /// In `hosts-<n>.json`: the runs that were missing when the suite was resumed on these hosts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub runs: Vec<String>,
 }
 
 /// A machine for replicas.
@@ -32,9 +39,9 @@ pub struct Testbed {
 pub struct TestbedHost {
     /// Its name in `--hosts`.
     pub name: String,
-    /// The address at which its replicas listened.
+    /// The address at which the others reached its replicas.
     pub address: IpAddr,
-    /// The median round trip from it to each host, in microseconds.
+    /// The median round trip from it to the other hosts, and to itself if replicas share it, in microseconds.
     pub round_trips_us: BTreeMap<String, f64>,
     /// Its processor and its disk.
     pub environment: Environment,
@@ -76,47 +83,64 @@ impl Testbed {
             generator,
             round_trips_us,
             hosts,
+            runs: Vec::new(),
         }
     }
 
-    /// Says why runs on `later` would not be trials of the same experiment. A host may replace another one.
-    pub fn conflict_with(&self, later: &Testbed) -> Option<String> {
-        if self.generator.is_some() != later.generator.is_some() {
-            let before = self
-                .generator
-                .as_deref()
-                .unwrap_or("the machine of the command");
-            return Some(format!("their load came from {}", printable(before)));
+    /// Lists the hardware, builds and round trips that have changed in `later`. Hosts are paired by their position, because that
+    /// decides their replicas. Their names do not matter.
+    pub fn differences(&self, later: &Testbed) -> Vec<String> {
+        let [old, new] = [self, later].map(|it| it.hosts.len());
+        let mut found = Vec::from_iter((old != new).then(|| format!("hosts: {old} → {new}")));
+        for (old, new) in self.hosts.iter().zip(&later.hosts) {
+            let mut renamed = old.environment.clone();
+            renamed.host.clone_from(&new.environment.host);
+            let own = renamed.differences(&new.environment).into_iter();
+            found.extend(own.map(|change| format!("{}: {change}", new.name)));
         }
-        later.hosts.iter().find_map(|new| {
-            let old = self
-                .host(&new.name)
-                .filter(|old| old.address != new.address)?;
-            Some(format!(
-                "{} had the address {}, and has {} now",
-                new.name, old.address, new.address
-            ))
+        for ((_, old), ([from, to], new)) in self.links(old).zip(later.links(new)) {
+            if differ_much(old.max(new), old.min(new)) {
+                found.push(format!("from {from} to {to}: {old:.1?} → {new:.1?}"));
+            }
+        }
+        found
+    }
+
+    /// Returns the round trips to each of the first `count` hosts: from the generator, and then from each host before it.
+    pub fn links(&self, count: usize) -> impl Iterator<Item = ([&str; 2], Duration)> {
+        let hosts = &self.hosts[..count.min(self.hosts.len())];
+        hosts.iter().enumerate().flat_map(move |(nth, to)| {
+            let earlier = hosts[..nth]
+                .iter()
+                .map(|it| (&*it.name, &it.round_trips_us));
+            let all = once((GENERATOR, &self.round_trips_us)).chain(earlier);
+            all.map(|(from, round_trips_us)| {
+                let us = round_trips_us.get(&to.name).unwrap_or(&0.0);
+                ([from, &*to.name], Duration::from_nanos((us * 1e3) as u64))
+            })
         })
+    }
+
+    /// Returns the names of the hosts that run on one kernel, for each kernel that has several.
+    pub fn sharing_kernels(&self, generator: Option<&Environment>) -> Vec<Vec<String>> {
+        let hosts = self.hosts.iter().map(|it| (&*it.name, &it.environment));
+        let mut by_boot = BTreeMap::<_, Vec<_>>::new();
+        for (name, it) in hosts.chain(generator.map(|it| (GENERATOR, it))) {
+            by_boot.entry(&it.boot_id).or_default().push(name.into());
+        }
+        by_boot.retain(|boot, names| boot.is_some() && names.len() > 1);
+        by_boot.into_values().collect()
     }
 }
 
 impl ResultDir {
-    /// Writes `hosts.json`, or adds new hosts to it. What it says already stays, because earlier runs were measured with that.
+    /// Writes `hosts.json`, or the next `hosts-<n>.json` if the testbed names its runs.
     #[doc(hidden)]
-    pub fn write_testbed(&self, now: Testbed) -> Result<(), ResultsError> {
-        let add = |known: &mut BTreeMap<String, f64>, mut more: BTreeMap<String, f64>| {
-            more.append(known);
-            *known = more;
-        };
-        let mut testbed = self.read_testbed()?.unwrap_or_else(|| now.clone());
-        add(&mut testbed.round_trips_us, now.round_trips_us);
-        for new in now.hosts {
-            match testbed.hosts.iter_mut().find(|old| old.name == new.name) {
-                Some(old) => add(&mut old.round_trips_us, new.round_trips_us),
-                None => testbed.hosts.push(new),
-            }
+    pub fn write_testbed(&self, testbed: &Testbed) -> Result<(), ResultsError> {
+        match testbed.runs[..] {
+            [] => self.write_json(FILE, testbed),
+            _ => self.add_later("hosts", testbed),
         }
-        self.write_json(FILE, &testbed)
     }
 
     /// Reads `hosts.json`. Only a job with `--hosts` has one.

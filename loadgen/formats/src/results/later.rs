@@ -1,6 +1,6 @@
-//! `environment-2.json`, `environment-3.json` and so on: the machine or the build changed when the
-//! suite was resumed.
+//! `environment-2.json`, `hosts-2.json` and so on: the machine, the build or the hosts changed when the suite was resumed.
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::directory::ResultDir;
@@ -24,9 +24,7 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn add_environment(&self, environment: &LaterEnvironment) -> Result<(), ResultsError> {
-        let file = files().find(|file| !self.path().join(file).exists());
-        let file = file.expect("a directory has fewer files than there are numbers");
-        self.write_json(&file, environment)
+        self.add_later("environment", environment)
     }
 
     /// Reads all `environment-<n>.json` in order.
@@ -34,13 +32,26 @@ impl ResultDir {
     /// # Errors
     /// A file cannot be read, cannot be parsed, or has a later format version.
     pub fn read_later_environments(&self) -> Result<Vec<LaterEnvironment>, ResultsError> {
-        files()
+        self.read_later("environment")
+    }
+
+    /// Writes the next `<stem>-<n>.json`.
+    pub(super) fn add_later(&self, stem: &str, json: &impl Serialize) -> Result<(), ResultsError> {
+        let file = files(stem).find(|file| !self.path().join(file).exists());
+        let file = file.expect("a directory has fewer files than there are numbers");
+        self.write_json(&file, json)
+    }
+
+    /// Reads all `<stem>-<n>.json` in order.
+    #[doc(hidden)]
+    pub fn read_later<T: DeserializeOwned>(&self, stem: &str) -> Result<Vec<T>, ResultsError> {
+        files(stem)
             .take_while(|file| self.path().join(file).exists())
             .map(|file| self.read_json(&file))
             .collect()
     }
 }
 
-fn files() -> impl Iterator<Item = String> {
-    (2_u32..).map(|n| format!("environment-{n}.json"))
+fn files(stem: &str) -> impl Iterator<Item = String> {
+    (2_u32..).map(move |n| format!("{stem}-{n}.json"))
 }

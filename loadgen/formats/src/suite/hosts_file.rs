@@ -1,5 +1,6 @@
 //! Reads the hosts of `--hosts`: a list of names, or a file. `docs/hosts.md` describes both.
 
+use std::net::IpAddr;
 use std::path::Path;
 
 use super::SuiteError;
@@ -8,7 +9,7 @@ use super::source::Source;
 use crate::systems::template::placeholders;
 
 const KEYS: [&str; 4] = ["data_dir", "base_port", "launcher", "host"];
-const HOST_KEYS: [&str; 3] = ["name", "address", "generator"];
+const HOST_KEYS: [&str; 4] = ["name", "address", "public_address", "generator"];
 const LAUNCHER: &str = r#"["kubectl", "exec", "-i", "{host}", "--"]"#;
 /// It asks no question, takes no byte for an escape, and ends when its host is gone. It runs no command from the user's
 /// configuration. It may use the user's shared connection, but never becomes its master, because it is killed in the end.
@@ -49,6 +50,8 @@ pub struct Host {
     pub name: String,
     /// Its name or address on the experiment's network.
     pub address: Option<String>,
+    /// The address at which the others reach it, if it is behind NAT.
+    pub public_address: Option<IpAddr>,
     /// Whether it runs the load, and no replica.
     pub is_generator: bool,
 }
@@ -58,6 +61,7 @@ impl Host {
         Host {
             name: name.to_owned(),
             address: None,
+            public_address: None,
             is_generator: false,
         }
     }
@@ -144,6 +148,7 @@ impl HostList {
                 address: table.read("address", |item| {
                     Ok(item.text("text in quotes")?.to_owned())
                 })?,
+                public_address: table.read("public_address", ip_address)?,
                 is_generator: table.read("generator", Item::flag)?.unwrap_or(false),
             };
             self.add(host).map_err(|why| item.invalid(why))?;
@@ -176,6 +181,10 @@ impl HostList {
                 "{name} is named twice. One entry is enough: replicas share a host if there are too few"
             ));
         }
+        let ip = host.public_address;
+        if ip.is_some() && self.hosts.iter().any(|other| other.public_address == ip) {
+            return Err(format!("{name} has the public_address of another host"));
+        }
         if host.is_generator && self.hosts.iter().any(|other| other.is_generator) {
             return Err(format!(
                 "{name} is a second generator. For several, use `telegraft load --shard`"
@@ -187,6 +196,12 @@ impl HostList {
         self.hosts.push(host);
         Ok(())
     }
+}
+
+fn ip_address(item: &Item<'_>) -> Result<IpAddr, Invalid> {
+    let ip = item.text("text in quotes")?.parse().ok();
+    ip.filter(|ip: &IpAddr| !ip.is_unspecified())
+        .ok_or_else(|| item.invalid("public_address must be an IP address, as \"203.0.113.7\""))
 }
 
 fn without_comment(line: &str) -> &str {
@@ -302,6 +317,20 @@ mod tests {
                 "3: move `data_dir` above the first [[host]]",
             ),
             (format!("{one}{one}"), "3: a is named twice"),
+            (
+                format!("{one}public_address = '192.0.2.1:80'"),
+                "3: public_address must be an IP address",
+            ),
+            (
+                format!("{one}public_address = '::'"),
+                "3: public_address must be an IP address",
+            ),
+            (
+                format!(
+                    "{one}public_address = '192.0.2.1'\n[[host]]\nname = 'b'\npublic_address = '192.0.2.1'"
+                ),
+                "4: b has the public_address of another host",
+            ),
             (generator.to_owned(), "1: the only host is the generator"),
             (
                 format!("{generator}{one}generator = true"),

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use hyper::http::uri::PathAndQuery;
 use prost::Message;
 use telegraft_cluster::client::CONNECT_TIMEOUT;
+use telegraft_cluster::client::distance::limit_at;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
@@ -216,7 +217,8 @@ impl Driver for Etcd {
 
 async fn knows_leader(url: &str) -> Result<bool, Trouble> {
     let connecting = EtcdConnection::open(url, Consistency::default());
-    let status = timeout(STATUS_TIMEOUT, async { connecting.await?.status().await }).await;
+    let limit = limit_at(url, STATUS_TIMEOUT);
+    let status = timeout(limit, async { connecting.await?.status().await }).await;
     Ok(status.map_err(|_| Trouble::Timeout)??.leader != 0)
 }
 
@@ -336,7 +338,8 @@ impl Connection for EtcdConnection {
     async fn open(url: &str, reads: Consistency) -> Result<Self, Trouble> {
         let endpoint = transport::Endpoint::from_shared(url.to_owned());
         let endpoint = endpoint.map_err(|_| Trouble::Refused)?;
-        let endpoint = endpoint.tcp_nodelay(true).connect_timeout(CONNECT_TIMEOUT);
+        let limit = limit_at(url, CONNECT_TIMEOUT);
+        let endpoint = endpoint.tcp_nodelay(true).connect_timeout(limit);
         let channel = endpoint.connect().await.map_err(|_| Trouble::Refused)?;
         Ok(EtcdConnection {
             grpc: Grpc::new(channel).max_decoding_message_size(MAX_ANSWER_BYTES),

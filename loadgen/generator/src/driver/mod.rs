@@ -72,7 +72,7 @@ pub trait Driver: Debug + Sync {
     /// Whether the server takes requests.
     fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool>;
 
-    /// Returns the index of the server that says that it leads. Servers that hang delay this by less than a second.
+    /// Returns the index of the server that says that it leads. Near servers that hang delay this by less than a second.
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>>;
 
     /// Creates the users and rooms of a run, and a session for each client of this machine.

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::select_ok;
+use telegraft_cluster::client::distance::limit_at;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::api::{self, Message};
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
@@ -23,7 +24,7 @@ use super::{
     SetUpError, Tries, Trouble,
 };
 
-/// How long a server may take to say whether it leads.
+/// How long a near server may take to say whether it leads.
 const LEADS_LIMIT: Duration = Duration::from_millis(250);
 /// The pause between two searches for the leader.
 const SEARCH_PAUSE: Duration = Duration::from_millis(20);
@@ -115,16 +116,17 @@ pub(super) async fn leader<C: Connection>(
 ) -> Option<(usize, C)> {
     let mut asked: Vec<BoxFuture<'_, Result<(usize, C), Trouble>>> = Vec::new();
     for (nth, url) in urls.iter().enumerate() {
-        asked.push(Box::pin(async move {
+        let asking = timeout(limit_at(url, LEADS_LIMIT), async move {
             let mut connection = C::open(url, reads).await?;
             let leads = connection.leads().await?;
             leads.then_some((nth, connection)).ok_or(Trouble::Refused)
-        }));
+        });
+        asked.push(Box::pin(async { asking.await.or(Err(Trouble::Timeout))? }));
     }
     if asked.is_empty() {
         return None;
     }
-    let (found, _) = timeout(LEADS_LIMIT, select_ok(asked)).await.ok()?.ok()?;
+    let (found, _) = select_ok(asked).await.ok()?;
     Some(found)
 }
 

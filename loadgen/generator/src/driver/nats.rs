@@ -17,6 +17,7 @@ use futures_util::StreamExt as _;
 use serde::Deserialize;
 use serde_json::json;
 use telegraft_cluster::client::CONNECT_TIMEOUT;
+use telegraft_cluster::client::distance::{limit_across, limit_at};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
@@ -152,7 +153,7 @@ struct Incomplete {
 /// Connects to a server, and asks it for the description of the stream.
 async fn describe_stream(url: &str) -> Result<(NatsConnection, StreamInfo), Trouble> {
     let mut connection = NatsConnection::open(url, Consistency::Local).await?;
-    let stream = timeout(STREAM_TIMEOUT, connection.describe()).await;
+    let stream = timeout(limit_across(STREAM_TIMEOUT), connection.describe()).await;
     Ok((connection, stream.map_err(|_| Trouble::Timeout)??))
 }
 
@@ -279,7 +280,7 @@ impl Program for NatsProgram {
                 "allow_direct": true,
             });
             let creating = connection.ask(CREATE, None, stream.to_string().into());
-            let created = timeout(STREAM_TIMEOUT, creating).await;
+            let created = timeout(limit_across(STREAM_TIMEOUT), creating).await;
             let created = created
                 .unwrap_or(Err(Trouble::Timeout))
                 .and_then(ApiAnswer::stream)
@@ -453,7 +454,7 @@ impl Connection for NatsConnection {
         // The client would keep requests until it has connected again, perhaps to another server. With these options they
         // fail when the server is gone, and the session decides where they go next.
         let options = ConnectOptions::new()
-            .connection_timeout(CONNECT_TIMEOUT)
+            .connection_timeout(limit_at(url, CONNECT_TIMEOUT))
             .ignore_discovered_servers()
             .max_reconnects(1);
         let connected = options.connect(address(url)).await;

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::testbed::timer::Timer;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
@@ -120,6 +121,15 @@ pub struct Limits {
     pub operation: Duration,
     /// The limit of one try.
     pub attempt: Duration,
+}
+
+impl Limits {
+    /// Extends limits that suit a near cluster by the round trips of a far one.
+    #[must_use]
+    pub fn with_distance(self) -> Limits {
+        let [operation, attempt] = [self.operation, self.attempt].map(limit_across);
+        Limits { operation, attempt }
+    }
 }
 
 impl Default for Limits {

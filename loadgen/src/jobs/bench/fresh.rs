@@ -265,9 +265,12 @@ impl Bench {
         }
         let program = self.installed(planned).map(|it| it.binary.as_path());
         let cluster = self.place.machines.start(spec, program, data_dir).await?;
-        if let Ok(Some(places)) = Places::of(&planned.added, planned.replicas) {
-            let urls = cluster.urls();
-            leader::move_to(places.leader(), &urls, &planned.added).await?;
+        // Between far hosts, the leader's place decides the result. So all trials begin with a leader on the first host.
+        let is_on_hosts =
+            self.place.machines.are_hosts() && planned.system.promises().has(Promise::Members);
+        let places = Places::of(&planned.added, planned.replicas).ok().flatten();
+        if let Some(id) = places.map(|it| it.leader()).or(is_on_hosts.then_some(1)) {
+            leader::move_to(id, &cluster.urls(), &planned.added).await?;
         }
         Ok(cluster)
     }

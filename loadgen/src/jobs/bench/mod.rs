@@ -39,6 +39,7 @@ use telegraft_generator::driver::Programs;
 use telegraft_generator::engine::Stop;
 pub(super) use work::SuiteRuns;
 
+use crate::hosts::overview::warn_of_timeouts;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::goals::Standing;
 use crate::jobs::stress::StressRun;
@@ -127,7 +128,7 @@ pub async fn run(
         Some(directory) => {
             let mut files = job.overrides.systems.clone().unwrap_or_default();
             files.retain(|system| system.file().is_some());
-            let begun = resume::read(directory, &files, job.hosts.is_some());
+            let begun = resume::read(directory, &files, job.hosts.as_ref());
             let (nonce, overrides) = begun.map_err(not_resumed(directory))?;
             let path = directory.join(SUITE_FILE);
             let suite = suite::load_described(&path.to_string_lossy(), &overrides)?;
@@ -357,15 +358,13 @@ async fn run_all(
         Some(known) => known,
         None => get_ready(&job, &runs, stress.as_ref(), &stop).await?,
     };
-    if let Some(why) = machines.conflict_with(&results)?.filter(|_| resumed > 0) {
-        return Err(not_resumed(&directory)(ResumeError::OtherTestbed(why)));
-    }
     runs.retain(|run| !missing.contains(&run.system));
     let length = runs.iter().map(|run| run.lengths.duration).sum();
     let probed = machines.environment(&data_dir, &job.build, length).await?;
     let ids = ids(&runs, stress.as_ref());
     if job.resume.is_some() {
         resume::record_environment(&results, &probed, &ids, &finished)?;
+        resume::record_hosts(&results, &machines, &ids, &finished)?;
     } else {
         system_files::copy(&suite.systems, &results)?;
         replayed.write(&results)?;
@@ -374,8 +373,9 @@ async fn run_all(
             None => suite::resolved_text(&suite, &nonce),
         })?;
         results.write_probed(&probed)?;
+        machines.record(&results)?;
     }
-    let is_in_memory = machines.record(&results, &probed.environment)?;
+    let is_in_memory = machines.is_in_memory(&probed.environment);
     results.begin()?;
     let sweeps = suite.sweeps();
     if !job.quiet && !sweeps.is_empty() {
@@ -511,6 +511,8 @@ async fn get_ready(
         job.quiet,
     )
     .await?;
+    let clusters = runs.iter().map(|it| (it.system, it.replicas, &it.added));
+    warn_of_timeouts(machines.testbed(), &Vec::from_iter(clusters));
     let found = find_programs(runs, &job.programs, &machines)?;
     Ok((machines, found))
 }

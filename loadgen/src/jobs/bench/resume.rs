@@ -7,26 +7,27 @@ use telegraft_cluster::say;
 use telegraft_formats::results::{
     LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine,
 };
-use telegraft_formats::suite::Overrides;
+use telegraft_formats::suite::{HostList, Overrides};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{AS_NEEDED, Arrival, printable};
 
 use super::fresh::Planned;
 use super::leftovers::Leftovers;
 use super::{Prepared, SUITE_FILE};
-use crate::jobs::{ResumeError, system_files};
+use crate::jobs::{Machines, ResumeError, system_files};
 
 /// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load it. `given` are the
 /// systems of the user's system files.
 pub(super) fn read(
     directory: &Path,
     given: &[System],
-    has_hosts: bool,
+    hosts: Option<&HostList>,
 ) -> Result<(String, Overrides), ResumeError> {
     let results = ResultDir::open(directory)?;
     let text = results.read_suite()?;
-    match (results.read_testbed()?, has_hosts) {
-        (Some(testbed), false) => {
+    let has_generator = hosts.map(|list| list.hosts.iter().any(|host| host.is_generator));
+    match (results.read_testbed()?, has_generator) {
+        (Some(testbed), None) => {
             let names: Vec<String> = testbed
                 .hosts
                 .iter()
@@ -34,7 +35,12 @@ pub(super) fn read(
                 .collect();
             return Err(ResumeError::NoHosts(names.join(", ")));
         }
-        (None, true) => return Err(ResumeError::OtherMachines),
+        (Some(testbed), Some(has_one)) if has_one != testbed.generator.is_some() => {
+            let before = testbed.generator.as_deref();
+            let before = before.unwrap_or("the machine of the command");
+            return Err(ResumeError::OtherTestbed(printable(before)));
+        }
+        (None, Some(_)) => return Err(ResumeError::OtherMachines),
         _ => {}
     }
     let table: toml::Table = toml::from_str(&text).unwrap_or_default();
@@ -113,10 +119,6 @@ pub(super) fn record_environment(
     missing: &BTreeSet<String>,
     finished: &BTreeSet<String>,
 ) -> Result<(), ResultsError> {
-    if finished.is_empty() {
-        // No result depends on the earlier hosts. Most directories have none.
-        let _ = std::fs::remove_file(results.path().join("hosts.json"));
-    }
     if finished.is_empty() && !results.path().join("environment.json").exists() {
         return results.write_probed(probed);
     }
@@ -138,4 +140,35 @@ pub(super) fn record_environment(
         environment: now.clone(),
         runs: missing.iter().cloned().collect(),
     })
+}
+
+/// Does the same for the hosts of the replicas.
+pub(super) fn record_hosts(
+    results: &ResultDir,
+    machines: &Machines,
+    missing: &BTreeSet<String>,
+    finished: &BTreeSet<String>,
+) -> Result<(), ResultsError> {
+    // Without finished runs, no result depends on the earlier hosts.
+    let first = results.read_testbed()?.filter(|_| !finished.is_empty());
+    let Some((first, mut now)) = first.zip(machines.testbed().cloned()) else {
+        return machines.record(results);
+    };
+    let before = results.read_later("hosts")?.pop().unwrap_or(first);
+    let mut changes = before.differences(&now);
+    let advice = match changes[..] {
+        [] => "Their hardware and their round trips are alike",
+        _ => "Do not compare the runs that are there with those that follow",
+    };
+    for (old, new) in before.hosts.iter().zip(&now.hosts) {
+        let [old, new] = [old, new].map(|it| format!("{} at {}", it.name, it.address));
+        changes.extend((old != new).then(|| format!("{new} takes the place of {old}")));
+    }
+    if changes.is_empty() {
+        return Ok(());
+    }
+    let lines = String::from_iter(changes.iter().map(|it| format!("\n  {}", printable(it))));
+    say!("The suite is resumed on other hosts. {advice}:{lines}");
+    now.runs = missing.iter().cloned().collect();
+    results.write_testbed(&now)
 }

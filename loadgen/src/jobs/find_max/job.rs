@@ -21,6 +21,7 @@ pub use super::outcome::SearchResult;
 use super::outcome::title;
 use super::probing::{End, On, Prober};
 use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
+use crate::hosts::overview::warn_of_timeouts;
 use crate::jobs::bench::fresh::Bench;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_seen, single_run_suite};
@@ -210,6 +211,8 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
     let needs = (replicas.max(1), suite.sweep.tls() == Some(Tls::On));
     let machines =
         Machines::prepare(&job.binary, job.hosts.as_ref(), needs, &stop, job.quiet).await?;
+    let added = suite.sweep.added();
+    warn_of_timeouts(machines.testbed(), &[(job.system, replicas, &added)]);
     let nonce = new_nonce()?;
     let results = result_dir(job.out.as_deref(), &suite.name)?;
     system_files::copy(&suite.systems, &results)?;
@@ -218,7 +221,8 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
     let length = suite.duration * USUAL_PROBES;
     let probed = machines.environment(&data_dir, &job.build, length).await?;
     results.write_probed(&probed)?;
-    let is_in_memory = machines.record(&results, &probed.environment)?;
+    machines.record(&results)?;
+    let is_in_memory = machines.is_in_memory(&probed.environment);
     let place = Workplace {
         machines,
         results,

@@ -273,7 +273,7 @@ impl StressClient {
                 Some(self.sequence - 1)
             }
         };
-        let mut retry = Retry::new(how.limits());
+        let mut retry = Retry::new(how.limits().with_distance());
         let (mut tries, began) = (Tries::default(), Instant::now());
         let mut place = self.next_place();
         let mut send = self.open_send(room, author, bytes);

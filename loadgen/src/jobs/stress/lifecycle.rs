@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::stress::Judgement;
 use telegraft_formats::results::{LogStorage, ResultsError};
 use telegraft_formats::workload::counted;
 use telegraft_generator::engine::LoadError;
@@ -69,7 +70,8 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult
         .environment(&place.data_dir, &plan.job.build, plan.job.duration)
         .await?;
     place.results.write_probed(&probed)?;
-    place.is_in_memory = place.machines.record(&place.results, &probed.environment)?;
+    place.machines.record(&place.results)?;
+    place.is_in_memory = place.machines.is_in_memory(&probed.environment);
     if place.machines.are_hosts() {
         let _ = fs::remove_dir(&place.data_dir);
     }
@@ -87,10 +89,13 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult
         carry_out(plan, &place).await
     };
     match (outcome, place.machines.lost()) {
-        (Ok(outcome), lost) if !outcome.verdict.is_well() => Ok(StressResult {
-            lost_host: lost.map(|lost| lost.to_string()),
-            ..outcome
-        }),
+        // A host that is lost after the verdict has cost nothing.
+        (Ok(outcome), lost) if outcome.verdict.judgement != Judgement::Consistent => {
+            Ok(StressResult {
+                lost_host: lost.map(|lost| lost.to_string()),
+                ..outcome
+            })
+        }
         (Err(_), Some(lost)) => Err(JobError::from(lost).into()),
         (outcome, _) => outcome,
     }

@@ -63,6 +63,7 @@ use telegraft_generator::driver::Limits;
 use telegraft_generator::engine::Stop;
 
 pub use crate::faults::schedule::TooShort;
+use crate::hosts::overview::warn_of_timeouts;
 use crate::jobs::{Machines, Workplace, system_files};
 
 /// A stress run, as the user wants it.
@@ -143,6 +144,8 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
         Machines::prepare(&job.binary, job.hosts.as_ref(), needs, &stop, job.quiet).await
     };
     let machines = stop.on(interrupt(), checking).await?;
+    let cluster = (plan.job.system, plan.job.replicas, &plan.job.added);
+    warn_of_timeouts(machines.testbed(), &[cluster]);
     let place = files::prepare(&plan, machines, stop.clone())?;
     let history = files::history(&plan, &place.results);
     let mut work = boxed(plan, place);

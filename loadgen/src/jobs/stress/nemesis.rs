@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use members::{Away, all_join};
+use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::local::{LinkCounts, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
@@ -193,7 +194,7 @@ impl Nemesis<'_> {
             let served = self.live.successes().under_faults(first_fault);
             self.state.under_faults = Some(served);
             since = since.max(self.live.successes().last_timeout.unwrap_or(since));
-            let is_in_vain = leads.is_some() && since.elapsed() >= LEADS_IN_VAIN;
+            let is_in_vain = leads.is_some() && since.elapsed() >= limit_across(LEADS_IN_VAIN);
             if (served.send && served.read) || is_in_vain || Instant::now() >= until {
                 return Ok(());
             }
@@ -303,7 +304,7 @@ impl Nemesis<'_> {
             Action::Kill(Whom::All) | Action::Pause(Whom::All) | Action::DiskFull(Whom::All)
         );
         let is_needed = !everyone && !self.injector.running().is_empty();
-        let until = Instant::now() + FIND_LEADER * self.slowness;
+        let until = Instant::now() + limit_across(FIND_LEADER * self.slowness);
         loop {
             let found = self.leader().await;
             if found.is_some() || !is_needed || Instant::now() >= until {

@@ -204,7 +204,7 @@ impl Readers {
         limits: Limits,
     ) -> ReplicaReader<'_> {
         let mut caller = Caller::new(self.connections.clone(), Arc::clone(&self.routes), place);
-        caller.limits = limits;
+        caller.limits = limits.with_distance();
         ReplicaReader {
             readers: self,
             process: self.journal.process(),

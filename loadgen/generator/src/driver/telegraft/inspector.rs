@@ -11,7 +11,7 @@ use telegraft_cluster::http::api::{DigestAnswer, MemberStatus};
 
 use crate::driver::ReadBackError;
 
-/// The time limit of a request. A replica that takes longer does not know the leader, either.
+/// The time limit of a request on a near network. A replica that takes longer does not know the leader, either.
 const ANSWER: Duration = Duration::from_millis(400);
 
 /// Asks replicas at the same time, and leaves out those that do not answer in time. It numbers them from 1, in the order of

@@ -31,7 +31,7 @@ impl StressClient {
             Some(key(self.session_id(), first.sequence)),
         );
         let place = self.draws.place(self.caller.routes.count());
-        self.caller.limits = ONCE;
+        self.caller.limits = ONCE.with_distance();
         let mut tries = Tries::default();
         let answer = tokio::select! {
             biased;

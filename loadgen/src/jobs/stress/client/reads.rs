@@ -124,7 +124,7 @@ impl StressClient {
     ) -> Answer {
         let world = Arc::clone(&self.world);
         let request = Request::get(path);
-        self.caller.limits = if self.is_probe { PROBE } else { READ };
+        self.caller.limits = if self.is_probe { PROBE } else { READ }.with_distance();
         let (mut tries, began) = (Tries::default(), Instant::now());
         let (replica, source) = match &op {
             Op::Inbox { user, replica, .. } => (*replica, Readable::Inbox(*user)),

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::stress::Situation;
 use telegraft_generator::driver::Limits;
@@ -221,8 +222,9 @@ impl Verbs for UnderLoad<'_, '_> {
         self.nemesis.rush(true).await;
         self.switch_to(self.choice.aim(cut(Shape::LeaderDeaf)))
             .await?;
-        let mut pause = DEAF.0;
-        while self.nemesis.reached(Instant::now() + pause).await? && self.since.elapsed() < DEAF.1 {
+        let (mut pause, longest) = (DEAF.0, limit_across(DEAF.1));
+        while self.nemesis.reached(Instant::now() + pause).await? && self.since.elapsed() < longest
+        {
             let mut statuses = self.nemesis.inspector.statuses().await;
             let applied = statuses
                 .remove(&leader)
@@ -272,7 +274,7 @@ impl Verbs for UnderLoad<'_, '_> {
         let is_all = ids == self.choice.all;
         let whom = if is_all { Whom::All } else { Whom::Leader };
         self.surprise(Action::Kill(whom)).await?;
-        sleep(LAST_ANSWERS).await;
+        sleep(limit_across(LAST_ANSWERS)).await;
         Ok(())
     }
 

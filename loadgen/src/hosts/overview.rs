@@ -1,0 +1,43 @@
+//! Tells the user which network the load will use, before the first run.
+
+use std::collections::BTreeSet;
+
+use telegraft_cluster::say;
+use telegraft_formats::results::Testbed;
+use telegraft_formats::settings::Added;
+use telegraft_formats::systems::System;
+
+use super::survey::Survey;
+
+/// Shows the addresses and round trips of the hosts of so many `replicas`, and warns of hosts that are one machine.
+pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quiet: bool) {
+    if !quiet {
+        say!("The load uses these addresses, with these round trips. A hosts file can set others.");
+        for host in testbed.hosts.iter().take(replicas) {
+            let links = testbed.links(replicas).filter(|it| it.0[1] == host.name);
+            let texts = links.map(|([from, _], time)| format!("{time:.1?} from {from}"));
+            let text = Vec::from_iter(texts).join(", ");
+            say!("  {} at {}: {text}", host.name, host.address);
+        }
+    }
+    for names in testbed.sharing_kernels(generator.as_ref()) {
+        say!("warning: these share one machine: {}", names.join(", "));
+    }
+}
+
+/// Warns if an election timeout is below three round trips, as for simulated sites. Each cluster has a system and so many replicas.
+pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[(System, usize, &Added)]) {
+    let warning = |&(system, replicas, added): &(System, usize, &Added)| {
+        let (testbed, timeout) = (testbed?, *added.election_timeout_of(system)?.start());
+        let links = testbed.links(replicas);
+        let between_hosts = links.filter(|([from, _], _)| testbed.host(from).is_some());
+        let ([one, other], time) = between_hosts.max_by_key(|(_, time)| *time)?;
+        let enough_ms = ((time * 3).as_millis() + 1).next_multiple_of(100);
+        (timeout < time * 3).then(|| format!(
+            "the election timeout of {timeout:?} is below three round trips between {one} and {other} ({time:.1?} each), so elections may fail again and again: use --election-timeout {enough_ms}ms or more"
+        ))
+    };
+    for warning in BTreeSet::from_iter(clusters.iter().filter_map(warning)) {
+        say!("warning: {warning}");
+    }
+}
