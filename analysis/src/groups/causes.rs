@@ -52,8 +52,8 @@ pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<Str
     let count = may_differ.count();
     (count > 0 && !current.is_empty()).then(|| {
         format!(
-            "the rates follow two rules, which may explain a difference: an earlier version measured {}, and also counted \
-             operations that were completed after the measured time",
+            "the rates follow two rules, which may explain a difference: an earlier version measured {}, and counted \
+             operations by their beginning instead of their completion",
             counted(count, "run")
         )
     })

@@ -18,7 +18,7 @@ use crate::number::{percent_off, plain};
 /// interval, and `None` if no trial counts.
 pub fn precision_reached(directory: &Path) -> Option<f64> {
     let data = Data::read(&[directory.to_owned()]).ok()?;
-    widest(&Context::new(&data), 0).filter(|_| data.runs.iter().any(|run| run.valid()))
+    widest(&Context::new(&data), 0)
 }
 
 /// Looks at the ratios that the report has for one directory: of the total rate in closed loops, and of the total median in open
@@ -62,7 +62,11 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
         let own = intervals.iter().map(|it| (it.high / it.low).sqrt() - 1.0);
         widths.push(own.reduce(f64::max).unwrap_or(f64::INFINITY));
     }
-    widths.into_iter().reduce(f64::max)
+    let has_trials = context
+        .groups
+        .iter()
+        .any(|it| is_own(it) && !it.counted.is_empty());
+    widths.into_iter().reduce(f64::max).filter(|_| has_trials)
 }
 
 /// A directory whose intervals are wider than its suite asks.

@@ -2,13 +2,14 @@
 
 use std::rc::Rc;
 
-use telegraft_formats::results::cause::{Cause, overload};
+use telegraft_formats::results::cause::Cause;
 use telegraft_formats::results::{LatencyUs, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
 
 use crate::groups::group::{Group, Pooled, baseline_of};
 use crate::groups::metric::{Figure, Metric};
 use crate::input::op::ALL;
+use crate::input::run::Run;
 use crate::number::{Number, sig3};
 use crate::report::cells::{self, estimate, ms};
 use crate::report::context::{Context, of_first_directory};
@@ -16,7 +17,7 @@ use crate::report::phrases::{self, PER_SECOND, whole};
 use crate::report::results::delivery;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::Text;
-use crate::stats::{Estimate, Interval};
+use crate::stats::{self, Estimate, Interval};
 
 const RESPONSE_CAPTION: &str = "\
 The time from when an operation was due until it was answered: percentiles over all trials \
@@ -249,17 +250,21 @@ fn said(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
 /// Names the load of a group, and its p50 and p99 as the tables have them.
 fn within(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let op = whole(group);
-    let load = if group
-        .counted
-        .iter()
-        .any(|run| overload(run.line()).is_some())
-    {
-        format!(
-            "Overloaded at {}{PER_SECOND}",
-            sig3(group.any().target_rate_per_s?)
-        )
-    } else if group.is_open() {
-        format!("At {}{PER_SECOND}", sig3(group.ok_per_s(op)?))
+    let load = if group.is_open() {
+        let due = |run: &Run| Some((run.row(op)?.due(), run.any().duration_s));
+        let (rate, offered) = (
+            group.ok_per_s(op)?,
+            stats::rate(&group.per_trial(due))?.value,
+        );
+        if rate < offered * (1.0 - stats::NOISE) {
+            format!(
+                "At {} of the offered {}{PER_SECOND}",
+                sig3(rate),
+                sig3(offered)
+            )
+        } else {
+            format!("At {}{PER_SECOND}", sig3(rate))
+        }
     } else {
         format!("With {}", Setting::Clients.phrase(group.any()))
     };

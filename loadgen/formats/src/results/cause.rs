@@ -240,17 +240,15 @@ impl Cause {
                 Bottleneck::Cluster if is_trace => "Take a lower --speed.",
                 Bottleneck::Cluster => "Take a lower --rate.",
                 Bottleneck::ClusterOrConnections if is_trace => {
-                    "Take a lower --speed, or allow more with --clients."
+                    "Take a lower --speed, or allow more with --clients (and ulimit -n)."
                 }
                 Bottleneck::ClusterOrConnections => {
-                    "Take a lower --rate, or allow more with --clients."
+                    "Take a lower --rate, or allow more with --clients (and ulimit -n)."
                 }
             },
             Cause::Pause(_) => "Measure again without suspending the command or the machine.",
             Cause::Connections(..) => "Allow more with --clients (and ulimit -n).",
-            Cause::Opening(_) => {
-                "Take a longer --warmup, or open more at the start with --clients."
-            }
+            Cause::Opening(_) => "To see which, open more at the start with --clients.",
             Cause::ListenQueue(_) => {
                 "Raise net.core.somaxconn, and the backlog of your own server."
             }
@@ -302,7 +300,7 @@ impl fmt::Display for Cause {
             Cause::Overload(overload) => overload.to_string(),
             Cause::Pause(seconds) => format!("this command stood still for {most}{seconds:.1} s, which the measured times may include"),
             Cause::Connections(us, count) => format!("{} for the generator's connections ({count}), which the response times include", wait(us)),
-            Cause::Opening(us) => format!("{} while the generator opened further connections, which the response times include", wait(us)),
+            Cause::Opening(us) => format!("{} for a free connection, because the cluster was slow for a while or new connections opened slowly", wait(us)),
             Cause::ListenQueue(count) => format!("a full listen queue made {most}{count} connections wait a second or more"),
             Cause::Generator(share) => format!("a thread of the generator was busy for {} of the time", percent(share)),
             Cause::OtherPrograms(share) => format!("other programs took {} of the processors' time", percent(share)),

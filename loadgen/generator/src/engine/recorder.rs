@@ -168,6 +168,11 @@ impl Counts {
         let service = self.service();
         let response_at = |per_mille| LatencyUs::at(&self.response, per_mille, self.missed());
         let service_at = |per_mille| LatencyUs::at(service, per_mille, self.missed());
+        let mut ok_per_s = self.completed / seconds;
+        if self.completed.fract() > 0.0 {
+            // The parts of operations are an estimate, for which six digits are plenty.
+            ok_per_s = format!("{ok_per_s:.5e}").parse().expect("it is a number");
+        }
         RunRow {
             schema_version: SCHEMA_VERSION,
             duration_s: seconds,
@@ -178,7 +183,7 @@ impl Counts {
             failed: self.failed,
             unknown: self.unknown,
             unfinished: self.unfinished,
-            ok_per_s: self.completed / seconds,
+            ok_per_s,
             response_mean_us: (!self.response.is_empty()).then(|| self.response.mean()),
             response_p50_us: response_at(500),
             response_p90_us: response_at(900),

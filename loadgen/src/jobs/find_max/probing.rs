@@ -19,6 +19,9 @@ use crate::jobs::load::{measure, run_on, site_on};
 use crate::jobs::run::{Done, Flaw, Run, Steps, all};
 use crate::jobs::{JobError, Lengths, Progress};
 
+/// A rate is not sustained if a smaller share of its successes came in the measured time.
+const LEAST_IN_TIME: f64 = 0.95;
+
 /// The cluster that probes run on.
 pub(super) enum On {
     /// A fresh one for each probe.
@@ -220,6 +223,11 @@ fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
     // A longer probe would miss any bound on response times.
     if let Some(overload) = overload(&done.line) {
         why.push(overload.to_string());
+    } else if counts.completed < LEAST_IN_TIME * counts.ok as f64 {
+        why.push(format!(
+            "it ended behind, at {:.1} a second",
+            counts.completed / seconds
+        ));
     } else if done.unsteady == Some(Flaw::QueueGrew) {
         why.push(judgement.steady.to_string());
     }
@@ -305,7 +313,7 @@ mod tests {
         };
         let mut total = Box::<ByKind>::default();
         for kind in scenario.kinds() {
-            total[kind.index()].ok = 100;
+            (total[kind.index()].ok, total[kind.index()].completed) = (100, 100.0);
             total[kind.index()].response.record_n(1_000, 100).unwrap();
         }
         let measured = Measured {
