@@ -87,7 +87,7 @@ impl Driver for SystemFile {
     }
 
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
-        Telegraft.leader(urls)
+        Telegraft::Cluster.leader(urls)
     }
 
     fn populate<'a>(

@@ -19,7 +19,6 @@ mod file;
 mod installed;
 mod multiplexed;
 mod nats;
-mod null;
 mod read_back;
 mod retry;
 mod session;
@@ -45,8 +44,8 @@ use telegraft_formats::systems::System;
 /// Returns the driver of a system.
 pub fn of(system: System) -> &'static dyn Driver {
     match system {
-        System::Telegraft => &telegraft::Telegraft,
-        System::Null => &null::Null,
+        System::Telegraft => &telegraft::Telegraft::Cluster,
+        System::Null => &telegraft::Telegraft::Null,
         System::Etcd => &etcd::Etcd,
         System::Nats => &nats::Nats,
         System::File(file) => file,

@@ -1,4 +1,4 @@
-//! The driver of Telegraft's own cluster. The driver of system files shares its parts.
+//! The driver of Telegraft's own cluster, and of the null system. The driver of system files shares its parts.
 //!
 //! | file | subject |
 //! |---|---|
@@ -36,17 +36,25 @@ use telegraft_formats::systems::System;
 
 use super::{Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, Scene, SetUpError};
 
-#[derive(Debug)]
-pub(super) struct Telegraft;
+/// What is behind Telegraft's HTTP server.
+#[derive(Debug, PartialEq)]
+pub(super) enum Telegraft {
+    Cluster,
+    /// Nothing: the null system.
+    Null,
+}
 
 impl Driver for Telegraft {
     fn forwards_as_client(&self) -> bool {
-        true
+        *self == Telegraft::Cluster
     }
 
     fn configure(&self, options: &mut LocalOptions, baseline: Option<&Path>, _: &Added) {
-        options.system = local::System::Telegraft;
-        if let Some(binary) = baseline {
+        options.system = match self {
+            Telegraft::Cluster => local::System::Telegraft,
+            Telegraft::Null => local::System::Null,
+        };
+        if let (Telegraft::Cluster, Some(binary)) = (self, baseline) {
             binary.clone_into(&mut options.binary);
         }
     }
