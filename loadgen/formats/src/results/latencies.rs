@@ -108,31 +108,7 @@ impl Latencies {
     /// Returns the percentile `per_mille` / 10 over these latencies and `missed` operations that
     /// did not succeed, as [`LatencyUs::at`] does; 1000 is the longest latency.
     pub fn at(&self, per_mille: u64, missed: u64) -> LatencyUs {
-        let (per_mille, missed) = (u128::from(per_mille), u128::from(missed));
-        let due = u128::from(self.count) + missed;
-        if due == 0 {
-            return LatencyUs::None;
-        }
-        if per_mille >= 1000 {
-            return match missed {
-                0 => LatencyUs::Known(self.max_us),
-                _ => LatencyUs::BeyondTimeout,
-            };
-        }
-        // missed / due < 1 − q, without rounding.
-        if missed * 1000 >= due * (1000 - per_mille) {
-            return LatencyUs::BeyondTimeout;
-        }
-        let rank = (due * per_mille).div_ceil(1000);
-        let mut counted = 0;
-        for (value, count) in self.buckets() {
-            counted += u128::from(count);
-            if counted >= rank {
-                return LatencyUs::Known(value);
-            }
-        }
-        // Not reached: rank ≤ due − missed by the rule above.
-        LatencyUs::BeyondTimeout
+        LatencyUs::in_buckets(self.buckets(), self.count, self.max_us, per_mille, missed)
     }
 
     /// Returns, for each bucket in ascending order, the share of operations with a latency up to

@@ -79,14 +79,16 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     if *slo == Slo::default() {
         return Vec::new();
     }
+    let miss = |what, text: String, bound: String, factor| Miss {
+        operation: measured.operation.to_owned(),
+        what,
+        measured: text,
+        bound,
+        factor,
+    };
     if measured.due == 0 {
-        return vec![Miss {
-            operation: measured.operation.to_owned(),
-            what: DUE,
-            measured: "nothing was measured".to_owned(),
-            bound: "1".to_owned(),
-            factor: None,
-        }];
+        let text = "nothing was measured".to_owned();
+        return vec![miss(DUE, text, "1".to_owned(), None)];
     }
     let latencies = [
         ("response_p50", measured.response_p50, slo.response_p50),
@@ -98,43 +100,31 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     ];
     let mut misses: Vec<Miss> = latencies
         .into_iter()
-        .filter_map(|(what, latency, bound)| late(measured.operation, what, latency, bound?))
+        .filter_map(|(what, latency, bound)| {
+            let (text, bound, factor) = late(latency, bound?)?;
+            Some(miss(what, text, bound, factor))
+        })
         .collect();
     let share = measured.missed as f64 / measured.due as f64;
     if let Some(bound) = slo.failed.filter(|bound| share > *bound) {
         let (share_text, bound_text) = apart(share * 100.0, bound * 100.0);
-        misses.push(Miss {
-            operation: measured.operation.to_owned(),
-            what: "failed",
-            measured: format!("{share_text} %"),
-            bound: format!("{bound_text} %"),
-            factor: (bound > 0.0).then(|| share / bound),
-        });
+        let [text, bound_text] = [share_text, bound_text].map(|it| it + " %");
+        let factor = (bound > 0.0).then(|| share / bound);
+        misses.push(miss("failed", text, bound_text, factor));
     }
     // NaN does not reach the bound either.
     let reached = |bound: &f64| measured.ok_per_s >= *bound;
     if let Some(bound) = slo.ok_per_s.filter(|bound| !reached(bound)) {
         let (measured_text, bound_text) = apart(measured.ok_per_s, bound);
-        misses.push(Miss {
-            operation: measured.operation.to_owned(),
-            what: "ok_per_s",
-            measured: measured_text,
-            bound: bound_text,
-            factor: Some(measured.ok_per_s / bound).filter(|factor| factor.is_finite()),
-        });
+        let factor = Some(measured.ok_per_s / bound).filter(|factor| factor.is_finite());
+        misses.push(miss("ok_per_s", measured_text, bound_text, factor));
     }
     misses
 }
 
-/// Returns a miss if a percentile is above its bound, beyond the time-out, or was not measured.
-fn late(operation: &str, what: &'static str, latency: LatencyUs, bound: Duration) -> Option<Miss> {
-    let miss = |measured: String, bound: String, factor| Miss {
-        operation: operation.to_owned(),
-        what,
-        measured,
-        bound,
-        factor,
-    };
+/// Returns the texts of a percentile and its bound, and the factor between them, if the percentile is above the
+/// bound, beyond the time-out, or was not measured.
+fn late(latency: LatencyUs, bound: Duration) -> Option<(String, String, Option<f64>)> {
     let bound_us = bound.as_secs_f64() * 1e6;
     let bound_text = latency_text(bound_us);
     match latency {
@@ -145,13 +135,13 @@ fn late(operation: &str, what: &'static str, latency: LatencyUs, bound: Duration
             let factor = (bound_us > 0.0).then(|| us / bound_us);
             Some(if text == bound_text {
                 // Both round to the same text: show all microseconds.
-                miss(format!("{us} µs"), format!("{bound_us} µs"), factor)
+                (format!("{us} µs"), format!("{bound_us} µs"), factor)
             } else {
-                miss(text, bound_text, factor)
+                (text, bound_text, factor)
             })
         }
-        LatencyUs::BeyondTimeout => Some(miss("beyond the time-out".to_owned(), bound_text, None)),
-        LatencyUs::None => Some(miss("not measured".to_owned(), bound_text, None)),
+        LatencyUs::BeyondTimeout => Some(("beyond the time-out".to_owned(), bound_text, None)),
+        LatencyUs::None => Some(("not measured".to_owned(), bound_text, None)),
     }
 }
 

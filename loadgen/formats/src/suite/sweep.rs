@@ -171,10 +171,8 @@ impl Sweep {
 
     /// Returns the options of the replicas in the suite's stress run: those that have one value.
     pub fn for_stress(&self) -> Added {
-        let mut single = self.clone();
-        single
-            .0
-            .retain(|setting, list| setting.definition().topic == Topic::Tuning && list.len() == 1);
+        let mut single = self.about(Topic::Tuning);
+        single.0.retain(|_, list| list.len() == 1);
         single.added()
     }
 

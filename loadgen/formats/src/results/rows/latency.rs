@@ -27,27 +27,43 @@ impl LatencyUs {
     /// counts the others: they count as slower than all of `completed`, so that a failure never
     /// improves a percentile.
     pub fn at(completed: &Histogram<u64>, per_mille: u64, missed: u64) -> LatencyUs {
-        let due = completed.len() + missed;
+        let buckets = completed.iter_recorded().map(|step| {
+            let highest_us = completed.highest_equivalent(step.value_iterated_to());
+            (highest_us, step.count_since_last_iteration())
+        });
+        LatencyUs::in_buckets(buckets, completed.len(), completed.max(), per_mille, missed)
+    }
+
+    /// Like [`LatencyUs::at`], for `count` latencies of up to `max_us`. `buckets` has the highest value and the count of
+    /// each bucket, in ascending order.
+    pub(in crate::results) fn in_buckets(
+        buckets: impl Iterator<Item = (u64, u64)>,
+        count: u64,
+        max_us: u64,
+        per_mille: u64,
+        missed: u64,
+    ) -> LatencyUs {
+        let (per_mille, missed) = (u128::from(per_mille), u128::from(missed));
+        let due = u128::from(count) + missed;
         if due == 0 {
             return LatencyUs::None;
         }
         if per_mille >= 1000 {
-            return if missed == 0 {
-                LatencyUs::Known(completed.max())
-            } else {
-                LatencyUs::BeyondTimeout
+            return match missed {
+                0 => LatencyUs::Known(max_us),
+                _ => LatencyUs::BeyondTimeout,
             };
         }
         // missed / due < 1 − q, without rounding.
-        if u128::from(missed) * 1000 >= u128::from(due) * u128::from(1000 - per_mille) {
+        if missed * 1000 >= due * (1000 - per_mille) {
             return LatencyUs::BeyondTimeout;
         }
-        let rank = (u128::from(due) * u128::from(per_mille)).div_ceil(1000);
+        let rank = (due * per_mille).div_ceil(1000);
         let mut counted = 0;
-        for step in completed.iter_recorded() {
-            counted += u128::from(step.count_since_last_iteration());
+        for (value, count) in buckets {
+            counted += u128::from(count);
             if counted >= rank {
-                return LatencyUs::Known(completed.highest_equivalent(step.value_iterated_to()));
+                return LatencyUs::Known(value);
             }
         }
         // Not reached: rank ≤ due − missed by the rule above.
