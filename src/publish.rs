@@ -104,12 +104,8 @@ fn write(draft: &Draft, directories: &[PathBuf], out: &Path) -> Result<(), Failu
 
 /// Returns the command that reports on `directories`, for the user to copy.
 pub(crate) fn report_command(directories: &[PathBuf], options: &[&str]) -> String {
-    let given = directories.iter().map(|path| output::shell_word(path));
-    let words = ["telegraft".to_owned(), "report".to_owned()].into_iter();
-    let options = options.iter().map(|&option| option.to_owned());
-    words
-        .chain(given)
-        .chain(options)
-        .collect::<Vec<_>>()
-        .join(" ")
+    let mut words = vec!["telegraft report".to_owned()];
+    words.extend(directories.iter().map(|path| output::shell_word(path)));
+    words.extend(options.iter().map(|&option| option.to_owned()));
+    words.join(" ")
 }

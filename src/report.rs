@@ -110,11 +110,8 @@ enum Export {
 }
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
-    let out = match (&args.out, args.directories.first()) {
-        (Some(out), _) => out,
-        (None, Some(first)) => first,
-        (None, None) => return Err(Failure::usage("no result directory is given")),
-    };
+    // clap requires a directory.
+    let out = args.out.as_ref().unwrap_or(&args.directories[0]);
     if let Some(out) = &args.paper {
         return paper(&args, out);
     }
