@@ -30,3 +30,18 @@ pub(crate) fn grouped_by<T, K: Eq + Hash>(
     }
     groups
 }
+
+/// Puts each item into the first group that it `fits`, or else into a new group.
+pub(crate) fn grouped_by_fit<T>(
+    items: impl IntoIterator<Item = T>,
+    fits: impl Fn(&[T], &T) -> bool,
+) -> Vec<Vec<T>> {
+    let mut groups: Vec<Vec<T>> = Vec::new();
+    for item in items {
+        match groups.iter_mut().find(|group| fits(group, &item)) {
+            Some(group) => group.push(item),
+            None => groups.push(vec![item]),
+        }
+    }
+    groups
+}

@@ -1,6 +1,6 @@
 //! Finds differences between the sides other than the one that is compared.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::time::SystemTime;
 
 use telegraft_formats::results::utc;
@@ -71,10 +71,8 @@ impl BothSides<'_> {
     fn differences(&self, of: &[(&str, OfEnvironment)]) -> Vec<String> {
         let values = |data: &Data, value: OfEnvironment| {
             let known = data.sources.iter().filter_map(|s| s.environment.as_ref());
-            let mut values: Vec<String> = known.map(value).collect();
-            values.sort();
-            values.dedup();
-            values.join(" and ")
+            let values: BTreeSet<String> = known.map(value).collect();
+            Vec::from_iter(values).join(" and ")
         };
         let [one, other] = self.letters;
         let of = of

@@ -100,13 +100,11 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
         (Side::Foreign(one), Side::Foreign(other)) if one.is_like(other) => {
             comparison.warnings.extend(one.shared_with(other));
             comparison.warnings.push(foreign::SAME_TOOL.to_owned());
-            let each = pairs::each_with_each(&of_a, &of_b);
-            (each, [Vec::new(), Vec::new()])
+            (pairs::each_with_each(&of_a, &of_b), Default::default())
         }
         _ => {
             comparison.warnings.push(differs::OTHER_TOOL.to_owned());
-            let each = pairs::each_with_each(&of_a, &of_b);
-            (each, [Vec::new(), Vec::new()])
+            (pairs::each_with_each(&of_a, &of_b), Default::default())
         }
     };
     comparison.take_pairs(pairs);

@@ -9,7 +9,7 @@
 //! place. The one of all trials before it against all after it has the most trials, and so finds the
 //! right place even if trials vary a lot. The one of both neighbours finds changes that went away again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::SystemTime;
 
@@ -110,10 +110,8 @@ impl MeasuredSide {
             return None;
         };
         let known = data.sources.iter().filter_map(|s| s.environment.as_ref());
-        let mut revisions: Vec<&str> = known.filter_map(|e| e.git_revision.as_deref()).collect();
-        revisions.sort_unstable();
-        revisions.dedup();
-        (!revisions.is_empty()).then(|| revisions.join(", "))
+        let revisions: BTreeSet<&str> = known.filter_map(|e| e.git_revision.as_deref()).collect();
+        (!revisions.is_empty()).then(|| Vec::from_iter(revisions).join(", "))
     }
 }
 

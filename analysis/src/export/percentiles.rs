@@ -96,15 +96,20 @@ impl FileNames {
 pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, AnalysisError> {
     let data = Data::read(paths)?;
     let problems = data.problems.iter().map(ToString::to_string).collect();
-    let mut writer = Writer {
-        out,
-        names: FileNames::default(),
-        files: Vec::new(),
+    let (mut names, mut files) = (FileNames::default(), Vec::new());
+    let mut write = |directory: &str, name: &str, tag: &str, text: String| {
+        // Different names may become equal when special characters are replaced.
+        let stem = format!("{}.{}", plain(name), plain(tag));
+        let path = out.join(names.add(format!("{directory}/{stem}")));
+        fs::create_dir_all(out.join(directory)).map_err(io_failure("make", &path))?;
+        fs::write(&path, text).map_err(io_failure("write", &path))?;
+        files.push(path);
+        Ok::<(), AnalysisError>(())
     };
     for run in &data.runs {
         for (tag, latencies) in &run.latencies {
-            let missing = missing(&[run], tag);
-            writer.write("runs", &run.name, tag, &distribution(latencies), missing)?;
+            let text = distribution(latencies).text(UNIT, missing(&[run], tag));
+            write("runs", &run.name, tag, text)?;
         }
     }
     for group in groups(&data) {
@@ -116,13 +121,10 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
                 sum.merge(&distribution(&run.latencies[tag]));
             }
             let name = format!("{}-{}", group.any().workload, group.system());
-            writer.write("pooled", &name, tag, &sum, missing(&runs, tag))?;
+            write("pooled", &name, tag, sum.text(UNIT, missing(&runs, tag)))?;
         }
     }
-    Ok(Exported {
-        files: writer.files,
-        problems,
-    })
+    Ok(Exported { files, problems })
 }
 
 /// Reads an HdrHistogram log (format 1.3 or earlier) from any tool. Values keep the unit of the
@@ -176,34 +178,6 @@ fn missing(runs: &[&Run], tag: &str) -> u64 {
         None => 0,
     };
     runs.iter().map(of_run).fold(0, u64::saturating_add)
-}
-
-/// Writes files with unique names.
-struct Writer<'a> {
-    out: &'a Path,
-    names: FileNames,
-    files: Vec<PathBuf>,
-}
-
-impl Writer<'_> {
-    fn write(
-        &mut self,
-        directory: &str,
-        name: &str,
-        tag: &str,
-        distribution: &Distribution,
-        missing: u64,
-    ) -> Result<(), AnalysisError> {
-        // Different names may become equal when special characters are replaced.
-        let stem = format!("{}.{}", plain(name), plain(tag));
-        let name = self.names.add(format!("{directory}/{stem}"));
-        let path = self.out.join(name);
-
-        fs::create_dir_all(self.out.join(directory)).map_err(io_failure("make", &path))?;
-        fs::write(&path, distribution.text(UNIT, missing)).map_err(io_failure("write", &path))?;
-        self.files.push(path);
-        Ok(())
-    }
 }
 
 /// Returns a name of letters, digits, `.`, `_` and `-`, which does not start with `.`.

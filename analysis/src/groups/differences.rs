@@ -21,6 +21,12 @@ pub(crate) fn differing(
     (same_place && same_system && !delays_differ(own, others)).then(|| changed(one, other))
 }
 
+/// Whether two groups can be compared, and are equal in all but the `free` settings.
+pub(crate) fn same_but(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> bool {
+    let is_free = |(aspect, ..): &(Aspect, _, _)| aspect.is(|it| free.contains(&it));
+    differing(one, other).is_some_and(|changed| changed.iter().all(is_free))
+}
+
 /// Whether two groups are equal except for the number of replicas.
 pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
     let (own, others) = (one.any(), other.any());

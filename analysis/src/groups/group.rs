@@ -16,7 +16,7 @@ use crate::input::op::{ALL, Op};
 use crate::input::run::{Run, missed};
 use crate::input::system::{delay_label, is_baseline, with_replicas};
 use crate::lists::{distinct, grouped_by};
-use crate::stats::{self, Estimate};
+use crate::stats::{self, Estimate, Responses};
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
 pub(crate) const PER_MILLE: [u64; 6] = [500, 900, 950, 990, 999, 1000];
@@ -147,23 +147,15 @@ impl<'a> Group<'a> {
 
 /// Pools the latencies of several runs.
 pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
-    let mut pooled: Option<Latencies> = None;
-    let (mut due_missed, mut left_out) = (0_u64, 0);
-    for run in runs {
-        let Some(one) = run.responses(op, suffix) else {
-            left_out += 1;
-            continue;
-        };
-        due_missed = due_missed.saturating_add(one.missed);
-        pooled.get_or_insert_default().merge(&one.latencies);
-    }
-    let Some(latencies) = pooled else {
+    let trials = Vec::from_iter(runs.iter().filter_map(|run| run.responses(op, suffix)));
+    if trials.is_empty() {
         return recorded(runs, op).filter(|_| suffix.is_empty());
-    };
+    }
+    let Responses { latencies, missed } = Responses::together(&trials);
     Some(Pooled {
         latencies,
-        missed: due_missed,
-        left_out,
+        missed,
+        left_out: runs.len() - trials.len(),
         recorded: None,
     })
 }

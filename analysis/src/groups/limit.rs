@@ -19,7 +19,8 @@ const MUCH_NETWORK: f64 = 0.5;
 const MUCH_DISK: f64 = 0.8;
 
 /// A resource that can limit a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum Resource {
     /// A thread of the load generator.
     Generator,
@@ -30,19 +31,8 @@ pub(crate) enum Resource {
     /// The machine's processors, together with what the host takes of them.
     Processor,
     /// The same, if other programs took much of them.
+    #[strum(to_string = "other programs")]
     OtherPrograms,
-}
-
-impl Resource {
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Resource::Generator => "generator",
-            Resource::OtherPrograms => "other programs",
-            Resource::Processor => "processor",
-            Resource::Disk => "disk",
-            Resource::Network => "network",
-        }
-    }
 }
 
 /// What limited a run.

@@ -1,6 +1,6 @@
 //! Runs of `telegraft stress` and their verdicts.
 
-use telegraft_formats::results::stress::{FaultKind, Judgement, StressVerdict};
+use telegraft_formats::results::stress::{FaultKind, Judgement, StressVerdict, missing};
 
 use crate::input::run::sum;
 
@@ -31,7 +31,8 @@ pub(crate) struct ViolationPicture {
 }
 
 /// Whether the cluster kept its promises in a run. The worst answer comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum StressAnswer {
     /// A promise was broken.
     Violated,
@@ -39,17 +40,6 @@ pub(crate) enum StressAnswer {
     Inconclusive,
     /// All promises were kept.
     Consistent,
-}
-
-impl StressAnswer {
-    /// The answer in one word.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            StressAnswer::Violated => "violated",
-            StressAnswer::Inconclusive => "inconclusive",
-            StressAnswer::Consistent => "consistent",
-        }
-    }
 }
 
 impl Stress {
@@ -91,13 +81,7 @@ impl Stress {
         if verdict.faults.is_empty() {
             doubts.push("no fault was asked for".to_owned());
         }
-        let never = verdict
-            .faults
-            .iter()
-            .filter(|(_, tally)| tally.happened == 0);
-        let never: Vec<&str> = never
-            .map(|(kind, _): (&FaultKind, _)| kind.name())
-            .collect();
+        let never = Vec::from_iter(missing(&verdict.faults).into_iter().map(FaultKind::name));
         if !never.is_empty() {
             let never = never.join(", ");
             doubts.push(format!("asked for, and never with an effect: {never}"));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use telegraft_formats::results::{IntervalRow, LatencyUs, Tenths};
 
+use super::run::sum;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::Op;
 
@@ -68,10 +69,7 @@ impl Timeline {
             second: row.second,
             ok: row.ok,
             answered: row.ok_per_100ms.map_or(row.ok, in_time),
-            missed: row
-                .failed
-                .saturating_add(row.unknown)
-                .saturating_add(row.unfinished),
+            missed: sum([row.failed, row.unknown, row.unfinished].into_iter()),
             p99_us: row.response_p99_us,
             p50_us: row.response_p50_us,
         };

@@ -82,8 +82,9 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let panels = stack.panels(scales);
     stack.axes(&panels, [&names[0], &names[1]]);
     if rate.is_some() {
-        panels[0].right_axis_below(stack.head, &right[0], "ms at the run's commit rate");
-        panels[1].right_axis(&right[1], "ms at the run's commit rate");
+        let name = "ms at the run's commit rate";
+        panels[0].right_axis(stack.head, &right[0], name);
+        panels[1].right_axis(panels[1].frame.top, &right[1], name);
     }
     for (panel, lines) in panels.iter().zip(&lines) {
         if !panel.lines(lines, &looks) {

@@ -169,12 +169,8 @@ impl<'a> Panel<'a> {
     }
 
     /// Draws a second vertical axis on the right. Its ticks have values of the left axis.
-    pub(super) fn right_axis(&self, ticks: &[Tick], name: &str) {
-        self.right_axis_below(self.frame.top, ticks, name);
-    }
-
-    /// Like [`Panel::right_axis`], but puts the name above `head`.
-    pub(super) fn right_axis_below(&self, head: f64, ticks: &[Tick], name: &str) {
+    /// The name stands above `head`.
+    pub(super) fn right_axis(&self, head: f64, ticks: &[Tick], name: &str) {
         let mut free = f64::INFINITY;
         let right = self.frame.right;
         for tick in ticks {

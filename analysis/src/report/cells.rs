@@ -183,10 +183,6 @@ pub(super) fn ms(us: u64) -> f64 {
     us as f64 / 1000.0
 }
 
-pub(super) fn count_f64(count: u64) -> f64 {
-    count as f64
-}
-
 /// The smallest and the largest value, if there are several.
 pub(super) fn range(values: &[f64]) -> Cell {
     match spread(values.iter().copied()) {

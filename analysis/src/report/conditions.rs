@@ -11,6 +11,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::has_proxies;
+use crate::lists::grouped_by;
 use crate::number::sig3;
 
 /// Returns the conditions under which `runs` were measured: the settings and the machine.
@@ -80,22 +81,14 @@ fn of_runs(runs: &[&Run], value: impl Fn(&Run) -> String) -> String {
 /// Returns a value that all have in common. If there are several values, returns each with its
 /// directories.
 pub(super) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
-    let mut found: Vec<(String, Vec<&str>)> = Vec::new();
-    for (value, directory) in values {
-        match found.iter_mut().find(|(other, _)| *other == value) {
-            Some((_, directories)) if directories.contains(&directory) => {}
-            Some((_, directories)) => directories.push(directory),
-            None => found.push((value, vec![directory])),
-        }
-    }
+    let found = grouped_by(distinct(values), |(value, _)| value.clone());
+    let described = |same: &Vec<(String, &str)>| {
+        let directories: Vec<&str> = same.iter().map(|(_, directory)| *directory).collect();
+        format!("{} ({})", same[0].0, directories.join(", "))
+    };
     match found.as_slice() {
-        [(value, _)] => value.clone(),
-        several => {
-            let each = several
-                .iter()
-                .map(|(value, directories)| format!("{value} ({})", directories.join(", ")));
-            each.collect::<Vec<String>>().join(", ")
-        }
+        [only] => only[0].0.clone(),
+        several => Vec::from_iter(several.iter().map(described)).join(", "),
     }
 }
 

@@ -7,13 +7,14 @@ use telegraft_formats::results::{Environment, NOTHING};
 use super::conditions::{each_once, processor};
 use super::context::Context;
 use super::lists::{distinct, listed, span};
-use super::phrases::{counted, sized};
+use super::phrases::counted;
 use super::table::{Cell, Column, Table};
 use super::text::Text;
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
+use crate::input::system::with_replicas;
 use crate::number::{plain, sig3};
 
 /// The properties of a directory's environment.
@@ -46,7 +47,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         let replicas = (row.replicas > 0).then_some(row.replicas as u64);
         let mut cells = vec![
             Cell::text(&row.workload),
-            Cell::System(sized(row), replicas),
+            Cell::System(with_replicas(row), replicas),
         ];
         cells.extend(group.settings.iter().map(|(_, value)| Cell::text(value)));
         let durations = group.runs.iter().map(|run| run.any().duration_s);

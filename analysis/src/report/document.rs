@@ -197,13 +197,11 @@ impl Document {
 
     /// Returns all tables, in order.
     pub(crate) fn tables(&self) -> Vec<&Table> {
-        let mut found = Vec::new();
-        self.each_block(&mut |block| {
-            if let Block::Table(table) | Block::Filed(table) = block {
-                found.push(table);
-            }
+        let tables = self.blocks().filter_map(|block| match block {
+            Block::Table(table) | Block::Filed(table) => Some(table),
+            _ => None,
         });
-        found
+        tables.collect()
     }
 
     /// Returns the table with this name.
@@ -213,13 +211,11 @@ impl Document {
 
     /// Returns all figures, in order.
     pub(crate) fn figures(&self) -> Vec<&Figure> {
-        let mut found = Vec::new();
-        self.each_block(&mut |block| {
-            if let Block::Figure(figure) = block {
-                found.push(figure);
-            }
+        let figures = self.blocks().filter_map(|block| match block {
+            Block::Figure(figure) => Some(figure),
+            _ => None,
         });
-        found
+        figures.collect()
     }
 
     /// Returns the content before the first section as a section, for formats that look up findings
@@ -231,24 +227,24 @@ impl Document {
         }
     }
 
-    fn each_block<'a>(&'a self, see: &mut dyn FnMut(&'a Block)) {
-        fn all<'a>(blocks: &'a [Block], see: &mut dyn FnMut(&'a Block)) {
-            for block in blocks {
-                see(block);
-                if let Block::Folded { blocks, .. } = block {
-                    all(blocks, see);
-                }
+    /// Returns the sections of all levels, in order.
+    pub(crate) fn all_sections(&self) -> impl Iterator<Item = &Section> {
+        fn with_inner(section: &Section) -> Vec<&Section> {
+            let inner = section.sections.iter().flat_map(with_inner);
+            [section].into_iter().chain(inner).collect()
+        }
+        self.sections.iter().flat_map(with_inner)
+    }
+
+    /// Returns all blocks in order, with the content of each folded block in its place.
+    fn blocks(&self) -> impl Iterator<Item = &Block> {
+        fn unfolded(block: &Block) -> Vec<&Block> {
+            match block {
+                Block::Folded { blocks, .. } => blocks.iter().flat_map(unfolded).collect(),
+                block => vec![block],
             }
         }
-        fn of<'a>(section: &'a Section, see: &mut dyn FnMut(&'a Block)) {
-            all(&section.blocks, see);
-            for inner in &section.sections {
-                of(inner, see);
-            }
-        }
-        all(&self.lead, see);
-        for section in &self.sections {
-            of(section, see);
-        }
+        let of_sections = self.all_sections().flat_map(|section| &section.blocks);
+        self.lead.iter().chain(of_sections).flat_map(unfolded)
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use telegraft_formats::results::{Problem, ResultsError, Row as _, RunRow};
+use telegraft_formats::results::{Problem, Row as _, RunRow};
 
 use super::own_files;
 use super::table::MARK;
@@ -14,58 +14,36 @@ use crate::input::run::INCOMPLETE;
 /// The maximum number of runs that an error names.
 const MAX_NAMED: usize = 5;
 
-/// The runs of a new report.
-#[derive(Debug)]
-pub(super) struct Contents {
-    /// The runs that were read completely.
-    whole: BTreeSet<String>,
-    /// The first problem with a `runs.csv`.
-    problem: Option<Problem>,
-    /// The first `runs.csv` without any readable run.
-    unreadable: Option<Problem>,
-}
-
-impl Contents {
-    pub(super) fn of(data: &Data) -> Contents {
-        let whole = data.runs.iter().filter(|run| run.whole());
-        let of_runs = |problem: &&Problem| problem.file.ends_with(RunRow::FILE);
-        Contents {
-            whole: whole.map(|run| run.name.clone()).collect(),
-            problem: data.problems.iter().find(of_runs).cloned(),
-            unreadable: data.unreadable.clone(),
-        }
+/// Checks that the report of `data` may replace the one in `out`, if there is one. Runs may
+/// be missing because the user selected others; they are lost if a `runs.csv` cannot be read
+/// completely.
+///
+/// # Errors
+/// If a `runs.csv` has no readable run, or the report in `out` has a complete run that would be
+/// lost.
+pub(super) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> {
+    data.readable()?;
+    let of_runs = |problem: &&Problem| problem.file.ends_with(RunRow::FILE);
+    let Some(problem) = data.problems.iter().find(of_runs) else {
+        return Ok(());
+    };
+    let whole = data.runs.iter().filter(|run| run.whole());
+    let whole: BTreeSet<&String> = whole.map(|run| &run.name).collect();
+    let mut lost = reported(out);
+    lost.retain(|run| !whole.contains(run));
+    if lost.is_empty() {
+        return Ok(());
     }
-
-    /// Checks that a report of these runs may replace the one in `out`, if there is one. Runs may
-    /// be missing because the user selected others; they are lost if a `runs.csv` cannot be read
-    /// completely.
-    ///
-    /// # Errors
-    /// If a `runs.csv` has no readable run, or the report in `out` has a complete run that would be
-    /// lost.
-    pub(super) fn may_replace(&self, out: &Path) -> Result<(), AnalysisError> {
-        if let Some(problem) = &self.unreadable {
-            return Err(ResultsError::Unreadable(problem.clone()).into());
-        }
-        let Some(problem) = &self.problem else {
-            return Ok(());
-        };
-        let mut lost = reported(out);
-        lost.retain(|run| !self.whole.contains(run));
-        if lost.is_empty() {
-            return Ok(());
-        }
-        let more = lost.len().saturating_sub(MAX_NAMED);
-        lost.truncate(MAX_NAMED);
-        if more > 0 {
-            lost.push(format!("{more} more"));
-        }
-        Err(AnalysisError::LosesRuns {
-            out: out.to_owned(),
-            runs: lost.join(", "),
-            problem: problem.clone(),
-        })
+    let more = lost.len().saturating_sub(MAX_NAMED);
+    lost.truncate(MAX_NAMED);
+    if more > 0 {
+        lost.push(format!("{more} more"));
     }
+    Err(AnalysisError::LosesRuns {
+        out: out.to_owned(),
+        runs: lost.join(", "),
+        problem: problem.clone(),
+    })
 }
 
 /// Returns the complete runs of the report in `out`.

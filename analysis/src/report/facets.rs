@@ -97,6 +97,13 @@ impl<'c, 'a> Facets<'c, 'a> {
         self.distinguishing(&self.of_lines, group)
     }
 
+    /// Names the panel and the line of a group together, followed by `detail`.
+    pub(super) fn title(&self, group: &Group<'_>, detail: String) -> String {
+        let mut parts = vec![self.panel(group), self.line(group), detail];
+        parts.retain(|part| !part.is_empty());
+        parts.join(", ")
+    }
+
     /// Returns the label of the baseline's line.
     pub(super) fn ceiling(&self, baseline: &Group<'_>) -> String {
         let mut facets = self.of_lines.clone();

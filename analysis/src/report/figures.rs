@@ -4,16 +4,17 @@ use std::collections::BTreeSet;
 
 use telegraft_formats::settings::Setting;
 
-use super::cells::{count_f64, heading, latency_in_plot, ms, numbered, response};
+use super::cells::{heading, latency_in_plot, ms, numbered, response};
 use super::colours;
 use super::context::{Context, by_workload};
 use super::document::Figure;
 use super::lists::evenly;
-use super::phrases::{sized, whole};
+use super::phrases::whole;
 use super::results::stages;
-use crate::groups::differences::differing;
+use crate::groups::differences::same_but;
 use crate::groups::group::Group;
-use crate::groups::settings::Aspect;
+use crate::input::system::with_replicas;
+use crate::lists::grouped_by_fit;
 use crate::plots::{self, Colour, MOST_LINES};
 
 /// The maximum number of workloads with a plot of percentiles.
@@ -35,7 +36,7 @@ pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
             let points = pooled.latencies.steps(pooled.missed);
             // The axis has no place for 100 %, so the slowest operation is drawn at the middle of
             // its own share.
-            let due = count_f64(pooled.latencies.count().saturating_add(pooled.missed));
+            let due = pooled.latencies.count().saturating_add(pooled.missed) as f64;
             let last = 1.0 - 0.5 / due.max(1.0);
             let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));
             let valid = group.counted.len();
@@ -82,7 +83,7 @@ fn system(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
     let named = context.named_in_label(group).into_iter();
     let named = named.filter(|setting| *setting != Setting::Rate);
-    named.fold(sized(row), |text, it| text + ", " + &it.label(row))
+    named.fold(with_replicas(row), |text, it| text + ", " + &it.label(row))
 }
 
 /// Plots response time by offered load: for configurations that differ only in the rate, and for
@@ -90,15 +91,23 @@ fn system(context: &Context<'_>, group: &Group<'_>) -> String {
 pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
     let is_probe = |group: &&Group<'_>| !context.source(group).probes.is_empty();
     let others = context.groups.iter().filter(|group| !is_probe(group));
-    let curves = curves(&others.collect::<Vec<_>>());
-    let workloads: BTreeSet<&str> = curves.iter().map(RateCurve::workload).collect();
+    let with_rate = others.filter(|group| group.any().target_rate_per_s.is_some());
+    // The configurations of a curve differ only in the offered rate.
+    let mut curves = grouped_by_fit(with_rate, |curve, group| {
+        same_but(group, curve[0], &[Setting::Rate])
+    });
+    curves.retain(|curve| curve.len() >= MIN_OFFERED);
+    let workloads = BTreeSet::from_iter(curves.iter().map(|curve| &curve[0].any().workload));
     // Curves of one workload differ in the system.
     let colour = |group: &Group<'_>| match workloads.len() {
         0 | 1 => colours::of_system(context, group),
         _ => colours::of_workload(context, &group.any().workload),
     };
-    let series = curves.iter();
-    let series = series.map(|curve| curve.series(context, colour(curve.groups[0])));
+    let series = curves.iter().map(|curve| plots::offered::Series {
+        label: format!("{}, {}", curve[0].any().workload, system(context, curve[0])),
+        colour: colour(curve[0]),
+        points: curve.iter().copied().filter_map(offered_point).collect(),
+    });
     let series: Vec<_> = series.chain(searches(context)).collect();
     let what = "Percentiles of the response times of all operations; the trials of a rate are \
                 counted together, a probe is one run.";
@@ -122,60 +131,15 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         .collect()
 }
 
-/// Configurations that differ only in the offered rate.
-struct RateCurve<'c, 'a> {
-    groups: Vec<&'c Group<'a>>,
-    points: Vec<plots::offered::Point>,
-}
-
-impl RateCurve<'_, '_> {
-    fn workload(&self) -> &str {
-        &self.groups[0].any().workload
-    }
-
-    fn series(&self, context: &Context<'_>, colour: Colour) -> plots::offered::Series {
-        plots::offered::Series {
-            label: format!("{}, {}", self.workload(), system(context, self.groups[0])),
-            colour,
-            points: self.points.clone(),
-        }
-    }
-}
-
-/// Returns the curves with enough points.
-fn curves<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<RateCurve<'c, 'a>> {
-    let mut curves: Vec<RateCurve<'c, 'a>> = Vec::new();
-    for group in groups {
-        let Some(rate) = group.any().target_rate_per_s else {
-            continue;
-        };
-        let at = |per_mille| latency_in_plot(response(group, whole(group), per_mille));
-        let point = plots::offered::Point {
-            offered_per_s: rate,
-            p50: at(500),
-            p99: at(990),
-            valid: !group.counted.is_empty(),
-        };
-        let same = |curve: &&mut RateCurve<'_, '_>| {
-            let changed = differing(group, curve.groups[0]);
-            changed.is_some_and(|d| {
-                d.iter()
-                    .all(|(name, ..)| *name == Aspect::Of(Setting::Rate))
-            })
-        };
-        match curves.iter_mut().find(same) {
-            Some(curve) => {
-                curve.groups.push(group);
-                curve.points.push(point);
-            }
-            None => curves.push(RateCurve {
-                groups: vec![group],
-                points: vec![point],
-            }),
-        }
-    }
-    curves.retain(|curve| curve.points.len() >= MIN_OFFERED);
-    curves
+/// Returns the point of a configuration that has a fixed rate.
+fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
+    let at = |per_mille| latency_in_plot(response(group, whole(group), per_mille));
+    Some(plots::offered::Point {
+        offered_per_s: group.any().target_rate_per_s?,
+        p50: at(500),
+        p99: at(990),
+        valid: !group.counted.is_empty(),
+    })
 }
 
 /// Returns a series with the probes of each search for the highest rate.

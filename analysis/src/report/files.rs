@@ -3,15 +3,13 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::path::Path;
-
-use telegraft_formats::results::ResultsError;
 
 use super::document::Document;
 use super::html::html;
 use super::{own_files, table};
-use crate::AnalysisError;
+use crate::{AnalysisError, io_failure};
 
 /// The directory of the tables.
 const TABLES: &str = "tables";
@@ -62,12 +60,12 @@ pub(super) fn write(
             return Err(AnalysisError::Foreign { path });
         }
     }
-    fs::create_dir_all(out).map_err(failed("make", out))?;
+    fs::create_dir_all(out).map_err(io_failure("make", out))?;
     let new = tempfile::Builder::new().prefix(".report-").tempdir_in(out);
-    let new = new.map_err(failed("write into", out))?;
+    let new = new.map_err(io_failure("write into", out))?;
     for directory in [TABLES, PLOTS] {
         let path = new.path().join(directory);
-        fs::create_dir(&path).map_err(failed("make", &path))?;
+        fs::create_dir(&path).map_err(io_failure("make", &path))?;
     }
     for (name, content) in &files {
         let write = || {
@@ -75,13 +73,13 @@ pub(super) fn write(
             file.write_all(content)?;
             file.sync_all()
         };
-        write().map_err(failed("write", &out.join(name)))?;
+        write().map_err(io_failure("write", &out.join(name)))?;
     }
     for (name, _) in &files {
         let path = out.join(name);
         let directory = path.parent().unwrap_or(out);
-        fs::create_dir_all(directory).map_err(failed("make", directory))?;
-        fs::rename(new.path().join(name), &path).map_err(failed("write", &path))?;
+        fs::create_dir_all(directory).map_err(io_failure("make", directory))?;
+        fs::rename(new.path().join(name), &path).map_err(io_failure("write", &path))?;
     }
     let written: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
     let is_table = |path: &Path| has_table_name(path) && own_files::is_table(path);
@@ -109,17 +107,6 @@ fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, 
     files
 }
 
-pub(super) fn failed<'a>(
-    action: &'static str,
-    path: &'a Path,
-) -> impl Fn(io::Error) -> ResultsError + 'a {
-    move |source| ResultsError::Io {
-        action,
-        path: path.to_owned(),
-        source,
-    }
-}
-
 /// Removes the files of earlier reports in `directory` below `out`, except those that were just
 /// `written`.
 fn remove_others(
@@ -139,7 +126,7 @@ fn remove_others(
     });
     // Find all files before removing one: a table's LaTeX file identifies its other files, too.
     for path in old.map(|entry| entry.path()).collect::<Vec<_>>() {
-        fs::remove_file(&path).map_err(failed("remove an earlier report's", &path))?;
+        fs::remove_file(&path).map_err(io_failure("remove an earlier report's", &path))?;
     }
     Ok(())
 }
@@ -155,6 +142,8 @@ fn has_table_name(path: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::io;
+
     use std::path::PathBuf;
 
     use super::*;

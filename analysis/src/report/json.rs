@@ -1,7 +1,6 @@
 //! Writes the whole report as one JSON document.
 
-use serde::Serialize;
-use serde::ser::{SerializeMap as _, Serializer};
+use serde::{Serialize, Serializer};
 use serde_json::Value;
 use telegraft_formats::results::{LatencyUs, RunLine, RunRow, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
@@ -11,7 +10,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::report::document::{Document, Section};
+use crate::report::document::Document;
 use crate::report::summary::{Summary, milliseconds};
 use crate::report::table::{Table, TableJson};
 use crate::report::text::Text;
@@ -88,11 +87,7 @@ struct Named<T>(Vec<(String, T)>);
 
 impl<T: Serialize> Serialize for Named<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(Some(self.0.len()))?;
-        for (name, value) in &self.0 {
-            map.serialize_entry(name, value)?;
-        }
-        map.end()
+        serializer.collect_map(self.0.iter().map(|(name, value)| (name, value)))
     }
 }
 
@@ -117,9 +112,12 @@ pub(super) fn everything(data: &Data, document: &Document, summary: &Summary) ->
         alt: &figure.alt,
         caption: figure.caption.terminal(),
     });
-    let mut findings = Vec::new();
-    collect_findings(&[document.summary()], &mut findings);
-    collect_findings(&document.sections, &mut findings);
+    let lead = document.summary();
+    let sections = [&lead].into_iter().chain(document.all_sections());
+    let findings = sections.filter_map(|section| {
+        let sentences: Vec<String> = section.sentences().map(Text::terminal).collect();
+        (!sentences.is_empty()).then(|| (section.anchor.to_owned(), sentences))
+    });
     let all = Everything {
         schema_version: SCHEMA_VERSION,
         title: &document.title,
@@ -127,24 +125,13 @@ pub(super) fn everything(data: &Data, document: &Document, summary: &Summary) ->
         runs: data.runs.iter().map(|run| of_run(data, run)).collect(),
         configurations: groups.iter().map(configuration).collect(),
         summary,
-        findings: Named(findings),
+        findings: Named(findings.collect()),
         tables: Named(tables.iter().map(|t| (table(t), t.json())).collect()),
         figures: figures.collect(),
         problems: data.problems.iter().map(ToString::to_string).collect(),
     };
     let text = serde_json::to_string_pretty(&all);
     text.expect("its keys are strings, and nothing in it fails") + "\n"
-}
-
-/// Adds the sentences in each section's lists and warnings.
-fn collect_findings(sections: &[Section], found: &mut Vec<(String, Vec<String>)>) {
-    for section in sections {
-        let sentences: Vec<String> = section.sentences().map(Text::terminal).collect();
-        if !sentences.is_empty() {
-            found.push((section.anchor.to_owned(), sentences));
-        }
-        collect_findings(&section.sections, found);
-    }
 }
 
 fn of_run<'a>(data: &'a Data, run: &'a Run) -> RunJson<'a> {
@@ -232,6 +219,7 @@ fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Millise
 mod tests {
     use super::*;
     use crate::report;
+    use crate::report::document::Section;
     use crate::report::table::{Cell, Column};
 
     #[test]

@@ -64,7 +64,6 @@ pub use audit::Audit;
 use compose::compose;
 use context::Context;
 use document::Document;
-use earlier::Contents;
 #[doc(hidden)]
 pub use html::COLOURS;
 #[doc(hidden)]
@@ -120,7 +119,6 @@ pub struct Draft {
     summary: Summary,
     /// The content of `values.tex`.
     values: String,
-    contents: Contents,
     data: Data,
 }
 
@@ -138,7 +136,6 @@ pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
         terminal: terminal::terminal(&context, &document),
     };
     Ok(Draft {
-        contents: Contents::of(&data),
         values: values::values(&context, &summary, &document),
         summary,
         document,
@@ -175,7 +172,7 @@ impl Draft {
     /// a `runs.csv` is not empty but has no readable run, if a file that is not from a report is in
     /// the way, or if the existing report has runs that can no longer be read.
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
-        self.contents.may_replace(out)?;
+        earlier::may_replace(&self.data, out)?;
         files::write(&self.document, &self.report.markdown, &self.values, out)
     }
 }

@@ -175,7 +175,7 @@ fn ours(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
     let latencies = pooled(runs, op, "");
     let at = |per_mille| cells::pooled(latencies.as_ref(), per_mille);
     let waited_ms = |row: &&RunRow| {
-        let ok = cells::count_f64(row.ok);
+        let ok = row.ok as f64;
         Some((row.response_mean_us? / 1e3 * ok, ok))
     };
     let mean_ms = stats::rate(&all.iter().filter_map(waited_ms).collect::<Vec<_>>());

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use telegraft_formats::results::{EventKind, LAST_WRITE};
 use telegraft_formats::systems::Promise;
 
-use super::cells::{count_f64, heading, latency_in_plot, marked};
+use super::cells::{heading, latency_in_plot, marked};
 use super::colours;
 use super::context::Context;
 use super::document::Figure;
@@ -159,10 +159,10 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
                 let stale = committed.get(&second.second).zip(second.applied_index);
                 plots::lag::Second {
                     at_s: f64::from(second.second),
-                    lag_entries: second.lag_entries.filter(|_| behind).map(count_f64),
+                    lag_entries: second.lag_entries.filter(|_| behind).map(|it| it as f64),
                     stale_entries: stale
                         .filter(|_| behind)
-                        .map(|((_, index), applied)| count_f64(index.saturating_sub(applied))),
+                        .map(|((_, index), applied)| index.saturating_sub(applied) as f64),
                 }
             };
             plots::lag::Replica {

@@ -1,8 +1,8 @@
 //! Phrases that the sentences of a report share.
 
-use telegraft_formats::results::{Operation, OrOther, RunRow};
+use telegraft_formats::results::{Operation, OrOther};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::{Kind, Workload};
+use telegraft_formats::workload::{Kind, Workload, weight_of};
 
 use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
@@ -31,14 +31,6 @@ pub(crate) fn number(n: usize) -> String {
 pub(crate) fn counted(number: usize, noun: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
     format!("{} {noun}{plural}", count(number as u64))
-}
-
-/// Names a row's system with its replicas, if it has any: `telegraft ×3`.
-pub(crate) fn sized(row: &RunRow) -> String {
-    match row.replicas {
-        0 => row.system.to_string(),
-        replicas => format!("{} ×{replicas}", row.system),
-    }
 }
 
 /// Returns the plural of an operation's name.
@@ -186,17 +178,10 @@ pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
 /// Returns the share of sends in a workload's weights; `None` if these do not decide the mix.
 fn weight_of_sends(workload: &Workload) -> Option<f64> {
     let all = &workload.operations;
-    let weights = [
-        all.send.map(|it| it.weight),
-        all.read.map(|it| it.weight),
-        all.inbox.map(|it| it.weight),
-        all.join.map(|it| it.weight),
-        all.create_room.map(|it| it.weight),
-    ];
-    let weights = weights.map(|weight| f64::from(weight.unwrap_or(0)));
-    let sum: f64 = weights.iter().sum();
+    let weight = |kind| f64::from(weight_of(all, kind).unwrap_or(0));
+    let sum: f64 = Kind::ALL.map(weight).iter().sum();
     let decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
-    decide.then(|| weights[0] / sum)
+    decide.then(|| weight(Kind::Send) / sum)
 }
 
 /// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a larger one, and for multiples.

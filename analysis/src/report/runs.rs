@@ -108,11 +108,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             Some(Limit::By(resource, share)) => {
                 let host =
                     limiting_host(run, resource).map_or(String::new(), |it| format!(" of {it}"));
-                Cell::text(format!(
-                    "{}{host} ({:.0} %)",
-                    resource.name(),
-                    share * 100.0
-                ))
+                Cell::text(format!("{resource}{host} ({:.0} %)", share * 100.0))
             }
             Some(Limit::Connections) => Cell::text("connections"),
             Some(Limit::Nothing) => Cell::text("nothing"),

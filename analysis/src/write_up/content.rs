@@ -57,10 +57,10 @@ fn figure(document: &Document, name: &str, link: &Link<'_>) -> Result<String, Pr
 
 /// Returns the items of a section's own lists, warnings first.
 fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
-    let mut all = Vec::new();
-    let summary = [document.summary()];
-    collect(&summary, &mut all);
-    collect(&document.sections, &mut all);
+    let summary = document.summary();
+    let sections = [&summary].into_iter().chain(document.all_sections());
+    let mut all = Vec::from_iter(sections.map(|section| (section.anchor, list_items(section))));
+    all.retain(|(_, items)| !items.is_empty());
     let found = all.iter().find(|(known, _)| *known == anchor);
     let (_, items) = found.ok_or_else(|| {
         let names = all.iter().map(|(anchor, _)| (*anchor).to_owned());
@@ -69,8 +69,8 @@ fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
     Ok(items.join("\n"))
 }
 
-/// Adds the findings of each section as Markdown, with the section's anchor.
-fn collect<'a>(sections: &'a [Section], all: &mut Vec<(&'a str, Vec<String>)>) {
+/// Returns the findings of a section as Markdown.
+fn list_items(section: &Section) -> Vec<String> {
     let item = |text: &Text| format!("- {}", text.markdown());
     let marked = |text: &Text| {
         let text = text.markdown();
@@ -80,22 +80,16 @@ fn collect<'a>(sections: &'a [Section], all: &mut Vec<(&'a str, Vec<String>)>) {
             format!("- {MARK} {text}")
         }
     };
-    for section in sections {
-        let (mut items, mut list) = (Vec::new(), Vec::new());
-        for block in &section.blocks {
-            match block {
-                Block::Warnings(texts) => items.extend(texts.iter().map(marked)),
-                Block::Answer(text) => list.push(item(text)),
-                Block::List(texts) => list.extend(texts.iter().map(item)),
-                _ => {}
-            }
+    let (mut items, mut list) = (Vec::new(), Vec::new());
+    for block in &section.blocks {
+        match block {
+            Block::Warnings(texts) => items.extend(texts.iter().map(marked)),
+            Block::Answer(text) => list.push(item(text)),
+            Block::List(texts) => list.extend(texts.iter().map(item)),
+            _ => {}
         }
-        items.append(&mut list);
-        if !items.is_empty() {
-            all.push((section.anchor, items));
-        }
-        collect(&section.sections, all);
     }
+    [items, list].concat()
 }
 
 /// Returns the cell with the key `TABLE/ROW/COLUMN`.

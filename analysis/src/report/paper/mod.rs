@@ -18,15 +18,14 @@ use questions::{Part, present};
 
 use super::context::Context;
 use super::document::{Block, Document, Figure};
-use super::files::failed;
 use super::lists::listed;
 use super::summary::{Question, Summary};
 use super::table::Table;
 use super::table::latex::escape;
 use super::text::Text;
 use super::{own_files, site, threats, values, warnings};
-use crate::AnalysisError;
 use crate::input::data::{Data, Source};
+use crate::{AnalysisError, io_failure};
 
 const MAIN: &str = include_str!("main.tex");
 
@@ -109,11 +108,11 @@ fn replace(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), Analysis
             return Err(AnalysisError::Foreign { path });
         }
     }
-    fs::create_dir_all(directory).map_err(failed("make", directory))?;
+    fs::create_dir_all(directory).map_err(io_failure("make", directory))?;
     for (name, content) in files {
         let (path, new) = (directory.join(name), directory.join(format!(".{name}.new")));
         let written = fs::write(&new, content).and_then(|()| fs::rename(&new, &path));
-        written.map_err(failed("write", &path))?;
+        written.map_err(io_failure("write", &path))?;
     }
     Ok(())
 }
@@ -128,7 +127,7 @@ fn create_main(path: &Path) -> Result<bool, AnalysisError> {
                 file.write_all(MAIN.as_bytes())
                     .inspect_err(|_| drop(fs::remove_file(path)))
             });
-            Ok(written.map(|()| true).map_err(failed("write", path))?)
+            Ok(written.map(|()| true).map_err(io_failure("write", path))?)
         }
     }
 }

@@ -7,7 +7,6 @@ use super::speed::transport;
 use crate::groups::group::Group;
 use crate::input::op::ALL;
 use crate::number::plain;
-use crate::report::cells::count_f64;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
 use crate::report::phrases::several;
@@ -63,8 +62,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 fn load(groups: &[&Group<'_>]) -> String {
     let amount = |group: &&Group<'_>| {
         let row = group.any();
-        row.target_rate_per_s
-            .unwrap_or(count_f64(row.clients as u64))
+        row.target_rate_per_s.unwrap_or(row.clients as f64)
     };
     let mut amounts = distinct(groups.iter().map(amount));
     amounts.sort_by(f64::total_cmp);

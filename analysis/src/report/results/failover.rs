@@ -247,14 +247,9 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         })
     };
     let panel = |set: &Vec<&Group<'_>>| {
-        let mut title = vec![
-            facets.panel(set[0]),
-            facets.line(set[0]),
-            faults(set[0]).trim_start_matches("a ").to_owned(),
-        ];
-        title.retain(|part| !part.is_empty());
+        let fault = faults(set[0]).trim_start_matches("a ").to_owned();
         Quantity {
-            title: title.join(", "),
+            title: facets.title(set[0], fault),
             axis: "time without a write (ms)".to_owned(),
             points: vec![set.iter().filter_map(point).collect()],
             ..Quantity::default()

@@ -4,7 +4,7 @@ use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::Promise;
 
-use crate::groups::differences::differing;
+use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::input::op::SEND;
 use crate::number::{sig3, spread};
@@ -170,11 +170,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let mut curves = Vec::new();
     for (base, _) in &measured {
         for (what, names) in VARIED {
-            let differs_so = |(group, _): &&(&Group<'_>, f64)| {
-                let changed = differing(group, base);
-                changed
-                    .is_some_and(|all| all.iter().all(|(it, ..)| it.is(|it| names.contains(&it))))
-            };
+            let differs_so = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, names);
             let row = base.any();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
             let similar: Vec<_> = measured.iter().filter(differs_so).collect();
@@ -192,18 +188,10 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();
     let facets = Facets::new(context, Setting::Rtt, &bases);
     let series = curves.into_iter().enumerate();
-    let series = series.map(|(nth, (base, what, points))| {
-        let mut label = vec![
-            facets.panel(base),
-            facets.line(base),
-            format!("slower {what}"),
-        ];
-        label.retain(|part| !part.is_empty());
-        plots::floor::Series {
-            label: label.join(", "),
-            colour: Colour::Hue(nth),
-            points,
-        }
+    let series = series.map(|(nth, (base, what, points))| plots::floor::Series {
+        label: facets.title(base, format!("slower {what}")),
+        colour: Colour::Hue(nth),
+        points,
     });
     let series: Vec<_> = series.collect();
     let what = "Sends of all trials. The dashed line is what a round trip and a sync take alone.";

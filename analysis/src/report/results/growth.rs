@@ -1,7 +1,5 @@
 //! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how long that takes.
 
-use std::fmt;
-
 use telegraft_formats::results::{EventKind, EventRow, LatencyUs};
 
 use crate::groups::group::Group;
@@ -32,27 +30,20 @@ const COLUMNS: [Column; 10] = [
 ];
 
 /// What the cluster does besides its usual work.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 enum Task {
+    #[strum(to_string = "a follower restarts")]
     Restart,
+    #[strum(to_string = "the replicas write a checkpoint")]
     Checkpoint,
+    #[strum(to_string = "a replica joins")]
     Join,
+    #[strum(to_string = "a replica is replaced")]
     Replace,
 }
 
 impl Task {
     const ALL: [Task; 4] = [Task::Restart, Task::Checkpoint, Task::Join, Task::Replace];
-}
-
-impl fmt::Display for Task {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Task::Restart => "a follower restarts",
-            Task::Checkpoint => "the replicas write a checkpoint",
-            Task::Join => "a replica joins",
-            Task::Replace => "a replica is replaced",
-        })
-    }
 }
 
 /// A part of a run in which the cluster does one thing.

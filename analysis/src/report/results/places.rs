@@ -7,12 +7,13 @@ use telegraft_formats::results::{LogStorage, Operation, OrOther};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Kind, Targets};
 
-use crate::groups::differences::differing;
+use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::op::SEND;
 use crate::input::run::Run;
+use crate::lists::grouped_by_fit;
 use crate::number::{plain, sig3};
 use crate::report::cells::response_ms;
 use crate::report::context::Context;
@@ -133,21 +134,10 @@ fn compared<'r, 'c, 'a>(
     settings: &[Setting],
     alike: impl Fn(&Row<'_, '_>, &Row<'_, '_>) -> bool,
 ) -> Vec<Vec<&'r Row<'c, 'a>>> {
-    let mut sets: Vec<Vec<&Row<'_, '_>>> = Vec::new();
-    for row in rows.iter().filter(|row| row.kind == kind) {
-        let fits = |first: &Row<'_, '_>| {
-            let changed = differing(first.group, row.group);
-            alike(first, row)
-                && changed.is_some_and(|all| {
-                    all.iter()
-                        .all(|(it, ..)| it.is(|it| settings.contains(&it)))
-                })
-        };
-        match sets.iter_mut().find(|set| fits(set[0])) {
-            Some(set) => set.push(row),
-            None => sets.push(vec![row]),
-        }
-    }
+    let of_kind = rows.iter().filter(|row| row.kind == kind);
+    let mut sets = grouped_by_fit(of_kind, |set, row| {
+        alike(set[0], row) && same_but(set[0].group, row.group, settings)
+    });
     sets.retain(|set| set.len() > 1);
     sets
 }

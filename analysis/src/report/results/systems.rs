@@ -10,6 +10,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::system::is_default;
+use crate::lists::grouped_by_fit;
 use crate::number::{Number, spread};
 use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
@@ -55,20 +56,15 @@ fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&
 /// Sorts by workload, and puts configurations that differ only in the system next to each other.
 /// The default system comes first.
 pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Group<'a>>> {
-    let mut sets: Vec<Vec<&Group<'_>>> = Vec::new();
-    for of_workload in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
-        let mut of_workload = of_workload.to_vec();
-        // A system joins the first set that fits, which must be that of its reference.
+    // A system joins the first set that fits, which must be that of its reference.
+    let mut groups = groups.to_vec();
+    for of_workload in groups.chunk_by_mut(|one, other| one.any().workload == other.any().workload)
+    {
         of_workload.sort_by_key(|group| (!is_default(group.any()), plainness(group).0));
-        for group in of_workload {
-            let fits = |set: &&mut Vec<&Group<'_>>| set.iter().all(|it| same_but_system(it, group));
-            match sets.iter_mut().find(fits) {
-                Some(set) => set.push(group),
-                None => sets.push(vec![group]),
-            }
-        }
     }
-    sets
+    grouped_by_fit(groups, |set, group| {
+        set.iter().all(|it| same_but_system(it, group))
+    })
 }
 
 /// Returns whether a system syncs a write before it acknowledges it. Other programs disturb single counts.

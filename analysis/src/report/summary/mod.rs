@@ -20,7 +20,7 @@ pub(super) use rows::{milliseconds, percent};
 use serde::Serialize;
 
 use super::context::Context;
-use super::document::{Block, Figure};
+use super::document::{Block, Figure, Section};
 use super::table::Table;
 use super::text::Text;
 use super::{topics, warnings};
@@ -69,23 +69,18 @@ impl Summary {
 
     /// Returns the summary for the start of a document. The first answer leads, and the plots are about it.
     pub(super) fn blocks(&self, plots: Vec<Figure>) -> Vec<Block> {
-        let mut blocks = vec![Block::Answer(Text::plain(&self.verdict))];
-        if !self.warnings.is_empty() {
-            blocks.push(Block::Warnings(
-                self.warnings.iter().map(Text::plain).collect(),
-            ));
-        }
+        let mut lead = Section::new("", "");
+        lead.blocks.push(Block::Answer(Text::plain(&self.verdict)));
+        lead.warnings(self.warnings.iter().map(Text::plain).collect());
         let mut answers = self.answers.iter().map(|answer| Text::plain(&answer.text));
-        blocks.extend(answers.next().map(Block::Answer));
-        blocks.extend(plots.into_iter().map(Block::Figure));
+        lead.blocks.extend(answers.next().map(Block::Answer));
+        lead.figures(plots);
         let table = self.table();
         if !table.is_empty() {
-            blocks.push(Block::Table(table));
+            lead.blocks.push(Block::Table(table));
         }
-        if answers.len() > 0 {
-            blocks.push(Block::List(answers.collect()));
-        }
-        blocks
+        lead.list(answers.collect());
+        lead.blocks
     }
 
     /// Returns the answers to a question.

@@ -133,10 +133,7 @@ fn heads(column: &Column) -> Vec<String> {
 fn bound_key(key: &str, bound: &str) -> String {
     let unit = UNITS.iter().find(|unit| key.ends_with(*unit));
     let unit = unit.copied().unwrap_or("");
-    match key.strip_suffix(unit) {
-        Some(name) => format!("{name}_{bound}{unit}"),
-        None => format!("{key}_{bound}"),
-    }
+    format!("{}_{bound}{unit}", key.strip_suffix(unit).unwrap_or(key))
 }
 
 /// Returns one field for each head of the column.

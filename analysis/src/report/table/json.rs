@@ -13,8 +13,7 @@
 //! A cell is a string, a number with all measured digits (nine at most), an object with `low` and
 //! `high`, `null` if the value is unknown, or `">timeout"`.
 
-use serde::Serialize;
-use serde::ser::{SerializeMap as _, Serializer};
+use serde::{Serialize, Serializer};
 
 use super::csv::measured;
 use super::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table};
@@ -37,7 +36,7 @@ struct ColumnJson {
     head: &'static str,
     /// `null` if the cells have no unit.
     unit: Option<&'static str>,
-    kind: &'static str,
+    kind: ColumnKind,
 }
 
 /// The cells of a row by the keys of their columns, in order.
@@ -54,11 +53,7 @@ impl Table {
             key: column.key,
             head: column.head,
             unit: (!column.unit.is_empty()).then_some(column.unit),
-            kind: match column.kind {
-                ColumnKind::Text => "text",
-                ColumnKind::Number => "number",
-                ColumnKind::Interval => "interval",
-            },
+            kind: column.kind,
         };
         let row = |cells| RowJson {
             columns: &self.columns,
@@ -77,11 +72,7 @@ impl Table {
 
 impl Serialize for RowJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(Some(self.cells.len()))?;
-        for (column, cell) in self.columns.iter().zip(self.cells) {
-            map.serialize_entry(column.key, cell)?;
-        }
-        map.end()
+        serializer.collect_map(self.columns.iter().map(|column| column.key).zip(self.cells))
     }
 }
 
@@ -91,10 +82,7 @@ impl Serialize for Cell {
             Cell::Text(text) => serializer.serialize_str(text),
             Cell::Number(number) => JsonNumber(*number).serialize(serializer),
             Cell::Interval(low, high) => {
-                let mut map = serializer.serialize_map(Some(2))?;
-                map.serialize_entry("low", &JsonNumber(*low))?;
-                map.serialize_entry("high", &JsonNumber(*high))?;
-                map.end()
+                serializer.collect_map([("low", JsonNumber(*low)), ("high", JsonNumber(*high))])
             }
             Cell::BeyondTimeout => serializer.serialize_str(BEYOND_TIMEOUT),
             Cell::Unknown => serializer.serialize_none(),

@@ -65,7 +65,8 @@ pub(crate) struct Column {
 }
 
 /// The kind of values in a column. Any cell may also be unknown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub(crate) enum ColumnKind {
     Text,
     Number,

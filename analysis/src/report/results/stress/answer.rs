@@ -8,7 +8,6 @@ use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressAnswer};
 use crate::number::{count, plain, sig3};
-use crate::report::cells::count_f64;
 use crate::report::conditions;
 use crate::report::context::Context;
 use crate::report::lists::listed;
@@ -136,9 +135,7 @@ fn answer(stress: &[Stress]) -> Text {
     let all = stress.len();
     let others = |rest: &[(usize, StressAnswer)]| {
         let rest = rest.iter().filter(|(n, _)| *n > 0);
-        let rest: Vec<String> = rest
-            .map(|(n, answer)| format!("{n} {}", answer.name()))
-            .collect();
+        let rest: Vec<String> = rest.map(|(n, answer)| format!("{n} {answer}")).collect();
         match rest.as_slice() {
             [] => String::new(),
             rest => format!(" Of the others, {}.", listed(rest, "and")),
@@ -189,7 +186,7 @@ fn exceptions(stress: &[Stress]) -> Vec<Text> {
             if text.chars().count() > MAX_REASON {
                 text = text.chars().take(MAX_REASON).collect::<String>() + "…";
             }
-            let name = stress.answer().name();
+            let name = stress.answer();
             Text::plain(format!("{MARK} {} ({name}): {text}.", stress.name))
         })
         .collect();
@@ -267,7 +264,7 @@ fn fresh(stress: &[Stress]) -> Option<Text> {
 fn time(ms: u64) -> String {
     match ms {
         ..1000 => format!("{ms} ms"),
-        _ => format!("{:.1} s", count_f64(ms) / 1e3),
+        _ => format!("{:.1} s", ms as f64 / 1e3),
     }
 }
 
@@ -394,7 +391,7 @@ fn digests(stress: &[Stress]) -> Option<Text> {
 /// Returns the longest time without a successful send: `4.27 s`.
 pub(crate) fn longest_outage(stress: &[Stress]) -> Option<String> {
     let outages = verdicts(stress).map(|it| it.check.longest_outage_ns);
-    Some(format!("{} s", sig3(count_f64(outages.max()?) / 1e9)))
+    Some(format!("{} s", sig3(outages.max()? as f64 / 1e9)))
 }
 
 /// Describes the longest outage, and the time to heal.

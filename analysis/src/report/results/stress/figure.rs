@@ -12,7 +12,6 @@ use crate::input::run::Run;
 use crate::input::stress::Stress;
 use crate::plots::replica_lanes::{Replica, Second};
 use crate::plots::{Heading, faults};
-use crate::report::cells::count_f64;
 use crate::report::colours;
 use crate::report::context::Context;
 use crate::report::document::Figure;
@@ -124,8 +123,8 @@ fn replicas(run: &Run) -> Vec<Replica> {
             begins_s: f64::from(seen.second),
             leads: seen.leads(),
             term: seen.term?,
-            lag: count_f64(seen.lag_entries.unwrap_or(0).min(unapplied)),
-            unapplied: count_f64(unapplied),
+            lag: seen.lag_entries.unwrap_or(0).min(unapplied) as f64,
+            unapplied: unapplied as f64,
         })
     };
     let lane = |(id, seconds): (&u64, &Vec<ReplicaSecond>)| {

@@ -88,7 +88,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         };
         table.row(vec![
             Cell::text(marked(stress)),
-            Cell::text(stress.answer().name()),
+            Cell::text(stress.answer().to_string()),
             verdict.map_or(Cell::Unknown, |_| Cell::count(stress.violations())),
             words(|verdict| verdict.replicas.to_string()),
             words(|verdict| verdict.seed.to_string()),
@@ -141,7 +141,8 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         add(&mut of_kind.done, tally.done);
         add(&mut of_kind.happened, tally.happened);
     }
-    let totals = totals(context);
+    // What the proxies counted.
+    let totals = summed(verdicts(context).filter(|verdict| !in_namespaces(verdict)));
     for (kind, (runs, never, tally)) in kinds {
         let name = match never {
             0 => kind.name().to_owned(),
@@ -177,11 +178,6 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
 
 fn in_namespaces(verdict: &StressVerdict) -> bool {
     verdict.links == "namespaces"
-}
-
-/// Adds up what the proxies counted.
-fn totals(context: &Context<'_>) -> LinkTotals {
-    summed(verdicts(context).filter(|verdict| !in_namespaces(verdict)))
 }
 
 fn summed<'a>(verdicts: impl Iterator<Item = &'a StressVerdict>) -> LinkTotals {

@@ -92,12 +92,7 @@ impl Space {
 
     /// The width of the place in points, and that of the next wider one.
     pub(super) fn lines(self) -> (f64, Option<f64>) {
-        let at = match self {
-            Space::Column => 0,
-            Space::Page => 1,
-            Space::WidePage => 2,
-            Space::Turned => 3,
-        };
+        let at = self as usize;
         (LINES[at], LINES.get(at + 1).copied())
     }
 }
@@ -220,17 +215,12 @@ fn most_lines(place: Space) -> f64 {
 /// Whether so many cells wrap that a wider place is better.
 fn broken(columns: &[Set], size: &Size, widths: &[Option<f64>], place: Space) -> bool {
     let lines = lines(columns, size, widths);
-    let many = lines.iter().sum::<f64>() > 1.5 * f64::from(count(lines.len()));
+    let many = lines.iter().sum::<f64>() > 1.5 * lines.len() as f64;
     match place {
         Space::Column => many,
         Space::Page | Space::WidePage => many && lines.len() > LIST,
         Space::Turned => false,
     }
-}
-
-/// Converts a number of rows or columns, which is always small.
-fn count(of: usize) -> u32 {
-    u32::try_from(of).unwrap_or(u32::MAX)
 }
 
 /// Whether the table fits a line without wrapping.
@@ -242,7 +232,7 @@ fn fits(columns: &[Set], size: &Size, line: f64) -> bool {
 /// fit.
 fn paragraphs(columns: &[Set], size: &Size, page: f64, most: f64) -> Option<Vec<Option<f64>>> {
     let natural = |column: &Set| column.width() * size.scale * SLACK;
-    let gaps = 2.0 * size.gap * f64::from(count(columns.len().saturating_sub(1)));
+    let gaps = 2.0 * size.gap * columns.len().saturating_sub(1) as f64;
     let free = page - gaps;
     let total: f64 = columns.iter().map(natural).sum();
     if total <= free {
@@ -265,7 +255,7 @@ fn paragraphs(columns: &[Set], size: &Size, page: f64, most: f64) -> Option<Vec<
         if count == 0 || left <= 0.0 {
             return None;
         }
-        let fair = left / f64::from(self::count(count));
+        let fair = left / count as f64;
         let small = |(column, wrapped): (&Set, &bool)| *wrapped && natural(column) <= fair;
         if let Some(at) = columns.iter().zip(&wrapped).position(small) {
             wrapped[at] = false;
