@@ -79,7 +79,7 @@ CASES = [
 def measure(telegraft: str, case: Case, directory: Path) -> tuple[float, float | None, list[str]]:
     """Returns the rate, the median in milliseconds, and the warnings."""
     population = "population = { users = 2, rooms = 1, rooms_per_user = 1 }"
-    (directory / "case.toml").write_text("\n".join(["message_bytes = 64", case.arrival, population, case.operations]))
+    (directory / "case.toml").write_text(f"message_bytes = 64\n{case.arrival}\n{population}\n{case.operations}")
     words = [telegraft, case.command, "case.toml", "--warmup", case.warmup, "--duration", "4s"]
     words += ["--out", "results", "--format", "json", "--quiet"]
     server = None
@@ -92,9 +92,9 @@ def measure(telegraft: str, case: Case, directory: Path) -> tuple[float, float |
         (directory / "known.toml").write_text(f'name = "known"\ncommand = {command}\nhas = {json.dumps(has)}\n')
         words += ["--system-file", "known.toml", "--replicas", "1"]
     if case.command == "find-max":
-        words += "--slo-p99 5s --start-rate 70 --max-rate 130 --repeats 1 --precision 0.04".split()
+        words += ["--slo-p99", "5s", "--start-rate", "70", "--max-rate", "130", "--repeats", "1", "--precision", "0.04"]
     try:
-        done = subprocess.run(words, cwd=directory, capture_output=True, text=True, timeout=120)
+        done = subprocess.run(words, check=False, cwd=directory, capture_output=True, text=True, timeout=120)
     finally:
         if server is not None:
             server.kill()
@@ -118,7 +118,8 @@ def check(telegraft: str, case: Case) -> tuple[bool, str]:
         is_right = (
             abs(rate / case.rate - 1) <= TOLERANCE
             and (case.median_ms is None or abs((median or 0) / case.median_ms - 1) <= TOLERANCE)
-            and [case.overload is not None and case.overload in text for text in overloads] == [True] * bool(case.overload)
+            and [case.overload is not None and case.overload in text for text in overloads]
+            == [True] * bool(case.overload)
         )
         if is_right:
             break

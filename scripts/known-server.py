@@ -38,12 +38,12 @@ class Server:
         now, parts, query = time.monotonic(), urlsplit(url).path.split("/"), dict(parse_qsl(urlsplit(url).query))
         if parts[-1] == "status":
             indexes = dict.fromkeys(("commit_index", "applied_index", "last_index"), self.index)
-            status = dict(id=1, cluster_id="null", role="leader", term=1, first_index=1, digest="")
+            status = {"id": 1, "cluster_id": "null", "role": "leader", "term": 1, "first_index": 1, "digest": ""}
             return 200, {**status, **indexes, "members": [], "peers": []}, now
         if method == "GET" and parts[-1] == "messages":
             room, limit = self.rooms.get(int(parts[3]), []), int(query.get("limit", 100))
             page = room[int(query["after"]) :][:limit] if "after" in query else room[-limit:]
-            return 200, dict(messages=page, applied_index=self.index), now + self.options.read_time
+            return 200, {"messages": page, "applied_index": self.index}, now + self.options.read_time
         if method == "GET":
             return 404, {}, now
         if key in self.keyed:
@@ -51,7 +51,7 @@ class Server:
         if (done := self.written(now)) is None:
             return 503, {}, now
         self.index += 1
-        made: dict[str, object] = dict(index=self.index, term=1)
+        made: dict[str, object] = {"index": self.index, "term": 1}
         if parts[-1] == "messages":
             room = self.rooms.setdefault(int(parts[3]), [])
             room.append(dict(json.loads(body), seq=len(room) + 1, sent_at=0))
