@@ -451,6 +451,8 @@ impl Common {
             options:
                 Options {
                     spare: _,
+                    max_window_bytes: _,
+                    longest_wait: _,
                     announce_after: _,
                     first_election: _,
                     longest_timeout: _,

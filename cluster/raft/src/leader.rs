@@ -176,7 +176,7 @@ impl Leader {
         }
         match result {
             // If successful: update the follower's next index and match index.
-            AppendResult::Matched { durable } => peer.matched(&common.log, now, durable),
+            AppendResult::Matched { durable } => peer.matched(common, now, durable),
             // If the logs are inconsistent: lower the next index. `flush` then retries.
             AppendResult::Conflict {
                 prev_index,
@@ -271,21 +271,21 @@ impl Leader {
 
     /// Sends entries that were read from the log for a follower far behind. Without entries, the
     /// read failed.
-    pub(super) fn fetched(&mut self, common: &mut Common, peer: NodeId, entries: Vec<Entry>) {
-        let Some(progress) = self.peers.get_mut(&peer) else {
+    pub(super) fn fetched(&mut self, common: &mut Common, now: Time, id: NodeId, read: Vec<Entry>) {
+        let Some(peer) = self.peers.get_mut(&id) else {
             return;
         };
-        let Some(first) = entries.first() else {
-            progress.fetch_failed = true;
+        let Some(first) = read.first() else {
+            peer.fetch_failed = true;
             return;
         };
         // The read may date from an earlier leadership, or from before a probe.
-        let wanted = !progress.is_probing() && progress.next_index == first.index;
-        let ours = entries.iter().zip(first.index..).all(|(entry, index)| {
+        let wanted = !peer.is_probing() && peer.next_index == first.index;
+        let ours = read.iter().zip(first.index..).all(|(entry, index)| {
             entry.index == index && common.log.term(index) == Some(entry.term)
         });
-        if wanted && ours && progress.may_send(common.config.max_inflight_appends) {
-            send_entries(common, peer, progress, self.rounds.newest(), entries);
+        if wanted && ours && peer.may_send(common) {
+            send_entries(common, now, id, peer, self.rounds.newest(), read);
         }
     }
 
@@ -308,7 +308,8 @@ impl Leader {
         let heartbeat = (!self.peers.is_empty()).then_some(self.heartbeat_at);
         let transfer = self.transfer.as_ref().map(|transfer| transfer.until);
         let sends = self.peers.values().filter_map(Progress::next_send);
-        let next = heartbeat.into_iter().chain(transfer).chain(sends).min();
+        let own = [heartbeat, transfer, self.reads.round_at];
+        let next = own.into_iter().flatten().chain(sends).min();
         next.unwrap_or(Time::from_nanos(u64::MAX))
     }
 
@@ -316,14 +317,14 @@ impl Leader {
     /// heartbeat if one is due, if reads wait for a round, or to announce a commit.
     pub(super) fn flush(&mut self, common: &mut Common, now: Time) {
         let serves = self.serves(common);
-        let beat = self.heartbeat_due || (serves && self.reads.want_round());
+        let beat = self.heartbeat_due || (serves && self.reads.want_round(common, now));
         if beat {
             self.heartbeat_due = false;
             self.heartbeat_at = now + common.config.heartbeat_interval;
             let round = self.rounds.begin(now, common.config.election_timeout);
             // ⚠ Until the leader serves, its commit index may miss entries of earlier leaders.
             if serves {
-                self.reads.join(round, common.commit);
+                self.reads.join(now, round, common.commit);
             }
         }
         let round = self.rounds.newest();
@@ -348,9 +349,10 @@ impl Leader {
             } else {
                 Duration::ZERO
             };
+            let delay = delay.max(peer.gathers_for(common, now));
             if !peer.waits(common.log.last(), now, delay) {
                 let first = peer.next_index;
-                send_what_is_missing(common, *id, peer, round);
+                send_missing(common, now, *id, peer, round);
                 peer.time_entries_from(first, common.log.last(), now);
             }
             if peer.is_announcement_due(common, now) || beat {
@@ -406,10 +408,9 @@ impl Leader {
 }
 
 /// Sends a follower the next entries, as far as its window and its allowance permit.
-fn send_what_is_missing(common: &mut Common, id: NodeId, peer: &mut Progress, round: u64) {
-    let max_in_flight = common.config.max_inflight_appends;
+fn send_missing(common: &mut Common, now: Time, id: NodeId, peer: &mut Progress, round: u64) {
     while peer.next_index <= common.log.last()
-        && peer.may_send(max_in_flight)
+        && peer.may_send(common)
         && let Some(max_bytes) = peer.allowance.next_message(common)
     {
         let in_memory = peer.next_index >= common.log.tail_first();
@@ -424,13 +425,14 @@ fn send_what_is_missing(common: &mut Common, id: NodeId, peer: &mut Progress, ro
             }
             return;
         };
-        send_entries(common, id, peer, round, entries);
+        send_entries(common, now, id, peer, round, entries);
     }
 }
 
 /// Sends a follower its next entries.
 fn send_entries(
     common: &mut Common,
+    now: Time,
     id: NodeId,
     peer: &mut Progress,
     round: u64,
@@ -439,8 +441,7 @@ fn send_entries(
     let bytes = entries.iter().map(Entry::encoded_len).sum();
     let last = peer.next_index - 1 + entries.len() as LogIndex;
     append_entries(common, id, peer, round, entries);
-    peer.sent(last);
-    peer.allowance.sent(bytes);
+    peer.sent(now, last, bytes);
 }
 
 /// Sends an AppendEntries that begins at the follower's next index. Without entries it is a

@@ -74,6 +74,7 @@
 //! | `options` | the settings that a core can do without |
 //! | `timeouts` | replicas with different election timeouts, or with too short ones |
 //! | `announce` | tells followers of a commit before the next heartbeat |
+//! | `window` | fits the bytes and messages in flight to a follower's distance and link |
 //! | `spare` | paces the followers that no majority needs |
 //! | `contradiction` | messages that no correct peer sends |
 //! | `leader/lost_entries` | replicas that have lost durable entries |
@@ -101,6 +102,7 @@ pub mod time;
 mod timeouts;
 mod types;
 mod upkeep;
+mod window;
 
 #[doc(hidden)]
 pub use contradiction::Contradiction;
@@ -120,6 +122,8 @@ pub use spare::SparePace;
 pub use types::{Configuration, Entry, HardState, LogIndex, NodeId, Payload, Term};
 #[doc(hidden)]
 pub use upkeep::FollowerHealth;
+#[doc(hidden)]
+pub use window::Window;
 
 use std::mem;
 use std::time::Duration;
@@ -349,7 +353,7 @@ impl Raft {
     /// not be read.
     pub fn entries_fetched(
         &mut self,
-        _now: Time,
+        now: Time,
         peer: NodeId,
         first: LogIndex,
         entries: Vec<Entry>,
@@ -359,7 +363,7 @@ impl Raft {
         }
         self.common.open_fetches.remove(&peer);
         if let RoleState::Leader(leader) = &mut self.role {
-            leader.fetched(&mut self.common, peer, entries);
+            leader.fetched(&mut self.common, now, peer, entries);
         }
     }
 

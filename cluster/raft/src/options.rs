@@ -10,6 +10,10 @@ use crate::spare::SparePace;
 #[must_use]
 pub struct Options {
     pub(crate) spare: SparePace,
+    /// The most bytes in flight to a follower; none if only the number of messages is limited.
+    pub(crate) max_window_bytes: Option<usize>,
+    /// A window holds what its follower stores in this time.
+    pub(crate) longest_wait: Duration,
     /// How long after a commit a leader tells its idle followers; none if they wait for a heartbeat.
     pub(crate) announce_after: Option<Duration>,
     /// In term 0, the time between this replica's pre-votes; none for the election timeout.
@@ -27,6 +31,19 @@ pub struct Options {
 }
 
 impl Options {
+    /// Fits what a leader has in flight to each follower, so that writes and reads take one round trip at any distance.
+    ///
+    /// A follower gets as many bytes as it stores within `longest_wait`, up to about `max_bytes`. Heartbeats may wait that
+    /// long behind them, so choose a time between the round trip and the election timeout. While two or more messages are
+    /// unanswered, entries and reads gather for 1 ms, or for less than 1 % of a long round trip.
+    /// [`Config::max_inflight_appends`](crate::Config::max_inflight_appends) still holds, and should be a few hundred.
+    ///
+    /// By default, only that field limits the messages, and at most two rounds of reads are unanswered.
+    pub fn adapt_window(mut self, max_bytes: usize, longest_wait: Duration) -> Self {
+        (self.max_window_bytes, self.longest_wait) = (Some(max_bytes), longest_wait);
+        self
+    }
+
     /// Sets how fast a leader sends entries to followers that it does not need for a majority. By default, nothing waits.
     pub fn pace_spare_followers(mut self, pace: SparePace) -> Self {
         self.spare = pace;

@@ -1,14 +1,15 @@
 //! What a leader knows about each follower, and how it sends entries to it.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::announce::Announced;
+use super::common::Common;
 use super::explore::Fingerprint;
 use super::leader::lost_entries::History;
 use super::log::RaftLog;
 use super::spare::{Allowance, StoreTime};
 use super::types::{LogIndex, Term};
+use super::window::{UNHINDERED, Window};
 use crate::time::Time;
 
 /// How the leader sends entries to a follower.
@@ -21,10 +22,7 @@ enum Pace {
         waiting: bool,
     },
     /// The logs agree. The leader streams entries without waiting for answers.
-    Replicate {
-        /// The last index of each message with entries that has not been answered.
-        in_flight: VecDeque<LogIndex>,
-    },
+    Replicate(Window),
 }
 
 /// What the leader knows about one follower.
@@ -97,10 +95,23 @@ impl Progress {
     }
 
     /// Whether a message with entries may be sent now.
-    pub(super) fn may_send(&self, max_in_flight: usize) -> bool {
-        match &self.pace {
-            Pace::Probe { waiting } => !waiting,
-            Pace::Replicate { in_flight } => in_flight.len() < max_in_flight,
+    pub(super) fn may_send(&self, common: &Common) -> bool {
+        let window = match &self.pace {
+            Pace::Probe { waiting } => return !waiting,
+            Pace::Replicate(window) => window,
+        };
+        let limit = window.limit.max(common.config.max_append_bytes);
+        let max_bytes = common.options.max_window_bytes;
+        let has_room = max_bytes.is_none_or(|most| window.bytes < limit.min(most));
+        let messages = window.ends().len();
+        messages < common.config.max_inflight_appends && (has_room || messages < UNHINDERED)
+    }
+
+    /// How much longer new entries gather, because the last message has only just left.
+    pub(super) fn gathers_for(&self, common: &Common, now: Time) -> Duration {
+        match (&self.pace, common.options.max_window_bytes) {
+            (Pace::Replicate(window), Some(_)) => window.gathers_until().unwrap_or(now).since(now),
+            _ => Duration::ZERO,
         }
     }
 
@@ -119,19 +130,20 @@ impl Progress {
     }
 
     /// Records that entries from `next_index` to `last` were sent.
-    pub(super) fn sent(&mut self, last: LogIndex) {
+    pub(super) fn sent(&mut self, now: Time, last: LogIndex, bytes: usize) {
+        self.allowance.sent(bytes);
         match &mut self.pace {
             Pace::Probe { waiting } => *waiting = true,
-            Pace::Replicate { in_flight } => {
-                in_flight.push_back(last);
+            Pace::Replicate(window) => {
+                window.sent(now, last, bytes);
                 self.next_index = last + 1;
             }
         }
     }
 
     /// Records that the follower's log equals the leader's and is durable up to `durable`.
-    pub(super) fn matched(&mut self, log: &RaftLog, now: Time, durable: LogIndex) {
-        if durable > self.match_index || durable == log.last() {
+    pub(super) fn matched(&mut self, common: &Common, now: Time, durable: LogIndex) {
+        if durable > self.match_index || durable == common.log.last() {
             self.progressed_at = now;
             self.checkpoint_bytes = 0;
         }
@@ -143,12 +155,10 @@ impl Progress {
                 // Entries that the follower has but that are not durable there are sent again.
                 // There are rarely many.
                 self.next_index = self.lowest_next();
-                self.pace = Pace::Replicate {
-                    in_flight: VecDeque::new(),
-                };
+                self.pace = Pace::Replicate(Window::default());
             }
-            Pace::Replicate { in_flight } => {
-                while in_flight.pop_front_if(|last| *last <= durable).is_some() {}
+            Pace::Replicate(window) => {
+                window.answered(now, durable, common.options.longest_wait);
                 self.next_index = self.next_index.max(self.lowest_next());
             }
         }
@@ -183,7 +193,7 @@ impl Progress {
         // unanswered message, and a follower never refuses what has matched.
         let stale = match self.pace {
             Pace::Probe { .. } => prev_index + 1 != self.next_index,
-            Pace::Replicate { .. } => prev_index >= self.next_index,
+            Pace::Replicate(_) => prev_index >= self.next_index,
         };
         if stale || prev_index <= self.match_index {
             return;
@@ -255,9 +265,9 @@ impl Progress {
         out.flag(*needs_checkpoint);
         match pace {
             Pace::Probe { waiting } => out.numbers([u64::from(*waiting)]),
-            Pace::Replicate { in_flight } => {
+            Pace::Replicate(window) => {
                 out.numbers([2]);
-                out.numbers(in_flight.iter().copied());
+                out.numbers(window.ends());
             }
         }
         if out.reads {

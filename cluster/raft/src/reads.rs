@@ -9,11 +9,8 @@ use super::explore::Fingerprint;
 use super::io::{ReadContext, ReadRefusal};
 use super::message::Body;
 use super::types::{LogIndex, NodeId};
+use super::window::{UNHINDERED, gathers_until};
 use crate::time::Time;
-
-/// How many rounds with reads may be unanswered at once: one on its way to the followers and one on
-/// its way back. Reads that arrive meanwhile share the next round.
-const MAX_READ_ROUNDS: usize = 2;
 
 /// A question to the leader counts as lost after this many heartbeat intervals.
 const ASK_AGAIN_AFTER: u32 = 2;
@@ -119,6 +116,7 @@ impl Rounds {
 #[derive(Clone, Debug)]
 struct ReadRound {
     round: u64,
+    sent_at: Time,
     index: LogIndex,
     askers: Vec<Asker>,
 }
@@ -128,6 +126,8 @@ struct ReadRound {
 pub(super) struct LeaderReads {
     /// Reads that have joined no round yet.
     waiting: Vec<Asker>,
+    /// When their round begins, unless an answer lets it begin earlier.
+    pub(super) round_at: Option<Time>,
     rounds: VecDeque<ReadRound>,
     pending: usize,
 }
@@ -141,16 +141,24 @@ impl LeaderReads {
         self.waiting.push(asker);
     }
 
-    /// Whether a new round should begin for the waiting reads.
-    pub(super) fn want_round(&self) -> bool {
-        !self.waiting.is_empty() && self.rounds.len() < MAX_READ_ROUNDS
+    /// Whether a new round should begin for the waiting reads. Otherwise they share a later one.
+    pub(super) fn want_round(&mut self, common: &Common, now: Time) -> bool {
+        if self.waiting.is_empty() || self.rounds.len() < UNHINDERED {
+            return !self.waiting.is_empty();
+        }
+        let (oldest, newest) = (&self.rounds[0], &self.rounds[self.rounds.len() - 1]);
+        let adapts = common.options.max_window_bytes.is_some();
+        self.round_at = adapts.then(|| gathers_until(oldest.sent_at, newest.sent_at));
+        self.round_at.is_some_and(|at| now >= at)
     }
 
     /// Lets all waiting reads join `round`. Their read index is the current commit index.
-    pub(super) fn join(&mut self, round: u64, commit: LogIndex) {
+    pub(super) fn join(&mut self, now: Time, round: u64, commit: LogIndex) {
+        self.round_at = None;
         if !self.waiting.is_empty() {
             self.rounds.push_back(ReadRound {
                 round,
+                sent_at: now,
                 index: commit,
                 askers: mem::take(&mut self.waiting),
             });
@@ -181,6 +189,7 @@ impl LeaderReads {
     pub(super) fn fingerprint(&self, out: &mut Fingerprint) {
         let LeaderReads {
             waiting,
+            round_at: _,
             rounds,
             pending: _,
         } = self;

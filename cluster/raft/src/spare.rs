@@ -10,6 +10,7 @@ use super::common::Common;
 use super::leader::Leader;
 use super::progress::Progress;
 use super::types::{LogIndex, NodeId};
+use super::window::UNHINDERED;
 use crate::time::Time;
 
 /// How fast a leader sends entries to a follower that no majority needs.
@@ -27,8 +28,7 @@ const PER_PROPOSED_BYTE: i64 = 2;
 /// A follower waits until it may get this fraction of a second's bytes, because each message costs it a sync.
 const LEAST_PART: u32 = 200;
 
-/// How many bytes of entries a follower may get now: a token bucket. A message takes all that has gathered. So messages are
-/// short on a fast network, where they then disturb little, and long on a slow one, where few can be on their way.
+/// How many bytes of entries a follower may get now: a token bucket. A message takes all that has gathered.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Allowance {
     /// None if nothing limits the follower. It is negative after an entry that was longer than the allowance.
@@ -45,12 +45,13 @@ impl Allowance {
         }
     }
 
-    /// Adds the bytes for the time since the last call. A follower that was not limited begins with a full allowance.
+    /// Adds the bytes for the time since the last call. A follower that was not limited begins with a full allowance, which
+    /// is two messages. A large window does not add to it, because a burst disturbs the others.
     pub(super) fn refill(&mut self, common: &Common, now: Time) {
         let Some(rate) = common.options.spare.bytes_per_second else {
             return;
         };
-        let full = signed(common.config.max_append_bytes * common.config.max_inflight_appends);
+        let full = signed(common.config.max_append_bytes * UNHINDERED);
         let earned = (now.since(self.at).as_secs_f64() * f64::from(rate.get())) as i64;
         self.bytes = Some(self.bytes.map_or(full, |bytes| full.min(bytes + earned)));
         // Keep the time that was too short for a byte.

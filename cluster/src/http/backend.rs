@@ -156,8 +156,8 @@ pub enum ChangeRefused {
         /// The number of voters after the change.
         voters: usize,
     },
-    /// The next leader does not answer, cannot store entries, or is being refilled.
-    #[error("replica {0} cannot lead: it does not answer, or cannot store entries")]
+    /// The next leader does not answer, cannot store or read entries, or is being refilled.
+    #[error("replica {0} cannot lead: it does not answer, or cannot store or read entries")]
     CannotLead(NodeId),
 }
 

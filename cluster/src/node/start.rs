@@ -22,6 +22,7 @@ use super::peers::local::Local;
 use super::peers::transfers::Transfers;
 use super::peers::{Peers, addresses, links};
 use super::settings::bounds::MAX_BATCH;
+use super::settings::bounds::MAX_WINDOW_BYTES;
 use super::settings::timing::LONGEST_WISE_TIMEOUT;
 use super::settings::{Settings, StartOptions};
 use super::shared::context::Context;
@@ -46,9 +47,8 @@ const LEAST_PATIENCE: Duration = Duration::from_millis(100);
 const MAX_APPEND_BYTES: usize = 256 << 10;
 /// The same for the smallest batches. It still holds more entries than a follower syncs one by one in a round trip.
 const SHORT_APPEND_BYTES: usize = 16 << 10;
-/// How many AppendEntries with entries may be unanswered for each follower. The follower writes one while
-/// the next one is on its way. With more of them, each would only be smaller.
-const MAX_INFLIGHT_APPENDS: usize = 2;
+/// How many AppendEntries with entries may be unanswered for each follower. Only one that has hung for seconds gets so many.
+const MAX_INFLIGHT_APPENDS: usize = 512;
 /// How fast followers get entries that no majority needs. With the delay, they wake up less often, and sync fewer and
 /// larger batches. With the limit, a replica that joins takes little time from the others.
 const SPARE_PACE: SparePace = SparePace {
@@ -251,6 +251,7 @@ pub(super) async fn start_as(
         reader: reader.clone(),
         ballast,
         context: context.clone(),
+        longest_wait: options.timing.longest_wait(),
         sending: BTreeMap::new(),
         arriving: None,
     };
@@ -328,6 +329,7 @@ fn raft_options(start: &StartOptions) -> Options {
         .limit_lease(start.timing.promise_for_lease())
         .wait_for_followers(LEAST_PATIENCE)
         .wait_for_late_votes(LONGEST_WISE_TIMEOUT)
+        .adapt_window(MAX_WINDOW_BYTES, start.timing.longest_wait())
         .pace_spare_followers(SPARE_PACE)
         .announce_commits_after(ANNOUNCE_DELAY);
     if start.leads_first {

@@ -1,9 +1,11 @@
 //! Clusters of complete nodes in one thread, with a virtual clock, network and disk.
 
 mod details;
+mod distance;
 mod operation;
 mod readiness;
 mod room;
+mod slow_reads;
 mod standing;
 mod timeouts;
 
@@ -36,6 +38,7 @@ struct Cluster {
     disks: BTreeMap<NodeId, Arc<SimDisk>>,
     /// How long each write takes on the slow disks, from the next start on.
     slow_disks: BTreeMap<NodeId, Duration>,
+    read_times: slow_reads::ReadTimes,
     nodes: BTreeMap<NodeId, (Node, SimNode)>,
 }
 
@@ -77,6 +80,7 @@ impl Cluster {
                 .map(|id| (id, Arc::new(SimDisk::new())))
                 .collect(),
             slow_disks: BTreeMap::new(),
+            read_times: slow_reads::ReadTimes::default(),
             nodes: BTreeMap::new(),
         }
     }
@@ -98,7 +102,7 @@ impl Cluster {
             clock: Arc::new(SimClock::new(Time::from_millis(1_000_000 * id))),
             disk: Arc::clone(&self.disks[&id]) as _,
             transport: Arc::new(self.network.transport(id)),
-            spawner: process.spawner(),
+            spawner: self.read_times.spawner(id, &process),
             seed,
             observer: None,
         };

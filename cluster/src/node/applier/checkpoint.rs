@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::Applier;
+use crate::node::shared::health::ReadFor;
 use crate::raft::LogIndex;
 
 /// The distance between two checkpoints is at least this fraction of the number of messages, so that writing them takes
@@ -42,7 +43,8 @@ impl Applier {
             return;
         };
         let reader = self.reader.clone();
-        match self.context.read_disk(move || reader.holds(needed)).await {
+        let read = move || reader.holds(needed);
+        match self.context.read_disk(ReadFor::Applier, read).await {
             Some(Ok(true)) => {
                 self.needs = None;
                 self.context.shared.has_texts.store(true, Ordering::Relaxed);

@@ -17,6 +17,7 @@ use super::mailboxes::Compared;
 use super::mailboxes::applier::{Ask, CommittedWrite, Listener, ReadyRead, Work};
 use super::settings::Limits;
 use super::shared::context::Context;
+use super::shared::health::ReadFor;
 use super::shared::metrics::{gauge_value, observe_writes};
 use super::shared::state::{Applied, Phase};
 use crate::chat::{Chat, Digest, Image, Outcome};
@@ -224,7 +225,7 @@ impl Applier {
             }
             let reader = self.reader.clone();
             let read = move || reader.read(first, last, REPLAY_CHUNK_BYTES);
-            match self.context.read_disk(read).await {
+            match self.context.read_disk(ReadFor::Applier, read).await {
                 Some(Ok(entries)) => {
                     for entry in &entries {
                         if !self.apply_and_answer(entry, writes, at) {

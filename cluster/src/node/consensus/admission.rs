@@ -122,7 +122,7 @@ impl Consensus {
             followers.get(&id).is_some_and(|follower| {
                 let stored = follower.match_index;
                 let frees_sooner = self.admission.drops_messages && stored > status.durable_index;
-                follower.can_lead() && stored >= waiting && (follower.can_store() || frees_sooner)
+                follower.is_sound() && stored >= waiting && (follower.can_store() || frees_sooner)
             })
         };
         if self.core.members().1.agree(is_better_off) {

@@ -13,6 +13,9 @@ use crate::node::shared::health::STALLED_AFTER;
 use crate::raft::{LogIndex, NodeId, OlderCopy};
 use crate::time::Time;
 
+/// How long a follower's report of a hanging read counts. If each of its reads is slow, the next report comes within this time.
+const READ_REPORT_LIFETIME: Duration = STALLED_AFTER.saturating_mul(2);
+
 /// Why a follower stores nothing.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 enum Stall {
@@ -31,6 +34,7 @@ pub(super) struct Judgement {
     round: u64,
     stall: Option<Stall>,
     is_full: bool,
+    read_hangs: bool,
     older_copy: Option<OlderCopy>,
     /// Whether its state differs from the leader's.
     differs: bool,
@@ -42,9 +46,14 @@ impl Judgement {
         self.stall.is_none() && !self.is_full
     }
 
+    /// Whether it answers, and has the same log and state as the leader as far as it has got.
+    pub(super) fn is_sound(&self) -> bool {
+        self.stall.is_none() && self.older_copy.is_none() && !self.differs
+    }
+
     /// Whether it could serve as the leader. A full disk does not rule that out: a leader frees its disk by a drop.
     pub(super) fn can_lead(&self) -> bool {
-        self.stall.is_none() && self.older_copy.is_none() && !self.differs
+        self.is_sound() && !self.read_hangs
     }
 
     /// Why it does not catch up, for an operator.
@@ -54,6 +63,7 @@ impl Judgement {
                 "its data directory is an older copy: it has lost entries up to {}, and is being refilled",
                 copy.acknowledged
             )),
+            None if self.read_hangs => Some("a read of its disk hangs".to_owned()),
             None => self.stall.map(|stall| stall.to_string()),
         }
     }
@@ -73,12 +83,24 @@ impl Consensus {
                 round: seen.round,
                 stall: silent.or(stuck),
                 is_full: self.full_disks.contains(id),
+                read_hangs: self.hanging_reads.contains_key(&id),
                 older_copy: seen.older_copy,
                 differs: self.divergence.differs(id),
             };
             (id, judgement)
         });
         judged.collect()
+    }
+
+    /// Tells the leader while a read of this replica hangs, which its answers do not show. Forgets the old reports of others.
+    pub(super) fn report_hanging_reads(&mut self, now: Time) {
+        let reports = &mut self.hanging_reads;
+        reports.retain(|_, at| now.since(*at) < READ_REPORT_LIFETIME);
+        if !self.context.shared.health.hanging_reads(now).is_empty()
+            && let Some(leader) = self.core.status().leader
+        {
+            self.channels.peers.send(leader, Frame::ReadHangs);
+        }
     }
 
     /// Tells the followers that the core has just found to be older copies. The frame leaves before their refill.

@@ -7,7 +7,7 @@ use crate::node::shared::metrics::Metrics;
 use crate::raft::{Body, Message, Term};
 use crate::time::Time;
 
-/// The most heartbeats that wait for an answer. A leader that hears nothing for so long steps down.
+/// The most heartbeats that wait for an answer. Further ones are not measured.
 const MAX_OPEN: usize = 64;
 
 /// The heartbeats that no follower has answered yet.

@@ -103,6 +103,8 @@ pub(crate) struct Consensus {
     /// The chat has dropped the messages before this entry, and a checkpoint has its state.
     dropped_before: LogIndex,
     full_disks: room::FullDisks,
+    /// When each follower last said that a read of its disk hangs.
+    hanging_reads: BTreeMap<NodeId, Time>,
     recent_commits: freshness::RecentCommits,
     /// The earliest time of the next transfer because of this replica's disk.
     next_hand_over: Time,
@@ -132,6 +134,7 @@ impl Consensus {
             lease_notes,
             dropped_before: 0,
             full_disks: room::FullDisks::default(),
+            hanging_reads: BTreeMap::new(),
             recent_commits: freshness::RecentCommits::default(),
             next_housekeeping: context.now(),
             next_hand_over: Time::ZERO,
@@ -264,7 +267,8 @@ impl Consensus {
                 self.dropped_before = self.dropped_before.max(first);
                 self.shorten_log(now);
             }
-            Input::Disk { peer, is_full } => self.disk_reported(now, peer, is_full),
+            Input::Disk { from, is_full } => self.disk_reported(now, from, is_full),
+            Input::ReadHangs(peer) => drop(self.hanging_reads.insert(peer, now)),
             Input::ProposeDrop { command, reply } => self.propose(now, vec![command], reply),
             Input::SentCheckpoint { peer, bytes } => {
                 self.core.sent_checkpoint_bytes(now, peer, bytes);

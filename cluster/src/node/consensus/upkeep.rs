@@ -9,6 +9,7 @@ use crate::node::mailboxes::applier::Work;
 use crate::node::mailboxes::consensus::Input;
 use crate::node::mailboxes::writer::Queued;
 use crate::node::peers::wire::{Frame, Transfer};
+use crate::node::shared::health::ReadFor;
 use crate::node::shared::state::Applied;
 use crate::raft::{Committed, Entry, Fetch, LogIndex, NodeId, PeerProgress, Role};
 use crate::time::Time;
@@ -66,8 +67,8 @@ impl Consensus {
         } = fetch;
         let (reader, context) = (self.reader.clone(), self.context.clone());
         let task = async move {
-            let read = context.read_disk(move || reader.read(first, last, max_bytes));
-            if let Some(entries) = read.await {
+            let read = move || reader.read(first, last, max_bytes);
+            if let Some(entries) = context.read_disk(ReadFor::Follower, read).await {
                 let fetched = Input::Fetched {
                     peer,
                     first,
@@ -124,6 +125,7 @@ impl Consensus {
         self.feed_applier(Work::default());
         self.shorten_log(now);
         self.publish_room_of_majority(now);
+        self.report_hanging_reads(now);
         self.give_way_if_refusing(now);
         self.judge_digests(now);
         self.look_after_peers(now);
@@ -132,8 +134,7 @@ impl Consensus {
             self.offer_checkpoint();
             if self.handing_over {
                 self.hand_over(now, Why::Stops);
-            } else if self.context.shared.health.read_hangs(now) {
-                // Its own applier waits for the read, or a follower without which there may be no majority.
+            } else if self.is_held_up_by_read(now) {
                 self.hand_over_unless_recent(now, Why::CannotRead);
             }
         } else if let Some(leader) = view.leader {
@@ -158,12 +159,28 @@ impl Consensus {
         }
     }
 
+    /// Whether a hanging read holds up this leader's applier, or a follower that each majority needs. If it only delays a spare
+    /// follower, the leader stays: the next one's disk may be as slow.
+    fn is_held_up_by_read(&self, now: Time) -> bool {
+        let health = &self.context.shared.health;
+        let hanging = health.hanging_reads(now);
+        let (commit, followers) = (self.core.status().commit_index, self.judge_followers(now));
+        let needs_no_read = |id| match followers.get(&id) {
+            Some(follower) => follower.can_store() && follower.match_index >= commit,
+            None => health.can_store(now),
+        };
+        hanging.contains(&ReadFor::Applier)
+            || !hanging.is_empty() && !self.core.members().1.agree(needs_no_read)
+    }
+
     /// Transfers the leadership because of this replica's disk, unless it has just tried that.
     pub(super) fn hand_over_unless_recent(&mut self, now: Time, why: Why) {
-        // The pause counts from the end of a transfer, which may take a long election timeout and blocks all proposals.
-        if now >= self.next_hand_over || self.core.is_transferring() {
-            self.next_hand_over = now + HAND_OVER_PAUSE;
+        if now >= self.next_hand_over {
             self.hand_over(now, why);
+        }
+        // The pause counts from the end of a transfer, which may take a long election timeout and blocks all proposals.
+        if self.core.is_transferring() {
+            self.next_hand_over = now + HAND_OVER_PAUSE;
         }
     }
 

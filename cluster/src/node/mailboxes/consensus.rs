@@ -21,9 +21,7 @@ use crate::time::Time;
 /// The most waiting completions. The log writer waits if the lane is full.
 const COMPLETIONS_CAPACITY: usize = 64;
 
-/// The most waiting peer messages. More are dropped, and Raft sends them again. A peer sends one
-/// window of entries and one heartbeat an interval, so a full lane means that this process was stopped
-/// for a long time.
+/// The most waiting peer messages. The links wait while the lane is full, so further ones stay in their connections.
 const PEERS_CAPACITY: usize = 512;
 
 /// Places in the clients' lane beyond the size of the mailbox. So the status, operators and retention get through overload.
@@ -56,7 +54,9 @@ pub(crate) enum Input {
     /// The chat has dropped the messages before this entry, and a checkpoint has its state.
     Dropped { first: LogIndex },
     /// A follower says that its disk is full, or that it has room again.
-    Disk { peer: NodeId, is_full: bool },
+    Disk { from: NodeId, is_full: bool },
+    /// A follower says that a read of its disk hangs.
+    ReadHangs(NodeId),
     /// A command that drops messages. It is proposed even if the disk is full, because it leads to room.
     ProposeDrop { command: Bytes, reply: WriteReply },
     /// A follower has got so many bytes of a checkpoint.

@@ -14,8 +14,9 @@ pub(crate) use writes::{WriteReply, write_reply};
 
 /// How many states may wait while the checkpoint actor writes another one. The applier offers its state again later.
 pub(crate) const IMAGES_CAPACITY: usize = 1;
-/// The most waiting messages about the transfer of a checkpoint. Others are lost, and the leader offers its checkpoint again.
-pub(crate) const TRANSFERS_CAPACITY: usize = 16;
+/// The most waiting messages about the transfer of a checkpoint: the open requests of eight followers. Others are lost, and the
+/// leader offers its checkpoint again.
+pub(crate) const TRANSFERS_CAPACITY: usize = 128;
 /// The most waiting comparisons of followers' digests: one for each. The next comparison replaces a lost one.
 pub(crate) const COMPARED_CAPACITY: usize = MAX_MEMBERS;
 

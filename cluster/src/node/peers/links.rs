@@ -145,7 +145,7 @@ async fn receive_frames(
     let mut goes_on = true;
     while goes_on {
         match read_frame(&mut stream, &mut input, Frame::decode).await {
-            Ok(frame) => goes_on = deliver(local, peer, frame, &mut promise),
+            Ok(frame) => goes_on = deliver(local, peer, frame, &mut promise).await,
             Err(ReadError::Io(error)) => {
                 tracing::debug!(peer, "a peer's connection ended: {error}");
                 return;
@@ -165,10 +165,14 @@ async fn receive_frames(
     }
 }
 
-/// Passes a peer's frame to the actor that handles it. Drops the frame if a lane is full, because Raft
-/// sends it again. `promise` is what the peer needs when it leads. Returns whether the connection may go on.
-fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Duration) -> bool {
+/// Passes a peer's frame to the actor that handles it. `promise` is what the peer needs when it leads. Returns whether the
+/// connection may go on.
+///
+/// It waits for the consensus actor, which never blocks. The other actors may wait for a disk, so their frames are dropped if
+/// they find no room.
+async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Duration) -> bool {
     let context = &local.context;
+    let to_consensus = async |input| context.lanes.peers.send(input).await.is_err();
     let dropped = match frame {
         Frame::Raft(message) => {
             let campaigns = matches!(message.body, Body::RequestVote { pre_vote: true, .. });
@@ -181,7 +185,7 @@ fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Duration) ->
                 message,
                 promise: *promise,
             };
-            context.lanes.peers.try_send(input).is_err()
+            to_consensus(input).await
         }
         Frame::Applied { index, digest } => local
             .asks
@@ -198,15 +202,10 @@ fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Duration) ->
         Frame::Transfer(message) => local.transfers.try_send((from, message)).is_err(),
         Frame::Refill(to) => {
             standing::note_refill(local, from, to);
-            context.lanes.peers.try_send(Input::Refill(to)).is_err()
+            to_consensus(Input::Refill(to)).await
         }
-        Frame::Disk { is_full } => {
-            let input = Input::Disk {
-                peer: from,
-                is_full,
-            };
-            context.lanes.peers.try_send(input).is_err()
-        }
+        Frame::Disk { is_full } => to_consensus(Input::Disk { from, is_full }).await,
+        Frame::ReadHangs => to_consensus(Input::ReadHangs(from)).await,
         Frame::Timeout(shortest) => {
             *promise = shortest.min(LONGEST_PROMISE);
             false

@@ -7,13 +7,16 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::mpsc;
 
 use super::wire::{Frame, Transfer};
+use crate::node::settings::bounds::MAX_WINDOW_BYTES;
 use crate::node::shared::metrics::Metrics;
 use crate::raft::{Body, Message, NodeId};
 
-/// The most waiting frames for one peer in each lane.
-const MAX_FRAMES: usize = 1024;
-/// The most waiting entries for one peer, in bytes: a few windows of AppendEntries.
-const MAX_BYTES: usize = 8 << 20;
+/// The most waiting frames for one peer in each lane. While a thin link carries a window, a near majority can answer
+/// thousands of rounds of heartbeats, and each round has a frame for this peer too.
+const MAX_FRAMES: usize = 16 << 10;
+/// The most waiting entries for one peer, in bytes: a window of AppendEntries, and room for its last message and for pieces
+/// of a checkpoint.
+const MAX_BYTES: usize = MAX_WINDOW_BYTES + (8 << 20);
 
 /// The sending side of a link. Votes, answers and reads overtake entries. AppendEntries never overtake
 /// each other: a heartbeat names the last entry sent before it, and the follower would refuse the

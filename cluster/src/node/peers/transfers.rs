@@ -1,8 +1,8 @@
 //! Brings the leader's checkpoint to a replica that lacks entries which the leader has dropped.
 //!
-//! The leader offers its checkpoint. The replica asks for one piece after the other, and writes them to its disk. If a
-//! piece is lost, or another replica leads by now, the replica asks again for what is missing. Then it checks the whole
-//! file and [starts again](crate::node::Node::starts_again) from it.
+//! The leader offers its checkpoint. The replica asks for as many pieces at once as its link carries in time, and writes them
+//! to its disk. If a piece is lost, or another replica leads by now, the replica asks again for what is missing. Then it checks
+//! the whole file and [starts again](crate::node::Node::starts_again) from it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,12 +20,15 @@ use crate::env::blocking;
 use crate::log::{Ballast, CheckpointFile, Durability, LogReader, NewCheckpoint, is_out_of_space};
 use crate::node::mailboxes::consensus::Input;
 use crate::node::shared::context::Context;
+use crate::node::shared::health::ReadFor;
 use crate::node::shared::state::Applied;
-use crate::raft::{LogIndex, NodeId, Term};
+use crate::raft::{LogIndex, NodeId, Term, Window};
 use crate::time::Time;
 
-/// The length of a piece, in bytes.
+/// The length of a piece, in bytes. It is the same in all versions, because a replica asks for pieces that follow unseen ones.
 const PIECE_BYTES: usize = 256 << 10;
+/// The most pieces that a replica asks for at once. A leader of an earlier version has room for no more requests.
+const MAX_OPEN_PIECES: usize = 16;
 /// The pause after each piece. With it, a transfer takes at most 50 MB a second from the leader's disk and network.
 const PAUSE: Duration = Duration::from_millis(5);
 /// If no piece has arrived for so long, the next offer makes the replica ask again.
@@ -45,6 +48,8 @@ pub(crate) struct Transfers {
     pub(crate) reader: LogReader,
     pub(crate) ballast: Ballast,
     pub(crate) context: Context,
+    /// How long the pieces that this replica has asked for may take to arrive.
+    pub(crate) longest_wait: Duration,
     /// The checkpoints that followers are receiving.
     pub(crate) sending: BTreeMap<NodeId, CheckpointFile>,
     pub(crate) arriving: Option<Arriving>,
@@ -57,6 +62,8 @@ pub(crate) struct Arriving {
     file: NewCheckpoint,
     /// When the last piece arrived.
     last: Time,
+    /// The pieces that this replica has asked for. They follow those in the file.
+    asked: Window,
 }
 
 impl Transfers {
@@ -122,16 +129,19 @@ impl Transfers {
         self.applied.borrow().index.min(self.reader.last())
     }
 
-    fn offered(&self, leader: NodeId, first: LogIndex) {
+    fn offered(&mut self, leader: NodeId, first: LogIndex) {
         // ⚠ The log may reach so far since the offer was made. Otherwise a late offer would make the replica start again and
         // again.
         if self.committed() + 1 >= first {
             return;
         }
         let now = self.context.now();
-        let (index, offset) = match &self.arriving {
+        let (index, offset) = match &mut self.arriving {
             Some(arriving) if now < arriving.last + LOST_AFTER => return,
-            Some(arriving) => (arriving.at.0, arriving.file.received()),
+            Some(arriving) => {
+                arriving.asked = Window::default();
+                (arriving.at.0, arriving.file.received())
+            }
             None => (0, 0),
         };
         self.send(leader, Transfer::Ask { index, offset });
@@ -144,7 +154,7 @@ impl Transfers {
             .remove(&peer)
             .filter(|file| file.index == index);
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
-        let read = self.context.read_disk(move || -> io::Result<_> {
+        let read = move || -> io::Result<_> {
             let file = match begun {
                 Some(file) => Some(file),
                 None => CheckpointFile::open(disk.as_ref(), &directory)?,
@@ -159,7 +169,8 @@ impl Transfers {
             };
             let bytes = file.read(offset, PIECE_BYTES)?;
             Ok(Some((file, offset, bytes)))
-        });
+        };
+        let read = self.context.read_disk(ReadFor::Follower, read);
         let Some((file, offset, bytes)) = read.await.unwrap_or(Ok(None))? else {
             return Ok(());
         };
@@ -182,11 +193,11 @@ impl Transfers {
         Ok(())
     }
 
-    /// Writes a piece, and asks for the next one.
+    /// Writes a piece, and asks for further ones.
     async fn arrived(&mut self, leader: NodeId, piece: Piece) -> io::Result<()> {
         let at = (piece.index, piece.term);
-        let mut file: NewCheckpoint = match self.arriving.take() {
-            Some(arriving) if arriving.at == at => arriving.file,
+        let (mut file, mut asked) = match self.arriving.take() {
+            Some(arriving) if arriving.at == at => (arriving.file, arriving.asked),
             other if piece.offset > 0 => {
                 // A late piece of another checkpoint.
                 self.arriving = other;
@@ -197,31 +208,35 @@ impl Transfers {
                     (Arc::clone(&self.context.env.disk), self.directory.clone());
                 let durability = self.durability;
                 tracing::info!(leader, index = piece.index, "receiving a checkpoint");
-                self.blocking(move || NewCheckpoint::receive(disk, &directory, at, durability))
-                    .await?
+                let receive = move || NewCheckpoint::receive(disk, &directory, at, durability);
+                (self.blocking(receive).await?, Window::default())
             }
         };
         // A piece may arrive twice. Only the first one leads to the next.
-        let is_next = file.received() == piece.offset;
-        if is_next {
-            let length = piece.length;
+        if file.received() == piece.offset {
+            let (index, length) = (piece.index, piece.length);
             file = self
                 .blocking(move || file.append(&piece.bytes).map(|()| file))
                 .await?;
             if file.received() >= length {
                 return self.complete(leader, file).await;
             }
+            tokio::time::sleep(PAUSE).await;
+            let now = self.context.now();
+            asked.answered(now, file.received(), self.longest_wait);
+            let pieces = (asked.limit / PIECE_BYTES).clamp(1, MAX_OPEN_PIECES);
+            let offsets = (file.received()..length).step_by(PIECE_BYTES).take(pieces);
+            for offset in offsets.skip(asked.bytes / PIECE_BYTES) {
+                asked.sent(now, offset + PIECE_BYTES as u64, PIECE_BYTES);
+                self.send(leader, Transfer::Ask { index, offset });
+            }
         }
-        let (index, offset) = (at.0, file.received());
         self.arriving = Some(Arriving {
             at,
             file,
             last: self.context.now(),
+            asked,
         });
-        if is_next {
-            tokio::time::sleep(PAUSE).await;
-            self.send(leader, Transfer::Ask { index, offset });
-        }
         Ok(())
     }
 

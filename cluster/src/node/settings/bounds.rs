@@ -13,6 +13,8 @@ pub const MAX_MAILBOX_SIZE: usize = 65_536;
 /// [`Limits::applier_tail_bytes`](super::Limits), because entries that are applied but not durable are
 /// read from that memory.
 pub(crate) const MAX_OPEN_BYTES: usize = 16 << 20;
+/// The most entries in flight to one follower, in bytes. All open proposals fit, so none waits for a far follower's answer.
+pub(crate) const MAX_WINDOW_BYTES: usize = MAX_OPEN_BYTES;
 
 /// The bounds of a node's actors.
 #[derive(Clone, Copy, Debug)]

@@ -19,6 +19,8 @@ const LONGEST_DERIVED_HEARTBEAT: Duration = Duration::from_millis(200);
 const SHORTEST_WISE_TIMEOUT: Duration = Duration::from_millis(100);
 /// Requests wait about so long for a leader.
 pub(crate) const LONGEST_WISE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The bound of [`Timing::longest_wait`]. It is above any round trip, and far below the time for which requests wait.
+const LONGEST_WAIT: Duration = Duration::from_millis(1500);
 /// Timers fire in steps of this length.
 const TIMER_STEP: Duration = Duration::from_millis(1);
 
@@ -190,6 +192,11 @@ impl Timing {
     /// The promise of its followers on which this replica relies when it leads.
     pub(crate) fn promise_for_lease(self) -> Duration {
         self.election_timeout.shortest.min(LONGEST_PROMISE)
+    }
+
+    /// How long the bytes in flight to a peer may take to arrive and be stored. Heartbeats wait behind them on a thin link.
+    pub(crate) fn longest_wait(self) -> Duration {
+        (self.election_timeout.shortest * 3 / 4).min(LONGEST_WAIT)
     }
 
     /// Says what is unwise about these values, on a network with this `round_trip`. Zero stands for an unknown one.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::health::ReadFor;
 use super::metrics::{LastingCounters, Metrics};
 use super::state::{Fatal, Life, Shared};
 use crate::env::{Env, blocking};
@@ -39,9 +40,10 @@ impl Context {
     /// Reads the disk on another thread; none if the node is stopping. If the read hangs, this replica counts as stalled.
     pub(crate) async fn read_disk<T: Send + 'static>(
         &self,
+        purpose: ReadFor,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
-        let _open = self.shared.health.begin_read(self.now());
+        let _open = self.shared.health.begin_read(self.now(), purpose);
         blocking(self.env.spawner.as_ref(), read).await
     }
 

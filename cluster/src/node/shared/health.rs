@@ -26,6 +26,13 @@ pub(crate) enum DiskTrouble {
     Hangs(Duration),
 }
 
+/// Who waits for a read of the disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReadFor {
+    Applier,
+    Follower,
+}
+
 /// The facts by which a replica judges itself.
 #[derive(Debug, Default)]
 pub(crate) struct OwnHealth {
@@ -34,7 +41,7 @@ pub(crate) struct OwnHealth {
     /// When the current write began; none between writes.
     writing_since: RwLock<Option<Time>>,
     /// When each read began that Raft or the state machine waits for. There is about one for each follower, and one for the applier.
-    reading_since: RwLock<Vec<Time>>,
+    reading_since: RwLock<Vec<(Time, ReadFor)>>,
     /// What the leader had committed [`BEHIND_AFTER`] ago; 0 if that is not known. The consensus actor sets it.
     fresh_from: AtomicU64,
 }
@@ -55,30 +62,30 @@ impl OwnHealth {
     }
 
     /// Records that a read begins at this time. It lasts until the result is dropped.
-    pub(crate) fn begin_read(&self, since: Time) -> OpenRead<'_> {
-        self.reading_since.write().expect(NO_PANIC).push(since);
-        OpenRead(self, since)
+    pub(crate) fn begin_read(&self, since: Time, purpose: ReadFor) -> OpenRead<'_> {
+        let read = (since, purpose);
+        self.reading_since.write().expect(NO_PANIC).push(read);
+        OpenRead(self, read)
     }
 
-    fn oldest_read(&self) -> Option<Time> {
-        self.reading_since
-            .read()
-            .expect(NO_PANIC)
-            .iter()
-            .copied()
-            .min()
+    /// Says who waits for each read that has taken [`STALLED_AFTER`].
+    pub(crate) fn hanging_reads(&self, now: Time) -> Vec<ReadFor> {
+        let reads = self.reading_since.read().expect(NO_PANIC);
+        let hanging = reads.iter().filter(|(at, _)| now >= *at + STALLED_AFTER);
+        hanging.map(|(_, purpose)| *purpose).collect()
     }
 
-    /// Whether a read has taken [`STALLED_AFTER`].
-    pub(crate) fn read_hangs(&self, now: Time) -> bool {
-        self.oldest_read()
-            .is_some_and(|since| now.since(since) >= STALLED_AFTER)
+    /// Whether the log has room, and no write of it hangs.
+    pub(crate) fn can_store(&self, now: Time) -> bool {
+        let since = *self.writing_since.read().expect(NO_PANIC);
+        !self.is_full() && since.is_none_or(|since| now < since + STALLED_AFTER)
     }
 
     /// Checks that this replica's disk answers, and has room.
     pub(crate) fn check_disk(&self, now: Time) -> Result<(), DiskTrouble> {
         let since = *self.writing_since.read().expect(NO_PANIC);
-        let since = since.into_iter().chain(self.oldest_read()).min();
+        let reads = self.reading_since.read().expect(NO_PANIC);
+        let since = reads.iter().map(|(since, _)| *since).chain(since).min();
         match since.map(|since| now.since(since)) {
             Some(taken) if taken >= STALLED_AFTER => Err(DiskTrouble::Hangs(taken)),
             _ if self.is_full() => Err(DiskTrouble::Full),
@@ -103,12 +110,12 @@ impl OwnHealth {
 
 /// A read of the disk that has not ended.
 #[derive(Debug)]
-pub(crate) struct OpenRead<'a>(&'a OwnHealth, Time);
+pub(crate) struct OpenRead<'a>(&'a OwnHealth, (Time, ReadFor));
 
 impl Drop for OpenRead<'_> {
     fn drop(&mut self) {
         let mut open = self.0.reading_since.write().expect(NO_PANIC);
-        let own = open.iter().position(|since| *since == self.1);
+        let own = open.iter().position(|read| *read == self.1);
         open.swap_remove(own.expect("it was added when the read began"));
     }
 }

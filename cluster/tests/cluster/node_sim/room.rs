@@ -41,7 +41,7 @@ impl Cluster {
     }
 
     /// Starts each replica again that has received a checkpoint. Returns how many there were.
-    async fn install_checkpoints(&mut self) -> usize {
+    pub(super) async fn install_checkpoints(&mut self) -> usize {
         let ids = self.nodes.keys().copied();
         let ids: Vec<_> = ids.filter(|id| self.nodes[id].0.starts_again()).collect();
         for id in &ids {

@@ -16,7 +16,7 @@ impl Cluster {
         cluster
     }
 
-    async fn boot_with_timeout(&mut self, id: NodeId, timeout: &str) {
+    pub(super) async fn boot_with_timeout(&mut self, id: NodeId, timeout: &str) {
         let timeout: ElectionTimeout = timeout.parse().unwrap();
         let options = StartOptions::default().timing(timeout.into());
         self.boot_with(id, true, options).await;

@@ -10,7 +10,7 @@ use rand::{RngExt, SeedableRng};
 use telegraft_raft::time::Time;
 use telegraft_raft::{
     Body, Completion, Config, Configuration, Entry, Fetch, HardState, LogIndex, Message, NodeId,
-    Payload, Raft, ReadContext, ReadMode, Role, SparePace,
+    Options, Payload, Raft, ReadContext, ReadMode, Role, SparePace,
 };
 
 use crate::schedules::disk::Disk;
@@ -415,7 +415,12 @@ impl<'a> World<'a> {
             )
         });
         self.judge.started(id, &self.disks[&id], restarted, local);
-        let mut core = Raft::new(config, restored, seed, local);
+        // In a third of the schedules, the windows adapt.
+        let mut options = Options::default();
+        if self.plan.seed % 30 >= 20 {
+            options = options.adapt_window(1_000, config.election_timeout * 3 / 4);
+        }
+        let mut core = Raft::with_options(config, options, restored, seed, local);
         // In every other schedule, followers that no majority needs get their entries later, and commits are announced.
         if self.plan.seed % 2 == 1 {
             core.announce_commits_after(self.plan.config.heartbeat_interval / 10);

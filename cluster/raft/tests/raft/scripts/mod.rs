@@ -58,6 +58,9 @@ enum Command {
         /// How long after a commit the leader tells its idle followers, in milliseconds.
         #[arg(key)]
         announce_after: Option<u64>,
+        /// The most bytes in a window that adapts. It holds what the follower stores in 60 ms.
+        #[arg(key)]
+        window: Option<usize>,
     },
     /// Restarts a replica with a log of entries with these terms, and optionally with its own `base`.
     Boot {
@@ -220,6 +223,7 @@ impl goldenscript::Runner for Runner {
                 spare_delay,
                 spare_rate,
                 announce_after,
+                window,
             } => {
                 *world = World::default();
                 world.manual_disk = disk.as_deref() == Some("manual");
@@ -228,6 +232,7 @@ impl goldenscript::Runner for Runner {
                     bytes_per_second: NonZeroU32::new(*spare_rate),
                 };
                 world.announce_after = announce_after.map(Duration::from_millis);
+                world.window = *window;
                 let limits = &mut world.config;
                 let set = |limit: &mut usize, value: &Option<usize>| {
                     *limit = value.unwrap_or(*limit);

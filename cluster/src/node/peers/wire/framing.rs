@@ -60,11 +60,12 @@ pub(super) const KIND_STANDING_ANSWER: u8 = 19;
 pub(super) const KIND_REFILL: u8 = 20;
 pub(super) const KIND_DISK: u8 = 21;
 pub(super) const KIND_TIMEOUT: u8 = 22;
+pub(super) const KIND_READ_HANGS: u8 = 23;
 
 /// The newest kind of frame that all versions understand.
 pub(crate) const COMMON_KINDS: u8 = KIND_DIRECTORIES;
 /// The newest kind of frame that this version understands.
-pub(crate) const NEWEST_KIND: u8 = KIND_TIMEOUT;
+pub(crate) const NEWEST_KIND: u8 = KIND_READ_HANGS;
 
 /// Appends a frame to `out`. `body` writes its body.
 pub(super) fn put_frame(out: &mut Vec<u8>, kind: u8, body: impl FnOnce(&mut Vec<u8>)) {

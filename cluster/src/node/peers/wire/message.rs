@@ -8,8 +8,9 @@ use bytes::BytesMut;
 use super::framing::{
     COMMON_KINDS, KIND_APPEND_CONFLICT, KIND_APPEND_ENTRIES, KIND_APPEND_MATCHED, KIND_APPLIED,
     KIND_CHECKPOINT_ASK, KIND_CHECKPOINT_OFFER, KIND_CHECKPOINT_PIECE, KIND_DIRECTORIES, KIND_DISK,
-    KIND_DIVERGED, KIND_READ_INDEX, KIND_READ_INDEX_REPLY, KIND_REFILL, KIND_REQUEST_VOTE,
-    KIND_TIMEOUT, KIND_TIMEOUT_NOW, KIND_VOTE, MAX_FRAME_BYTES, WireError, put_frame, take_frame,
+    KIND_DIVERGED, KIND_READ_HANGS, KIND_READ_INDEX, KIND_READ_INDEX_REPLY, KIND_REFILL,
+    KIND_REQUEST_VOTE, KIND_TIMEOUT, KIND_TIMEOUT_NOW, KIND_VOTE, MAX_FRAME_BYTES, WireError,
+    put_frame, take_frame,
 };
 use super::transfer::{self, Transfer};
 use crate::chat::Digest;
@@ -36,6 +37,8 @@ pub(crate) enum Frame {
     Disk { is_full: bool },
     /// The sender's shortest election timeout. Its lease needs no longer promise. This holds for the rest of the connection.
     Timeout(Duration),
+    /// A read of a follower's disk hangs. The follower repeats this while that lasts.
+    ReadHangs,
 }
 
 impl Frame {
@@ -50,6 +53,7 @@ impl Frame {
             Frame::Refill(_) => KIND_REFILL,
             Frame::Disk { .. } => KIND_DISK,
             Frame::Timeout(_) => KIND_TIMEOUT,
+            Frame::ReadHangs => KIND_READ_HANGS,
         };
         needed <= newest_kind
     }
@@ -75,6 +79,7 @@ impl Frame {
             Frame::Timeout(shortest) => put_frame(out, KIND_TIMEOUT, |out| {
                 codec::put_u64(out, u64::try_from(shortest.as_nanos()).unwrap_or(u64::MAX));
             }),
+            Frame::ReadHangs => put_frame(out, KIND_READ_HANGS, |_| {}),
             Frame::Transfer(transfer) => transfer::encode(transfer, out),
             Frame::Directories(directories) => put_frame(out, KIND_DIRECTORIES, |out| {
                 for (peer, directory_id) in directories {
@@ -111,6 +116,7 @@ impl Frame {
                 is_full: reader.bool("whether the disk is full")?,
             },
             KIND_TIMEOUT => Frame::Timeout(Duration::from_nanos(reader.u64("election timeout")?)),
+            KIND_READ_HANGS => Frame::ReadHangs,
             KIND_DIRECTORIES => {
                 let mut directories = BTreeMap::new();
                 while reader.remaining() > 0 {

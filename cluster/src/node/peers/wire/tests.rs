@@ -71,6 +71,7 @@ fn frames() -> Vec<Frame> {
         Frame::Diverged { index: 6 },
         Frame::Refill(Refill { term: 7, index: 6 }),
         Frame::Disk { is_full: true },
+        Frame::ReadHangs,
         Frame::Timeout(std::time::Duration::from_millis(150)),
         Frame::Directories(BTreeMap::from([(1, "a".to_owned()), (3, String::new())])),
         Frame::Transfer(Transfer::Offer { first: 7 }),

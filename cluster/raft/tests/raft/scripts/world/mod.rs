@@ -57,6 +57,7 @@ pub(crate) struct World {
     delayed: Vec<Packet>,
     pub(crate) spare_pace: SparePace,
     pub(crate) announce_after: Option<Duration>,
+    pub(crate) window: Option<usize>,
     cuts: BTreeSet<(NodeId, NodeId)>,
     names: show::Names,
     /// All committed entries. No replica may commit another entry at the same index.
@@ -88,6 +89,7 @@ impl Default for World {
             delayed: Vec::new(),
             spare_pace: SparePace::default(),
             announce_after: None,
+            window: None,
             cuts: BTreeSet::new(),
             names: show::Names::default(),
             committed: BTreeMap::new(),
@@ -191,6 +193,9 @@ impl World {
         let mut options = Options::default().pace_spare_followers(self.spare_pace);
         if let Some(delay) = self.announce_after {
             options = options.announce_commits_after(delay);
+        }
+        if let Some(bytes) = self.window {
+            options = options.adapt_window(bytes, Duration::from_millis(60));
         }
         let core = Raft::with_options(config, options, restored, seed, self.now);
         node.core = Some(core);

@@ -1,0 +1,83 @@
+//! How much a leader sends to a follower before it has an answer, and in how many messages.
+//!
+//! A far follower needs many bytes in flight, or new entries wait for a round trip. On a thin link, the same bytes would hold
+//! the heartbeats back. So the window follows what the follower has shown that it can store.
+//!
+//! Each message costs the follower a wake-up and a sync. So entries gather between two messages, but only for a small
+//! fraction of a round trip. Reads gather for their rounds by the same rule.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use crate::time::Time;
+
+/// So many messages never wait for each other. The follower writes one while the next one is on its way.
+pub(super) const UNHINDERED: usize = 2;
+/// Further messages are at least this far apart. Timers are no finer, and a near follower has answered by then.
+const SHORTEST_GAP: Duration = Duration::from_millis(1);
+/// A round trip has at most about so many messages. An operation then waits for 0.4 % of a round trip on average.
+const MESSAGES_PER_ROUND_TRIP: u32 = 128;
+/// A window grows to at most this multiple of the bytes that were in flight. One fast answer says little about a link.
+const MAX_GROWTH: f64 = 2.0;
+
+/// When a message may follow the unanswered ones, of which the first and the last left at these times. The gap grows while
+/// no answer comes, so a follower that hangs gets only a few hundred messages.
+pub(super) fn gathers_until(oldest: Time, newest: Time) -> Time {
+    newest + SHORTEST_GAP.max(newest.since(oldest) / MESSAGES_PER_ROUND_TRIP)
+}
+
+/// An unanswered message.
+#[derive(Clone, Copy, Debug)]
+struct Sent {
+    /// The position at which it ends.
+    last: u64,
+    bytes: usize,
+    /// The bytes in flight when it left, with its own.
+    in_flight: usize,
+    at: Time,
+}
+
+/// The unanswered messages to one receiver, and how many bytes they may have.
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct Window {
+    sent: VecDeque<Sent>,
+    /// The bytes in flight.
+    pub bytes: usize,
+    /// The bytes that may be in flight, judged by the last answer; 0 before the first one.
+    pub limit: usize,
+}
+
+impl Window {
+    /// Records a message that ends at the position `last`.
+    pub fn sent(&mut self, now: Time, last: u64, bytes: usize) {
+        self.bytes += bytes;
+        self.sent.push_back(Sent {
+            last,
+            bytes,
+            in_flight: self.bytes,
+            at: now,
+        });
+    }
+
+    /// Records the answer to all messages up to the position `through`. The limit becomes what the receiver would take
+    /// within `longest_wait`, at the rate that this answer shows.
+    pub fn answered(&mut self, now: Time, through: u64, longest_wait: Duration) {
+        while let Some(sent) = self.sent.pop_front_if(|sent| sent.last <= through) {
+            self.bytes -= sent.bytes;
+            let growth = MAX_GROWTH.min(longest_wait.div_duration_f64(now.since(sent.at)));
+            self.limit = (sent.in_flight as f64 * growth) as usize;
+        }
+    }
+
+    /// The position at which each unanswered message ends.
+    pub(super) fn ends(&self) -> impl ExactSizeIterator<Item = u64> {
+        self.sent.iter().map(|sent| sent.last)
+    }
+
+    /// When the next message may leave; none if it need not wait for the earlier ones.
+    pub(super) fn gathers_until(&self) -> Option<Time> {
+        let (oldest, newest) = (self.sent.front()?, self.sent.back()?);
+        (self.sent.len() >= UNHINDERED).then(|| gathers_until(oldest.at, newest.at))
+    }
+}
