@@ -149,7 +149,7 @@ fn the_exam_leaves_out_the_parts_that_a_baseline_or_a_long_round_trip_cannot_run
     assert_eq!(
         parts(&paired),
         [
-            "socket", "curve", "reads", "no-sync", "network", "disk", "killed"
+            "socket", "curve", "reads", "no-sync", "network", "disk", "far-load", "killed"
         ]
     );
 }
