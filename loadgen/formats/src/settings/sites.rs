@@ -125,8 +125,7 @@ fn split_excerpt(text: &str) -> Option<(&str, &str)> {
 
 /// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for `São Paulo`.
 fn site_name(written: &str) -> Result<String, BadText> {
-    let words = region_code(written).unwrap_or(written);
-    let words = words.split(|c: char| c.is_whitespace() || "-.()".contains(c));
+    let words = written.split(|c: char| c.is_whitespace() || "-.()".contains(c));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
     let plain = |c: char| match c {
         // macOS writes an accent as a character of its own.
@@ -138,7 +137,8 @@ fn site_name(written: &str) -> Result<String, BadText> {
     if is_name(&name) {
         return Ok(name);
     }
-    Err(BadText::Name(written.to_owned()))
+    // Only a name that is too long becomes its code, so that the others keep the spelling that suites and results have.
+    region_code(written).map_or_else(|| Err(BadText::Name(written.to_owned())), site_name)
 }
 
 /// Returns the code in a name like `Asia Pacific (Tokyo) ap-northeast-1`.

@@ -297,17 +297,20 @@ fn a_matrix_that_could_be_misread_is_refused() {
 }
 
 #[test]
-fn a_region_is_named_by_its_code_and_a_list_may_number_its_sites() {
+fn a_long_name_becomes_its_regions_code_and_a_list_may_number_its_sites() {
     let [tokyo, ireland] = [
         "Asia Pacific (Tokyo) ap-northeast-1",
         "EU (Ireland) eu-west-1",
     ];
     let table = format!(",{tokyo},{ireland}\n{tokyo},,201\n{ireland},201,\n");
     let places = pasted(
-        &format!("placement = 'eu-west-1+{tokyo}+ap_northeast_1'"),
+        &format!("placement = '{ireland}+{tokyo}+ap_northeast_1'"),
         &table,
     );
-    assert_eq!(pairs(&places.unwrap()), ["ap_northeast_1 eu_west_1 201ms"]);
+    assert_eq!(
+        pairs(&places.unwrap()),
+        ["ap_northeast_1 EU_Ireland_eu_west_1 201ms"]
+    );
     let numbered = pasted("", "from,to,ms\n1,2,10\n2,3,20\n3,1,30\n").unwrap();
     assert_eq!(pairs(&numbered), ["1 2 10ms", "2 3 20ms", "3 1 30ms"]);
 }
