@@ -4,7 +4,7 @@
 //! Only then does it ask for an operation, so no operation waits for it.
 //!
 //! More clients do not help a cluster that stands still or is overloaded. They would even lower its rate, because a new session is a
-//! write, and because operations time out in a long queue. So [`Pace`] stops the growth, and [`Growth`] opens many sessions at a time
+//! write, and because operations time out in a long queue. So `Pace` stops the growth, and [`Growth`] opens many sessions at a time
 //! only while that is as quick as at the idle cluster.
 
 use std::sync::{Arc, Mutex};
