@@ -41,8 +41,7 @@ pub enum Cause {
     OtherPrograms(f64),
     /// The host of the virtual machine took this share.
     Host(f64),
-    /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up. Only rows
-    /// that do not say whether they were overloaded have this cause.
+    /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up.
     Backlog(u64, usize),
     /// The generator was late, and this share of the processors was in use.
     FullMachine(f64),
@@ -153,14 +152,15 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     } else {
         line.connections
     };
-    let had_enough = line.measures.get(Measure::ConnectionsLacking) == Some(0.0);
-    match line.measures.get(Measure::Overloaded) {
-        None if had_enough && were_always_busy => Some(Cause::Backlog(wait_us, count)),
+    let [lacking, allowed] =
+        [Measure::ConnectionsLacking, Measure::ConnectionsAllowed].map(|it| line.measures.get(it));
+    // `lacking` allows for four times the idle response time. If half of that was allowed, operations have queued in the cluster.
+    let had_enough = lacking.is_some_and(|lacking| lacking <= allowed.unwrap_or(0.0));
+    match overload(line) {
         // The overload explains the wait.
-        Some(1.0) if had_enough => None,
-        _ if Some(used) < line.measures.get(Measure::ConnectionsAllowed) => {
-            Some(Cause::Opening(wait_us))
-        }
+        Some(_) if had_enough => None,
+        _ if Some(used) < allowed => Some(Cause::Opening(wait_us)),
+        _ if had_enough && were_always_busy => Some(Cause::Backlog(wait_us, count)),
         _ => Some(Cause::Connections(wait_us, count)),
     }
 }

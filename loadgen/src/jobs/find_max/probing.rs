@@ -89,7 +89,11 @@ impl Prober {
             // Far above the highest rate, every probe is overloaded.
             let is_overload = matches!(
                 cause,
-                Cause::Overload(_) | Cause::Connections(..) | Cause::Generator(_)
+                Cause::Overload(_)
+                    | Cause::Connections(..)
+                    | Cause::Opening(_)
+                    | Cause::Backlog(..)
+                    | Cause::Generator(_)
             );
             if is_limit || !is_overload && !told.iter().any(|it| it.is_like(cause)) {
                 let advice = cause.advice(ArrivalModel::Open);
