@@ -293,8 +293,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn sessions_open_as_fast_as_the_cluster_takes_them() {
         let (longest, _) = waits(1).await;
-        // A slow connection of another test may have lengthened the rounds.
-        assert!(longest <= 2 * ROUND, "{longest:?}");
+        assert!(longest <= limit_across(ROUND), "{longest:?}");
         let (_, all) = waits(1_024).await;
         assert!(all <= Duration::from_millis(3 * 20), "{all:?}");
     }
