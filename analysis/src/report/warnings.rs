@@ -53,6 +53,8 @@ pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec
         let all = context.groups.len();
         found.push(format!("{missed} of {all} configurations missed an SLO."));
     }
+    // Damaged files and mixed machines matter more than a disturbance.
+    found.extend(context.data.warnings());
     found.extend(causes.into_iter().map(in_runs));
     for source in &context.data.sources {
         let builds = source.environment.iter();
@@ -69,7 +71,6 @@ pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec
             "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
         ));
     }
-    found.extend(context.data.warnings());
     found.extend(trials::warnings(context, refer));
     found
 }
