@@ -50,6 +50,9 @@ class Case:
     warmup: str = "0s"
     operations: str = SENDS
     sessions: bool = True
+    cpus: str = "all"
+    # Whether the server is the child of a shell.
+    is_child: bool = False
 
 
 CLUSTER, BOTH = "the cluster was overloaded:", "or had too few connections"
@@ -73,6 +76,9 @@ CASES = [
     Case("stall of the sends alone", "load", "--stall 2 --stall-at 20", constant(60), 60, operations=MOSTLY_READS),
     Case("stall of 1 s", "load", LIMITED + " --stall 1 --stall-at 30", constant(30), 30, 200),
     Case("stall in the last second", "load", LIMITED + " --stall 2 --stall-at 90", constant(30), 22.5, 200),
+    Case("cpus 0.1, 2 ms a send", "bench", "--burn 0.002", closed(4), 50, warmup="500ms", cpus="0.1"),
+    Case("cpus 0.25, in a child", "bench", "--burn 0.001", closed(4), 250, warmup="500ms", cpus="0.25", is_child=True),
+    Case("cpus 0.2, open", "bench", "--burn 0.002", constant(150), 100, overload=CLUSTER, warmup="1s", cpus="0.2"),
 ]
 
 
@@ -88,9 +94,10 @@ def measure(telegraft: str, case: Case, directory: Path) -> tuple[float, float |
         assert server.stdout is not None
         words += ["--system", "null", "--target", f"127.0.0.1:{server.stdout.readline().strip()}"]
     else:
-        command, has = json.dumps([*SERVER, "{listen}", *case.server.split()]), ["sessions"] * case.sessions
+        shell = ["sh", "-c", '"$@"; exit', "sh"] * case.is_child
+        command, has = json.dumps([*shell, *SERVER, "{listen}", *case.server.split()]), ["sessions"] * case.sessions
         (directory / "known.toml").write_text(f'name = "known"\ncommand = {command}\nhas = {json.dumps(has)}\n')
-        words += ["--system-file", "known.toml", "--replicas", "1"]
+        words += ["--system-file", "known.toml", "--replicas", "1", "--cpus", case.cpus]
     if case.command == "find-max":
         words += ["--slo-p99", "5s", "--start-rate", "70", "--max-rate", "130", "--repeats", "1", "--precision", "0.04"]
     try:

@@ -22,6 +22,8 @@ class Server:
         self.index = self.ids = self.sends = 0
         # When the last write is done, and when the stall ends.
         self.free = self.stalled_until = 0.0
+        # The processor time at which the last send was done.
+        self.burnt = 0.0
 
     def written(self, now: float) -> float | None:
         """Returns when a write that arrives now is answered; None if it is refused."""
@@ -32,6 +34,13 @@ class Server:
         self.free = begin + 1 / options.capacity
         done: float = self.free + options.write_time
         return math.ceil(done / options.tick) * options.tick if options.tick else done
+
+    def burn(self) -> None:
+        """Computes until this send has taken its processor time, with all that the process has done since the last one."""
+        if self.options.burn:
+            self.burnt = (self.burnt or time.process_time()) + self.options.burn
+            while time.process_time() < self.burnt:
+                pass
 
     def answer(self, method: str, url: str, key: str | None, body: bytes) -> tuple[int, dict[str, object], float]:
         """Returns the status, the body, and when to send them."""
@@ -57,6 +66,7 @@ class Server:
             room.append(dict(json.loads(body), seq=len(room) + 1, sent_at=0))
             made.update(room_id=int(parts[3]), seq=len(room))
             self.sends += 1
+            self.burn()
             if self.sends == self.options.stall_at:
                 self.stalled_until = now + self.options.stall
         else:
@@ -91,6 +101,7 @@ async def main() -> None:
     parser.add_argument("--tick", type=float, default=0, help="answer writes only at multiples of this time")
     parser.add_argument("--stall", type=float, default=0, help="the length of one stall of the writes")
     parser.add_argument("--stall-at", type=int, default=0, help="the number of the send after which it begins")
+    parser.add_argument("--burn", type=float, default=0, help="the processor time of each send")
     options = parser.parse_args()
     host, port = options.listen.rsplit(":", 1)
     listener = await asyncio.start_server(Server(options).serve, host, int(port), backlog=4096)

@@ -27,7 +27,7 @@ use crate::{runtime, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:
-  Run the default suite, in less than 3 minutes:
+  Run the default suite, in about 3 minutes:
     telegraft bench
 
   List what the suite `full` runs, and how long it takes:
@@ -35,6 +35,9 @@ Examples:
 
   Compare 3 and 5 replicas under one workload:
     telegraft bench --workload write-heavy --replicas 3,5
+
+  See what replicas cost if none takes a processor from another:
+    telegraft bench write-heavy --replicas 1,3,5 --cpus 0.1 --trials 3
 
   Sweep a setting, and see the curve:
     telegraft bench --workload send-only --replicas 3 --clients 1,8,64

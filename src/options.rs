@@ -127,7 +127,7 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
         return arg;
     }
     arg.value_name(match row.kind {
-        Kind::Count(..) => "N,…",
+        Kind::Count(..) | Kind::Cpus => "N,…",
         Kind::Rate => "RATE,…",
         Kind::Size(_) | Kind::Bandwidth => "BYTES,…",
         Kind::Delay(_) | Kind::Interval => "TIME,…",

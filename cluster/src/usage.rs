@@ -13,6 +13,8 @@ const TICKS_PER_SECOND: f64 = 100.0;
 const OWN_TIMES: [usize; 2] = [11, 12];
 /// The same, with `cutime` and `cstime`.
 const ALL_TIMES: [usize; 4] = [11, 12, 13, 14];
+/// `cutime` and `cstime` alone.
+const CHILDREN_TIMES: [usize; 2] = [13, 14];
 /// `pgrp`.
 const GROUP: usize = 2;
 /// `num_threads`.
@@ -34,6 +36,11 @@ pub(crate) fn cpu_seconds_by_group() -> BTreeMap<u32, f64> {
         *groups.entry(group).or_default() += seconds_in(&fields, &ALL_TIMES).unwrap_or(0.0);
     }
     groups
+}
+
+/// Returns all processes, each with its id, its group and the processor time of its ended children in seconds.
+pub(crate) fn children_seconds() -> impl Iterator<Item = (u32, u32, f64)> {
+    processes().filter_map(|(pid, group, it)| Some((pid, group, seconds_in(&it, &CHILDREN_TIMES)?)))
 }
 
 /// Adds up fields of `/proc/<pid>/stat` that count clock ticks.

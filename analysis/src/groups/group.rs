@@ -301,7 +301,13 @@ pub(crate) fn baseline_of<'g, 'a>(
     let load = |row: &RunLine| {
         let own = Setting::further().filter(|it| it.is_load());
         // A system with a protocol of its own is compared with the baseline over HTTP.
-        let on_the_way = [Setting::ClientRtt, Setting::Transport, Setting::Tls].into_iter();
+        let on_the_way = [
+            Setting::ClientRtt,
+            Setting::Transport,
+            Setting::Tls,
+            Setting::Cpus,
+        ]
+        .into_iter();
         let named = own.chain(on_the_way.filter(|it| it.is_unusual(row)));
         let values: Vec<_> = named.map(|it| (it, it.of(row))).collect();
         (row.workload.clone(), row.arrival.clone(), values)

@@ -30,7 +30,10 @@ pub(crate) enum Resource {
     Disk,
     /// The machine's processors, together with what the host takes of them.
     Processor,
-    /// The same, if other programs took much of them.
+    /// The share of a processor that each replica had.
+    #[strum(to_string = "share of a processor")]
+    Share,
+    /// The same as `Processor`, if other programs took much of them.
     #[strum(to_string = "other programs")]
     OtherPrograms,
 }
@@ -69,7 +72,10 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         return Some(Limit::Nothing);
     }
     let (network, disk) = (network(run), disk(run).map_or(0.0, |(_, share)| share));
+    // A replica that waits for its share seems to wait for its disk, so the share comes first.
+    let share = used_of_share(run).filter(|used| *used >= SCARCE);
     let much = [
+        share.map(|used| (Resource::Share, used)),
         (network >= MUCH_NETWORK).then_some((Resource::Network, network)),
         (disk >= MUCH_DISK).then_some((Resource::Disk, disk)),
         is_scarce.then_some(processor),
@@ -79,6 +85,14 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         Some((resource, share)) => Some(Limit::By(resource, share.min(1.0))),
         None => knows_disk.then_some(Limit::Nothing),
     }
+}
+
+/// Returns how much of its share the leader used, or the mean replica of a system without metrics.
+fn used_of_share(run: &Run) -> Option<f64> {
+    let row = run.any();
+    let leader = run.cluster.as_ref().and_then(|it| it.leader_cores);
+    let mean = row.cluster_cpu_cores / row.replicas.max(1) as f64;
+    Some(leader.map_or(mean, |it| it.per_s().max(mean)) / row.cpus()?)
 }
 
 /// Whether the processors were scarce in at least half of these runs.

@@ -128,9 +128,11 @@ impl<'a> Context<'a> {
             .is_some_and(|workload| workload.overload)
     }
 
-    /// Whether a group belongs to an experiment on actors, elections or places, and so does not show the usual cluster.
+    /// Whether a group belongs to an experiment on actors, elections, places or shares, and so does not show the usual cluster.
     pub(crate) fn has_own_section(&self, group: &Group<'_>) -> bool {
-        self.is_overload(group) || group.has_elections() || group.any().places().is_some()
+        let row = group.any();
+        let is_elsewhere = row.places().is_some() || row.cpus().is_some();
+        self.is_overload(group) || group.has_elections() || is_elsewhere
     }
 
     /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of the groups' valid runs, or of all their runs if

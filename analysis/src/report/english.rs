@@ -30,6 +30,7 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         (Setting::Ids, "off") => "no message ids".to_owned(),
         (Setting::Targets, "any") => "requests to any replica".to_owned(),
         (Setting::Targets, "leader" | "followers") => format!("requests to the {amount}"),
+        (Setting::Cpus, "0.1") => "a tenth of a processor for each replica".to_owned(),
         (Setting::Consistency, _) => format!("{amount} reads"),
         (Setting::Rtt, _) => format!("round trips of {amount}"),
         (Setting::ClientRtt, _) => format!("round trips of {amount} to the clients"),

@@ -7,7 +7,7 @@ use crate::input::data::Data;
 use crate::input::run::Run;
 
 /// Whether the generator and the replicas shared the machine of the command.
-pub(super) fn is_local(run: &Run) -> bool {
+pub(crate) fn is_local(run: &Run) -> bool {
     !run.standing() && run.any().hosts.is_none()
 }
 

@@ -9,7 +9,7 @@ use super::document::Figure;
 use super::facets::Facets;
 use super::lists::distinct;
 use super::phrases::{self, whole};
-use super::results::{latency, transports};
+use super::results::{latency, sharing, transports};
 use super::text::Text;
 use super::varied::{Varied, by_value};
 use super::{colours, trials};
@@ -39,6 +39,10 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     {
         curves.retain(is_calm);
     }
+    let cost = (varied.setting == Setting::Replicas).then(|| sharing::figure(context));
+    let cost = cost.flatten();
+    // That plot has the replicas with a share each, whose rates need another scale.
+    curves.retain(|curve| cost.is_none() || curve[0].any().cpus().is_none());
     // A side question on the clients has its own plot, which shows the replicas too.
     let by_clients = client_curves(context).concat();
     let is_side_question = !context.swept().any(|it| it.setting == Setting::Clients);
@@ -59,6 +63,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     closed.retain(|curve| !curve[0].is_open());
     let layout = |curves| SweepLayout::new(context, varied.setting, curves);
     let figures = [
+        cost,
         layout(closed).map(SweepLayout::throughput),
         layout(curves).map(SweepLayout::latency),
         (varied.setting == with_saturation)

@@ -52,6 +52,16 @@ pub(super) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
             });
         }
     }
+    // One share for several numbers of replicas belongs to the question on replicas.
+    let has_share = |at: &usize| groups[*at].any().cpus().is_some();
+    let of_replicas = found.iter().filter(|it| it.setting == Setting::Replicas);
+    if of_replicas
+        .flat_map(|it| it.curves.concat())
+        .any(|at| has_share(&at))
+    {
+        let is_sweep = |curve: &Vec<usize>| curve.iter().filter(|at| has_share(at)).count() > 1;
+        found.retain(|it| it.setting != Setting::Cpus || it.curves.iter().any(is_sweep));
+    }
     found.sort_by_key(|varied| {
         let on_curves = varied.curves.iter().flatten();
         (

@@ -5,7 +5,7 @@ use std::io;
 use std::path::PathBuf;
 
 use telegraft_cluster::local::{
-    Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
+    CpuLimiter, Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
 };
 use telegraft_cluster::raft::NodeId;
 
@@ -54,6 +54,10 @@ impl Local {
 impl Launcher for Local {
     fn replicas(&self) -> Vec<Replica> {
         self.cluster.replicas()
+    }
+
+    fn limit_cpus(&self, cpus: f64) -> io::Result<CpuLimiter> {
+        self.cluster.limit_cpus(cpus)
     }
 
     fn kill(&mut self, id: NodeId) -> Launching<'_> {

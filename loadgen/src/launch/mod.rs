@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use machine::MachineUse;
 pub(crate) use spec::Spec;
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{LinkCounts, LinkFault, LocalError, Replica};
+use telegraft_cluster::local::{CpuLimiter, LinkCounts, LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
 use tokio::time::Instant;
 
@@ -52,6 +52,11 @@ pub(crate) trait Launcher: Send + Sync {
     /// Whether a host of the cluster is known to be lost.
     fn has_lost_host(&self) -> bool {
         false
+    }
+
+    /// Gives each replica at most so many processors, until the result is dropped. Only this machine can.
+    fn limit_cpus(&self, _cpus: f64) -> io::Result<CpuLimiter> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     /// Sends SIGKILL, and waits until the process is gone.

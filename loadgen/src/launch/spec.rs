@@ -57,6 +57,8 @@ impl Spec {
         } else {
             0
         };
+        // A replica with less than two processors gains nothing from further threads.
+        let most_threads = (self.added.cpus()).map_or(usize::MAX, |it| it.max(1.0) as usize - 1);
         let mut options = LocalOptions {
             replicas: self.replicas,
             durability: self.durability,
@@ -69,7 +71,7 @@ impl Spec {
             retention: self.retention,
             http_threads: self
                 .threads_for
-                .map(|replicas| http_threads(replicas).max(least_threads)),
+                .map(|replicas| http_threads(replicas).min(most_threads).max(least_threads)),
             ..LocalOptions::new(binary, data_dir)
         };
         driver::of(self.system).configure(&mut options, program, &self.added);

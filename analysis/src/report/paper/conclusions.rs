@@ -83,14 +83,15 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
         None if found.ratio.value < 1.0 => format!("lowers the throughput by {percent} %"),
         None => format!("raises the throughput by {percent} %"),
     };
-    let is_local = site::is_local(group.runs[0]);
+    let place = match group.any() {
+        row if row.cpus().is_some() => {
+            format!("With {} and", phrases::setting(Setting::Cpus, row))
+        }
+        _ if site::is_local(group.runs[0]) => "On one machine with".to_owned(),
+        _ => "On these machines with".to_owned(),
+    };
     format!(
-        "{} with {} {} ({}), {change} {effect}{}{}.",
-        if is_local {
-            "On one machine"
-        } else {
-            "On these machines"
-        },
+        "{place} {} {} ({}), {change} {effect}{}{}.",
         clients(group),
         transports::phrase(group),
         phrases::mix(context, group),
@@ -181,7 +182,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
 
 /// Compares the largest cluster with the smallest.
 pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
-    let [small, .., large] = replicas::sizes(context)?[..] else {
+    let [small, .., large] = replicas::curves(context).first()?[..] else {
         return None;
     };
     let found = difference(large, small, whole(large), Metric::OkPerS)?;

@@ -171,7 +171,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
             name: "replicas",
             answer: answers(&[Question::Replicas]),
             details: Vec::new(),
-            figures: figure(&["throughput-replicas", "latency-replicas"]),
+            figures: figure(&["cost-replicas", "throughput-replicas", "latency-replicas"]),
             // The summary is here unless it is the table on speed.
             tables: present([
                 table(&["transports"]).and(table(&["summary"])),

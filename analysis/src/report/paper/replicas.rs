@@ -1,12 +1,15 @@
 //! What each step to more replicas costs.
 
+use telegraft_formats::settings::Setting;
+
+use crate::groups::differences::same_but_replicas;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::number::Number;
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::phrases::whole;
-use crate::report::results::replicas::sizes;
+use crate::report::results::replicas::curves;
 use crate::report::results::sharing::leader_us;
 use crate::report::table::{Cell, Column, Table};
 
@@ -14,8 +17,9 @@ const CAPTION: &str = "\
 *Ratio*: the throughput divided by that of the row above, in the trials that both have. *Leader*: the leader's own processor \
 time for an operation.";
 
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),
+    Column::text("cpus", "processors each"),
     Column::text("replicas", "replicas"),
     Column::number("clients", "clients", ""),
     Column::number("ops_per_s", "throughput", "ops/s"),
@@ -26,18 +30,25 @@ const COLUMNS: [Column; 7] = [
 
 /// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to compare.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let mut sizes = sizes(context).unwrap_or_default();
+    let mut sizes = curves(context).concat();
     sizes.retain(|group| !group.is_open());
     let mut table = context.table("replicas", CAPTION, &sizes, &COLUMNS);
+    let has_shares = sizes.iter().any(|it| it.any().cpus().is_some());
     for (nth, group) in sizes.iter().enumerate() {
         let (row, op) = (group.any(), whole(group));
         let step = sizes[..nth]
             .last()
+            .filter(|smaller| same_but_replicas(group, smaller))
             .and_then(|smaller| difference(group, smaller, op, Metric::OkPerS));
         let [rate, _] = cells::estimate(group.throughput(op));
         let [ratio, interval] = cells::ratio(step, Number::sig3);
         table.row(vec![
             Cell::text(&row.workload),
+            if has_shares {
+                Cell::text(Setting::Cpus.amount(row))
+            } else {
+                Cell::Unknown
+            },
             Cell::text(row.replicas.to_string()),
             Cell::count(row.clients as u64),
             rate,

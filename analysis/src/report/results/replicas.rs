@@ -2,7 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use crate::groups::differences::same_but_replicas;
+use crate::groups::differences::{same_but, same_but_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
@@ -101,20 +101,30 @@ pub(crate) fn comparison(
     Some(Text::plain(ended_comparison(&text, &shared, trials)))
 }
 
-/// Returns the sizes of the first usual cluster that was measured in several, from the smallest. Closed loops come first.
-pub(crate) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
-    let similar = |usual: &Group<'_>| {
-        let groups = context.groups.iter();
-        let mut groups: Vec<_> = groups
-            .filter(|group| same_but_replicas(group, usual) && !group.counted.is_empty())
-            .collect();
-        groups.sort_by_key(|group| group.any().replicas);
-        groups
-    };
+/// Returns the clusters that differ from `usual` only in their number of replicas, from the smallest. There are at least two.
+fn sizes_of<'c, 'a>(context: &'c Context<'a>, usual: &Group<'_>) -> Option<Vec<&'c Group<'a>>> {
+    let mut groups = context.all();
+    groups.retain(|group| same_but_replicas(group, usual) && !group.counted.is_empty());
+    groups.sort_by_key(|group| group.any().replicas);
+    (groups.len() > 1).then_some(groups)
+}
+
+/// Returns the sizes of the first usual cluster that was measured in several. Closed loops come first. If they were also
+/// measured with a share of a processor each, that curve comes before the one on the whole machine.
+pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut usual = context.usual_groups();
     usual.sort_by_key(|group| (group.directory(), group.is_open()));
-    let mut sizes = usual.into_iter().map(similar);
-    sizes.find(|groups| groups.len() > 1)
+    let Some(sizes) = usual.into_iter().find_map(|it| sizes_of(context, it)) else {
+        return Vec::new();
+    };
+    let has_share = |group: &Group<'_>| group.any().cpus().is_some();
+    let is_twin = |it: &&Group<'_>| {
+        has_share(it)
+            && (sizes.iter()).any(|own| !has_share(own) && same_but(it, own, &[Setting::Cpus]))
+    };
+    let mut twins = context.groups.iter().filter(is_twin);
+    let with_shares = twins.find_map(|it| sizes_of(context, it));
+    with_shares.into_iter().chain([sizes]).collect()
 }
 
 /// Returns the steps from the smallest cluster to the usual one, and on to the largest. Each has the larger cluster first.
@@ -126,33 +136,77 @@ fn steps<'c, 'a>(sizes: &[&'c Group<'a>]) -> Vec<[&'c Group<'a>; 2]> {
     stops.windows(2).map(|it| [*it[1].1, *it[0].1]).collect()
 }
 
-/// Says how much of the first loss comes from sharing one machine.
+/// Estimates how much of the first loss comes from sharing one machine, unless that was measured.
 pub(crate) fn shared_machine(context: &Context<'_>) -> Option<String> {
-    let [more, fewer] = *steps(&sizes(context)?).first()?;
+    let [sizes] = &curves(context)[..] else {
+        return None;
+    };
+    let [more, fewer] = *steps(sizes).first()?;
     sharing::sentence(more, fewer)
 }
 
-/// Says what each step to a larger cluster changes. For open loops, it compares the p99 of the largest and the smallest one.
+/// Says what each step to a larger cluster changes, and whether the replicas competed for processors.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let sizes = sizes(context)?;
+    let curves = curves(context);
+    let first = curves.first()?;
+    let is_shared = |sizes: &[&Group<'_>]| sharing::competed(sizes[sizes.len() - 1]);
+    let mut common = phrases::load(context, first[0], &[Setting::Cpus]);
+    let (mut text, trials) = effect(context, first, true)?;
+    if first[0].any().cpus().is_some() {
+        text = format!(
+            "with {}, {text}",
+            phrases::setting(Setting::Cpus, first[0].any())
+        );
+    }
+    let workload = first[0].any().workload.clone();
+    let load = if first[0].is_open() {
+        workload
+    } else {
+        mix(context, first[0])
+    };
+    common.insert(0, load);
+    let text = ended_comparison(&text, &common, trials);
+    let further = match curves
+        .get(1)
+        .and_then(|it| Some((it, effect(context, it, false)?)))
+    {
+        Some((sizes, (effect, trials))) => {
+            let how = if is_shared(sizes) {
+                "When they compete for the processors of"
+            } else {
+                "With all processors of"
+            };
+            format!(" {how} one machine, {effect}{}.", phrases::untested(trials))
+        }
+        None if !is_shared(first) => String::new(),
+        None if first[0].any().cpus().is_some() => {
+            " The machine was busy all the same: take a smaller --cpus.".to_owned()
+        }
+        None => " They shared this machine's busy processors; --cpus 0.1 gives each its own share."
+            .to_owned(),
+    };
+    Some(text + &further)
+}
+
+/// Says what each step changes, and in how many trials. For open loops, it compares the p99 of the largest and the smallest
+/// cluster. Only the first sentence of an answer names replicas and operations.
+fn effect(context: &Context<'_>, sizes: &[&Group<'_>], is_first: bool) -> Option<(String, usize)> {
     let (smallest, largest) = (*sizes.first()?, *sizes.last()?);
-    let mut common = phrases::load(context, smallest, &[]);
     if smallest.is_open() {
         let found = difference(largest, smallest, whole(largest), Metric::P99)?;
         let text = format!(
-            "With {} instead of {}, the p99 response time is {}",
+            "with {} instead of {}, the p99 response time is {}",
             phrases::replicas(context, largest),
             number(smallest.any().replicas),
             phrases::latency(found),
         );
-        common.insert(0, largest.any().workload.clone());
-        return Some(ended_comparison(&text, &common, found.ratio.trials));
+        return Some((text, found.ratio.trials));
     }
     let (mut parts, mut trials) = (Vec::new(), usize::MAX);
-    for [more, fewer] in steps(&sizes) {
+    for [more, fewer] in steps(sizes) {
         let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
         trials = trials.min(found.ratio.trials);
-        let (who, unit) = if parts.is_empty() {
+        let (who, unit) = if parts.is_empty() && is_first {
             (phrases::replicas(context, more), PER_SECOND)
         } else {
             (number(more.any().replicas), "")
@@ -160,8 +214,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         let how = phrases::throughput(found, unit, Some(&number(fewer.any().replicas)));
         parts.push(format!("{who} handle {how}"));
     }
-    common.insert(0, mix(context, smallest));
-    Some(ended_comparison(&parts.join("; "), &common, trials))
+    Some((parts.join("; "), trials))
 }
 
 /// Pairs each group with the one that differs only in the number of replicas and has the usual

@@ -8,6 +8,7 @@ mod group;
 mod grow;
 mod layout;
 mod lifeline;
+mod limiter;
 mod links;
 mod lock;
 mod namespaces;
@@ -32,6 +33,8 @@ pub use disks::{DiskLimit, can_mount};
 pub use error::LocalError;
 pub use grow::Followed;
 pub use lifeline::end_with_launcher;
+#[doc(hidden)]
+pub use limiter::CpuLimiter;
 #[doc(hidden)]
 pub use links::Hold;
 pub use links::{LinkCounts, LinkCut, LinkFault, Links};

@@ -41,7 +41,7 @@ impl Setting {
                 rate as f64 / 1e6
             }
             Value::Count(number) | Value::Bytes(number) => number as f64,
-            Value::Rate(rate) => rate,
+            Value::Rate(number) | Value::Cpus(number) => number,
             Value::Time(time) => time.as_nanos() as f64 / 1e6,
             Value::Timeout(range) => {
                 let ends = [range.shortest(), range.longest()];
@@ -142,6 +142,7 @@ impl Setting {
         match self.recorded(row) {
             Some(SettingValue::Number(number)) => number,
             Some(SettingValue::Word(name)) if self == Setting::Part => name.len() as f64,
+            Some(_) if self == Setting::Cpus => f64::MAX,
             // By the middle of the range.
             Some(_) if self == Setting::ElectionTimeout => {
                 let ends = [row.election_min_ms, row.election_max_ms];
@@ -207,6 +208,8 @@ impl Setting {
             Setting::Clients => counted("client"),
             Setting::Elections => counted("election"),
             Setting::Rate => format!("{} a second", counted("operation")),
+            Setting::Cpus if amount == "all" => "the whole machine".to_owned(),
+            Setting::Cpus => format!("{} for each replica", counted("processor")),
             Setting::MessageBytes => format!("{} messages", amount.replace(" bytes", "-byte")),
             _ if amount == NO_CONDITION && self.is_condition() => {
                 format!("no {}", self.names().title)
@@ -222,6 +225,7 @@ impl Setting {
             Setting::Clients if row.clients > 1 => format!("{} clients", row.clients),
             Setting::MessageBytes => format!("message bytes {}", row.message_bytes),
             Setting::Rate => format!("at {} ops/s", self.amount(row)),
+            Setting::Cpus => format!("cpus {}", self.amount(row)),
             _ => self.phrase(row),
         }
     }

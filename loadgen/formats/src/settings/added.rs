@@ -37,6 +37,11 @@ impl Added {
             .map_or(row.usual, |text| row.kind.parse(text).ok())
     }
 
+    /// Returns the processors of each replica, unless it may use all.
+    pub fn cpus(&self) -> Option<f64> {
+        self.text(Setting::Cpus)?.parse().ok()
+    }
+
     /// Returns the arguments of `telegraft node`. A default adds none, because an older program may lack the option.
     pub fn node_arguments(&self) -> Vec<String> {
         let unusual = self.unusual().unwrap_or_default().0.into_iter();

@@ -25,6 +25,7 @@ use strum::VariantArray as _;
 pub use table::Setting;
 pub(crate) use timing::MAX_DELAY;
 pub use timing::{TooSlow, check_delays};
+pub(crate) use value::CPUS;
 pub use value::{Kind, Refusal, Value, count, rate, within};
 
 use crate::systems::{Promise, System};

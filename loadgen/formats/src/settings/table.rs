@@ -7,7 +7,7 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::node::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
 
 use super::timing::MAX_DELAY;
-use super::value::DEFAULT;
+use super::value::{ALL_CPUS, DEFAULT};
 use super::{Definition, Kind, NO_CONDITION, Names, Topic, Value};
 use crate::settings::sites::Form;
 use crate::systems::{Promise, System};
@@ -82,6 +82,8 @@ pub enum Setting {
     SlowSyncTime,
     /// That replica.
     SlowReplica,
+    /// The share of a processor that each replica gets.
+    Cpus,
 }
 
 impl Setting {
@@ -496,6 +498,19 @@ impl Setting {
                 option: Some(("N", "Replica that has --slow-sync-time [default: 2]")),
                 about: "The replica with the slow disk",
                 ..place("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
+            },
+            Setting::Cpus => Definition {
+                usual: Some(Value::Word(ALL_CPUS)),
+                sweeps: true,
+                option: Some((
+                    "N",
+                    "Give each replica at most so many processors, such as 0.1 [default: all].\n\n\
+                     Small shares imitate a machine for each replica, because the replicas no longer take \
+                     processors from each other. Disk and network keep their speed.",
+                )),
+                about: "The share of a processor that each replica gets",
+                names: names("cpus", "processors per replica", "cpus", "cpus"),
+                ..row("cpus", Topic::Replicas, Kind::Cpus)
             },
         }
     }

@@ -16,6 +16,11 @@ use crate::workload::units::{
 /// The value of a timeout or an interval that each system chooses itself.
 pub(crate) const DEFAULT: &str = "default";
 
+/// The share of replicas that may use the whole machine.
+pub(crate) const ALL_CPUS: &str = "all";
+/// The processors of one replica. The limiter lets a replica run for a millisecond in forty, so it cannot give much less.
+pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
+
 /// The unit and the bounds of a setting.
 #[derive(Clone, Debug)]
 pub enum Kind {
@@ -25,6 +30,8 @@ pub enum Kind {
     Size(RangeInclusive<usize>),
     /// Operations a second.
     Rate,
+    /// A number of processors, or `all`.
+    Cpus,
     /// Bytes a second.
     Bandwidth,
     /// A delay of at most this time.
@@ -48,6 +55,8 @@ pub enum Value {
     Bytes(usize),
     /// Operations a second.
     Rate(f64),
+    /// Processors.
+    Cpus(f64),
     /// A time.
     Time(Duration),
     /// A range of times.
@@ -77,6 +86,9 @@ pub enum Refusal {
     /// The rate is not above zero.
     #[error("{0:?} is not a rate above zero")]
     NoRate(String),
+    /// The text is no number of processors.
+    #[error("{0:?} is no number of processors: write 0.1 for a tenth of one, or all")]
+    NoCpus(String),
     /// The delay is longer than this time.
     #[error("at most {} is possible: with more, requests would time out", duration_text(*.0))]
     TooLong(Duration),
@@ -96,7 +108,7 @@ impl fmt::Display for Value {
         match *self {
             Value::Count(count) => count.fmt(f),
             Value::Bytes(bytes) => f.write_str(&size_text(bytes as u64)),
-            Value::Rate(rate) => rate.fmt(f),
+            Value::Rate(number) | Value::Cpus(number) => number.fmt(f),
             Value::Time(time) => f.write_str(&duration_text(time)),
             // The text becomes a part of the names of files.
             Value::Timeout(range) => f.write_str(&range.to_string().replace('µ', "u")),
@@ -118,6 +130,11 @@ impl Kind {
             Kind::Count(..) => count(text).map(Value::Count),
             Kind::Size(_) => Ok(Value::Bytes(saturated(parse_size(text)?))),
             Kind::Rate => rate(text).map(Value::Rate),
+            Kind::Cpus if text == ALL_CPUS => Ok(Value::Word(ALL_CPUS)),
+            Kind::Cpus => {
+                let cpus = text.parse().map_err(|_| Refusal::NoCpus(text.to_owned()))?;
+                within(cpus, &CPUS, f64::to_string).map(|()| Value::Cpus(cpus))
+            }
             Kind::Bandwidth => match parse_size(text)? {
                 ..MIN_BYTES_PER_S => Err(Refusal::TooNarrow),
                 rate => Ok(Value::Bytes(saturated(rate))),

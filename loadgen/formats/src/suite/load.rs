@@ -101,6 +101,13 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     } else {
         suite(&source, &table, overrides)?
     };
+    // An open loop has no throughput to compare, and a baseline is compared on the whole machine.
+    let is_given = |it| overrides.sweep.has(it);
+    let has_no_use =
+        overrides.rate.is_some() || is_given(Setting::Cpus) || is_given(Setting::Build);
+    let why = "their shares of a processor do not suit --rate, --cpus or --baseline-bin";
+    let without_shares = (has_no_use && source.directory.is_none())
+        .then(|| suite.leave_out_parts(|it| it == Setting::Cpus, why));
     overrides::apply(&mut suite, overrides)?;
     let has_duration = overrides.duration.is_some()
         || source.directory.is_some() && table.get("duration").is_some();
@@ -124,6 +131,7 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     };
     let notes = note
         .into_iter()
+        .chain(without_shares.flatten())
         .chain(leave_out_unfit_parts(&mut suite, overrides));
     Ok(Loaded {
         note: notes.reduce(|first, next| format!("{first}\n{next}")),

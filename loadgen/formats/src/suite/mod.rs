@@ -8,6 +8,7 @@
 
 mod built_in;
 mod conditions;
+mod cpus;
 mod design;
 mod document;
 mod explain;

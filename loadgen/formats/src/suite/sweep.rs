@@ -8,7 +8,7 @@ use super::fields::Assignment;
 use super::listed::distinct;
 use super::{Overrides, places};
 use crate::settings::sites::WORLD;
-use crate::settings::{Added, Kind, Setting, Topic, Value};
+use crate::settings::{Added, CPUS, Kind, Setting, Topic, Value};
 use crate::systems::System;
 use crate::workload::Tls;
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
@@ -196,6 +196,10 @@ pub(super) fn value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid>
         Kind::Count(bounds, note) => Value::Count(item.count(bounds, note)?),
         Kind::Size(bounds) => Value::Bytes(item.bytes(bounds, " bytes")?),
         Kind::Rate => Value::Rate(item.number(MIN_RATE..=MAX_RATE, " a second")?),
+        Kind::Cpus => match item.as_text() {
+            Some(text) => (Kind::Cpus.parse(text)).map_err(|why| item.invalid_value(why))?,
+            None => Value::Cpus(item.number(CPUS, " processors")?),
+        },
         Kind::Bandwidth => Value::Bytes(item.bytes(BANDWIDTH, " bytes a second")?),
         Kind::Delay(longest) => Value::Time(item.duration(Duration::ZERO..=longest)?),
         kind @ (Kind::Timeout | Kind::Interval) => {

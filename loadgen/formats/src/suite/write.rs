@@ -123,7 +123,7 @@ impl TomlText {
     /// Writes the lists of a sweep, and the single values of the settings that have no list.
     fn settings(&mut self, sweep: &Sweep, singles: impl IntoIterator<Item = Assignment>) {
         let text = |value: &Value| match value {
-            Value::Count(_) | Value::Rate(_) => value.to_string(),
+            Value::Count(_) | Value::Rate(_) | Value::Cpus(_) => value.to_string(),
             _ => quoted(value),
         };
         for (setting, value) in singles.into_iter().map(Assignment::split) {

@@ -32,7 +32,7 @@ use telegraft_formats::places::Places;
 use telegraft_formats::results::{BuildInfo, ResultDir};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::suite;
-use telegraft_formats::suite::{HostList, Loaded, Overrides, Suite, SuiteError};
+use telegraft_formats::suite::{HostList, Loaded, Overrides, Suite, SuiteError, built_in_suites};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::Tls;
 use telegraft_generator::driver::Programs;
@@ -124,15 +124,16 @@ pub async fn run(
     interrupt: impl Future<Output = ()> + Send,
 ) -> Result<SuiteTotals, JobError> {
     let (suite, nonce) = match &job.resume {
-        None => (load_suite(&job.suite, &job.overrides)?, new_nonce()?),
+        None => (load_suite(&job)?, new_nonce()?),
         Some(directory) => {
             let mut files = job.overrides.systems.clone().unwrap_or_default();
             files.retain(|system| system.file().is_some());
             let begun = resume::read(directory, &files, job.hosts.as_ref());
             let (nonce, overrides) = begun.map_err(not_resumed(directory))?;
             let path = directory.join(SUITE_FILE);
-            let suite = suite::load_described(&path.to_string_lossy(), &overrides)?;
-            (suite, nonce)
+            let mut loaded = suite::load_described(&path.to_string_lossy(), &overrides)?;
+            loaded.suite.fit_cpus(job.hosts.is_some(), false)?;
+            (loaded, nonce)
         }
     };
     let stop = Stop::default();
@@ -157,10 +158,12 @@ fn not_resumed(directory: &Path) -> impl FnOnce(ResumeError) -> JobError + '_ {
     }
 }
 
-/// Loads the suite, and tells the user at once which parts of it the overrides leave out.
-fn load_suite(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
-    let loaded = suite::load_described(name, overrides)?;
-    if let Some(note) = &loaded.note {
+/// Loads the suite, and tells the user at once which parts of it are left out.
+fn load_suite(job: &Job) -> Result<Loaded, SuiteError> {
+    let mut loaded = suite::load_described(&job.suite, &job.overrides)?;
+    let is_built_in = built_in_suites().iter().any(|it| it.name == job.suite);
+    let unfit = loaded.suite.fit_cpus(job.hosts.is_some(), is_built_in)?;
+    for note in loaded.note.iter().chain(&unfit) {
         say!("{note}");
     }
     for system in &loaded.suite.systems {
@@ -239,7 +242,7 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
         has_duration,
         precision,
         ..
-    } = load_suite(&job.suite, overrides)?;
+    } = load_suite(job)?;
     let mut further = String::new();
     if let Some(goal) = job.precision.or(precision) {
         let rounds = Rounds::plan(&mut suite, goal)?;

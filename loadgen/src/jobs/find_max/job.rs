@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
 use telegraft_formats::results::BuildInfo;
+use telegraft_formats::settings::Setting;
 use telegraft_formats::suite;
 use telegraft_formats::suite::{HostList, Overrides, Suite, SuiteError};
 use telegraft_formats::systems::{Promise, System};
@@ -135,8 +136,11 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     let mut suite = single_run_suite(&job.workload, &overrides)?;
     suite.systems = vec![job.system];
     check_seen(&own, job.system, Share::WHOLE, suite.duration)?;
+    suite.replicas = vec![job.replicas];
+    if suite.sweep.has(Setting::Cpus) {
+        suite.fit_cpus(job.hosts.is_some(), false)?;
+    }
     if let Some(file) = job.system.file() {
-        suite.replicas = vec![job.replicas];
         if let Some(promise) = job.system.promises().missing_for(&own) {
             let why = format!(
                 "{} cannot run {}: {}",

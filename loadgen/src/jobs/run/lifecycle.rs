@@ -30,6 +30,9 @@ use crate::launch::pauses::Pauses;
 /// How long the listeners may take for their last pages after an interruption.
 const LAST_PAGES: Duration = Duration::from_millis(200);
 
+/// A replica has kept to its share of a processor unless it has used this fraction more.
+const MUCH_EXCESS: f64 = 0.2;
+
 /// The steps that not every run has.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Steps<'a> {
@@ -86,6 +89,13 @@ impl Run {
             return Ok(None);
         };
         let (clients, flushes_per_write, listeners) = prepared?;
+        let limiter = launcher.as_deref().zip(self.added.cpus());
+        let limiter = limiter.map(|(launcher, cpus)| launcher.limit_cpus(cpus));
+        let limiter = limiter.transpose().map_err(|error| {
+            RunError::Failed(format!(
+                "cannot limit the processors of the replicas: {error}"
+            ))
+        })?;
         let start = match steps.start_at {
             None => Instant::now() + LEAD,
             Some(at) if Instant::now() <= at => at,
@@ -130,6 +140,16 @@ impl Run {
                 self.drain
             };
             first.findings.merge(listeners.finish(limit).await);
+        }
+        if let Some((mut limiter, cpus)) = limiter.zip(self.added.cpus()) {
+            let excess = limiter.finish() / cpus / start.elapsed().as_secs_f64();
+            let note = format!(
+                "a replica used {:.0} % more than --cpus allows: take a larger share or a longer --duration",
+                excess * 100.0
+            );
+            measured
+                .notes
+                .extend((excess > MUCH_EXCESS).then_some(note));
         }
         if let Some(deliveries) = first.world().deliveries.get() {
             measured.seen = deliveries.counts();

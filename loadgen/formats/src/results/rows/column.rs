@@ -32,6 +32,7 @@ pub(super) const LATER_COLUMNS: &[Column] = &[
     Column::Measure(Measure::ListenOverflows),
     Column::Measure(Measure::ConnectionsAllowed),
     Column::Measure(Measure::Overloaded),
+    Column::Setting(Setting::Cpus),
 ];
 
 impl Column {

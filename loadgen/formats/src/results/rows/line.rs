@@ -61,6 +61,12 @@ impl RunLine {
         Places::of(&self.added, self.replicas).ok()?
     }
 
+    /// Returns the processors of each replica, unless it could use all.
+    #[doc(hidden)]
+    pub fn cpus(&self) -> Option<f64> {
+        self.added.cpus()
+    }
+
     /// Returns the run's id without its trial: `telegraft-3-chat` for `telegraft-3-chat-t1`.
     pub fn configuration_name(&self) -> &str {
         let name = self.run_id.strip_suffix(&format!("-t{}", self.trial));

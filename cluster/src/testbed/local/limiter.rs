@@ -1,0 +1,159 @@
+//! Gives each replica a share of a processor, without root and without code in the replica.
+//!
+//! A thread reads the processor clocks of the replicas. Each replica earns its share of the time that passes, and spends
+//! what its clocks show. While it is in debt, it is stopped with SIGSTOP.
+
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use nix::time::ClockId;
+use rustix::process::{Pid, Signal, kill_process_group};
+
+use super::LocalCluster;
+use crate::usage;
+
+/// The time between two readings of the clocks.
+const TICK: Duration = Duration::from_millis(1);
+/// An idle replica saves the share of so many seconds at most. It makes up for a late tick.
+const SAVED_S: f64 = 0.05;
+/// A replica runs for a tick after a stop of this length, however deep its debt. So a late tick causes no election.
+const LONGEST_STOP: Duration = Duration::from_millis(40);
+/// The time between two searches for the processes of other programs. A search reads all of `/proc`.
+const SEARCH: Duration = Duration::from_millis(500);
+
+/// Limits the replicas until it is dropped. All of them run then.
+///
+/// ⚠ Meanwhile, nothing may pause, restart or wait for a replica: its id could pass to another process. If the launcher is
+/// killed, its replicas are killed too, whether they are stopped or not.
+#[derive(Debug)]
+pub struct CpuLimiter(Option<(mpsc::Sender<()>, thread::JoinHandle<f64>)>);
+
+impl CpuLimiter {
+    /// Lets all replicas run. Returns the largest debt that is left, in seconds of processor time. A program that runs on many
+    /// processors at once can spend more in one tick than it earns in the longest stop.
+    pub fn finish(&mut self) -> f64 {
+        // Dropping the sender ends the thread. A panic of the thread has printed its message.
+        let thread = self.0.take().map(|(_, thread)| thread);
+        thread.and_then(|it| it.join().ok()).unwrap_or(0.0)
+    }
+}
+
+impl Drop for CpuLimiter {
+    fn drop(&mut self) {
+        self.finish();
+    }
+}
+
+impl LocalCluster {
+    /// Gives each running replica at most so many processors.
+    ///
+    /// # Errors
+    /// The system has no processor clock for a replica, or gives no thread.
+    #[doc(hidden)]
+    pub fn limit_cpus(&self, cpus: f64) -> io::Result<CpuLimiter> {
+        let processes = self.members.iter().filter_map(|it| it.process.as_ref());
+        let accounts = processes.map(|it| Account::open(it.pid()));
+        let mut accounts = accounts.collect::<io::Result<Vec<_>>>()?;
+        let has_children = self.options.program.is_some();
+        let (sender, end) = mpsc::channel();
+        let limit = move || {
+            let (mut last, mut next_search) = (None, Instant::now());
+            while end.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+                if has_children && Instant::now() >= next_search {
+                    let all = Vec::from_iter(usage::children_seconds());
+                    accounts.iter_mut().for_each(|it| it.find_members(&all));
+                    next_search = Instant::now() + SEARCH;
+                }
+                let now = Instant::now();
+                let elapsed = last.replace(now).map(|last| now - last);
+                for account in &mut accounts {
+                    let spent_s = account.spent_s();
+                    // The first reading includes the set-up.
+                    if let Some(elapsed) = elapsed {
+                        let balance_s = account.balance_s + elapsed.as_secs_f64() * cpus - spent_s;
+                        account.settle(balance_s.min(SAVED_S * cpus), now);
+                    }
+                }
+            }
+            accounts.iter().map(|it| -it.balance_s).fold(0.0, f64::max)
+        };
+        let thread = thread::Builder::new().name("limiter".into()).spawn(limit)?;
+        Ok(CpuLimiter(Some((sender, thread))))
+    }
+}
+
+/// The processor time of one replica, which is a process group. All times are in seconds.
+struct Account {
+    group: u32,
+    /// The clock of each process, with its last reading. That of an ended process stays until the next search.
+    clocks: Vec<(ClockId, f64)>,
+    /// The time of the processes that had ended at the last search.
+    ended_s: f64,
+    /// The sum of all these times at the last tick.
+    total_s: f64,
+    /// What the replica may still spend.
+    balance_s: f64,
+    stopped_at: Option<Instant>,
+}
+
+fn clock_of(pid: u32) -> nix::Result<(ClockId, f64)> {
+    let pid = nix::unistd::Pid::from_raw(pid.cast_signed());
+    Ok((ClockId::pid_cpu_clock_id(pid)?, 0.0))
+}
+
+impl Account {
+    fn open(group: u32) -> io::Result<Account> {
+        Ok(Account {
+            group,
+            clocks: vec![clock_of(group)?],
+            ended_s: 0.0,
+            total_s: 0.0,
+            balance_s: 0.0,
+            stopped_at: None,
+        })
+    }
+
+    /// Takes its processes from the list of [`usage::children_seconds`].
+    fn find_members(&mut self, all: &[(u32, u32, f64)]) {
+        let members = || all.iter().filter(|(_, group, _)| *group == self.group);
+        self.clocks = Vec::from_iter(members().filter_map(|(pid, ..)| clock_of(*pid).ok()));
+        self.ended_s = members().map(|(.., seconds)| seconds).sum();
+    }
+
+    /// Reads the clocks, and returns what the replica has used since the last call.
+    fn spent_s(&mut self) -> f64 {
+        let mut total_s = self.ended_s;
+        for (clock, seconds) in &mut self.clocks {
+            *seconds = (clock.now()).map_or(*seconds, |it| Duration::from(it).as_secs_f64());
+            total_s += *seconds;
+        }
+        // The sum falls when an orphan ends, because no member inherits its time.
+        (total_s - std::mem::replace(&mut self.total_s, total_s)).max(0.0)
+    }
+
+    /// Sets the balance, and stops or continues the replica.
+    fn settle(&mut self, balance_s: f64, now: Instant) {
+        self.balance_s = balance_s;
+        match self.stopped_at {
+            None if balance_s < 0.0 => self.signal(Signal::STOP, Some(now)),
+            Some(at) if balance_s >= 0.0 || now - at >= LONGEST_STOP => {
+                self.signal(Signal::CONT, None);
+            }
+            _ => {}
+        }
+    }
+
+    fn signal(&mut self, signal: Signal, stopped_at: Option<Instant>) {
+        self.stopped_at = stopped_at;
+        let group = Pid::from_raw(self.group.cast_signed()).expect("a process has this id");
+        // This fails only if the replica has ended, which its launcher reports.
+        let _ = kill_process_group(group, signal);
+    }
+}
+
+impl Drop for Account {
+    fn drop(&mut self) {
+        self.signal(Signal::CONT, None);
+    }
+}
