@@ -12,7 +12,7 @@
     reason = "tests and their helpers may panic"
 )]
 
-#[path = "loadgen/fit.rs"]
+#[path = "../generator/tests/generator/fit.rs"]
 mod fit;
 #[path = "accuracy/harness.rs"]
 mod harness;

@@ -11,6 +11,7 @@ mod cli;
 mod compare;
 mod conditions;
 mod copy_on_write;
+mod cpus;
 mod crashes;
 mod damage;
 mod disk_full;

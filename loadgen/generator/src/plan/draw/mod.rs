@@ -5,7 +5,7 @@
 //! A distribution takes a fixed number of draws, except that [`Draws::below`] very rarely takes more.
 //!
 //! The distributions are written here, because results name their seed: a library that changed its
-//! algorithm would change the plan of a seed. `loadgen/tests/loadgen/draws.rs` tests each distribution, and shows that the
+//! algorithm would change the plan of a seed. `loadgen/generator/tests/generator/draws.rs` tests each distribution, and shows that the
 //! same test rejects a slightly wrong one.
 
 mod draws;

@@ -2,8 +2,6 @@
 //!
 //! `UPDATE_GOLDENFILES=1` writes the current explanations to the fixtures.
 
-#![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
-
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::fs;

@@ -54,7 +54,7 @@ fn message(what: impl ToString) -> String {
 
 #[test]
 fn logs_of_the_java_library_are_read() {
-    let place = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/hlogs");
+    let place = Path::new(env!("CARGO_MANIFEST_DIR")).join("hlogs");
     for (file, started_ms, first_ms) in [
         ("absolute.hlog", EPOCH_MS + 127, 0),
         ("base-time.hlog", EPOCH_MS + 100, 27),

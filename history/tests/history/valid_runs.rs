@@ -1,8 +1,6 @@
 //! Random runs of a cluster that keeps every promise. The check must accept them, and must notice if one
 //! message of a page is missing or replaced.
 
-#![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
-
 use telegraft_history::{Completion, Consistency, History, Op, check};
 
 const ROOMS: u64 = 3;

@@ -1,12 +1,8 @@
 //! Histories that an editor, a shell or another program has saved in another form.
 
-#![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
-
-mod ops;
-
 use std::fs;
 
-use ops::{page, read, send, sent};
+use crate::ops::{page, read, send, sent};
 use telegraft_history::{CheckOptions, Consistency, History, HistoryError, Verdict, check_file};
 
 /// Returns a history in which a read misses a message that was acknowledged before.

@@ -9,7 +9,7 @@
 //! 4: the error message, after its line number
 //! ```
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --test loadgen suites` writes the current messages. Read
+//! `UPDATE_GOLDENFILES=1 cargo test --test formats suites` writes the current messages. Read
 //! the difference before you commit it.
 
 use std::fs;
@@ -21,7 +21,7 @@ use telegraft_formats::suite::{Overrides, SuiteError};
 use super::{directory, replaced};
 
 fn refused() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/loadgen/suites/refused")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/suites/refused")
 }
 
 fn valid(name: &str) -> String {

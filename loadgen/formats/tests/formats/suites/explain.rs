@@ -1,6 +1,6 @@
 //! The descriptions of workloads that `telegraft load --explain` prints.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --test loadgen suites` writes the files. Read the difference
+//! `UPDATE_GOLDENFILES=1 cargo test --test formats suites` writes the files. Read the difference
 //! before you commit it.
 
 use std::fs;
@@ -12,7 +12,7 @@ use telegraft_formats::suite::Overrides;
 
 #[test]
 fn workloads_are_explained() {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/loadgen/suites/explained");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/suites/explained");
     for name in [
         "chat",
         "burst",

@@ -8,7 +8,7 @@ use telegraft_formats::results::{
 
 fn committed(run: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../results")
+        .join("../../../results")
         .join(run)
 }
 

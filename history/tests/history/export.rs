@@ -1,14 +1,10 @@
 //! Tests of the export for `elle-cli`, which expects one JSON array of operations, pairs outcomes with
 //! invocations by process, and finds operations by index.
 
-#![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
-
-mod ops;
-
 use std::collections::HashMap;
 use std::fs;
 
-use ops::{page, read, send, sent};
+use crate::ops::{page, read, send, sent};
 use serde_json::{Value, json};
 use telegraft_history::export::elle_file;
 use telegraft_history::{Completion, Consistency, History, MAX_EXPORTED_LIST_BYTES, Op};

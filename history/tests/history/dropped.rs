@@ -1,7 +1,5 @@
 //! Histories of clusters that drop old messages.
 
-#![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
-
 use telegraft_history::{CheckOptions, Completion, Consistency, Op, Writer, check_bytes};
 
 /// The room and seq of each message in the log. Their log indexes are 10, 20 and so on.

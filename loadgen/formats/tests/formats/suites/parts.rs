@@ -315,7 +315,7 @@ fn the_outline_lists_the_configurations() {
     let text = suite::outline(&suite).unwrap();
     let golden = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/tests/loadgen/suites/explained/parts-suite.txt"
+        "/formats/suites/explained/parts-suite.txt"
     );
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         fs::write(golden, &text).unwrap();

@@ -568,7 +568,7 @@ fn a_recording_of_200_000_lines_is_read_and_recorded_again() {
     assert!(fs::read(&again).unwrap() == fs::read(&path).unwrap());
 }
 
-/// `cargo test --release --test loadgen traces -- --ignored --nocapture`
+/// `cargo test --release --test generator traces -- --ignored --nocapture`
 #[test]
 #[ignore = "it measures an optimised build"]
 fn an_hour_of_chat_is_read_in_seconds() {

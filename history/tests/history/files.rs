@@ -1,16 +1,12 @@
 //! Tests the check with unusual histories (cut off, out of order, hostile, large), and its figures,
 //! timeline and interruption.
 
-#![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
-
-mod ops;
-
 use std::io::Read as _;
 use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use ops::{page, read, send, sent};
+use crate::ops::{page, read, send, sent};
 use telegraft_history::{
     CheckOptions, Completion, Consistency, History, HistoryError, MAX_LINE_BYTES, Op, Verdict,
     check, check_bytes, check_file, timeline_svg,

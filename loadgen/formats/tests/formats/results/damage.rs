@@ -1,0 +1,277 @@
+//! Damaged and edited files: what is left out, and how it is reported.
+
+use super::*;
+
+#[test]
+fn a_half_written_last_line_is_a_problem_and_stays_in_the_file() {
+    let root = tempfile::tempdir().unwrap();
+    let dir = new_dir(root.path());
+    let mut plain = run_row("a-1", "send");
+    plain.audit = AuditResult::Ok.into();
+    dir.append_run(&[plain.clone(), plain.clone()]).unwrap();
+    let path = dir.path().join("runs.csv");
+    let whole = fs::read(&path).unwrap();
+    let second_row = whole.len() - (whole.len() - header_bytes(&whole)) / 2;
+
+    let last_comma = whole.iter().rposition(|byte| *byte == b',').unwrap();
+    for cut in second_row + 1..=last_comma {
+        fs::write(&path, &whole[..cut]).unwrap();
+        let (rows, problems) = read(&dir);
+        assert_eq!(rows, [(2, plain.clone())]);
+        assert_eq!(
+            problems,
+            ["runs.csv:3: the last line is half-written, or lacks the line break at its end"]
+        );
+    }
+    // A row with all fields is read: an editor may have removed its line break.
+    fs::write(&path, whole.trim_ascii_end()).unwrap();
+    assert_eq!(read(&dir).0, [(2, plain.clone()), (3, plain.clone())]);
+    let problems = dir.for_each(|_, _: RunLine| {}).unwrap();
+    let problems: Vec<String> = problems.iter().map(ToString::to_string).collect();
+    let warning = "runs.csv:3: the last line lacks the line break at its end: it was read, but its \
+                   last value may be cut off";
+    assert_eq!(problems, [warning]);
+    let error = dir.append_run(&[plain]).unwrap_err().to_string();
+    assert!(
+        error.starts_with("runs.csv: the last line lacks the line break"),
+        "{error}"
+    );
+    assert_eq!(fs::read(&path).unwrap(), whole.trim_ascii_end());
+}
+
+fn header_bytes(text: &[u8]) -> usize {
+    text.iter().position(|byte| *byte == b'\n').unwrap() + 1
+}
+
+/// Replaces a field of the row at `line` in a file without quotes.
+fn set(path: &Path, line: usize, column: &str, value: &str) {
+    let text = fs::read_to_string(path).unwrap();
+    let at = text.split([',', '\n']).position(|c| c == column).unwrap();
+    let lines: Vec<String> = (1..)
+        .zip(text.lines())
+        .map(|(number, text)| {
+            let mut fields: Vec<&str> = text.split(',').collect();
+            if number == line {
+                fields[at] = value;
+            }
+            fields.join(",") + "\n"
+        })
+        .collect();
+    fs::write(path, lines.concat()).unwrap();
+}
+
+#[test]
+fn bad_rows_are_left_out_with_file_line_and_reason() {
+    for (column, value, reason) in [
+        ("ok", "many", "column ok: \"many\" is no number"),
+        (
+            "ok",
+            "-1",
+            "column ok: \"-1\" is not a whole number of 0 or more",
+        ),
+        ("ok_per_s", "NaN", "ok_per_s NaN is negative or not finite"),
+        ("ok_per_s", "inf", "ok_per_s inf is negative or not finite"),
+        (
+            "duration_s",
+            "-3",
+            "duration_s -3 is negative or not finite",
+        ),
+        (
+            "response_p50_us",
+            "12ms",
+            "column response_p50_us: \"12ms\" is no number",
+        ),
+        (
+            "run_id",
+            "../../etc",
+            "run_id \"../../etc\" has characters other than letters, digits, '.', '_' and '-'",
+        ),
+        (
+            "op",
+            "",
+            "op \"\" has characters other than letters, digits, '.', '_' and '-'",
+        ),
+        (
+            // Empty fields at the end of a row would not count.
+            "listen_overflows",
+            "2,1,2,3",
+            "it has 95 fields, but the header has 92",
+        ),
+    ] {
+        let root = tempfile::tempdir().unwrap();
+        let dir = new_dir(root.path());
+        let mut plain = run_row("a-1", "send");
+        plain.audit = AuditResult::Ok.into();
+        dir.append_run(&[plain.clone(), plain.clone(), plain.clone()])
+            .unwrap();
+        set(&dir.path().join("runs.csv"), 3, column, value);
+
+        let (rows, problems) = read(&dir);
+        assert_eq!(rows, [(2, plain.clone()), (4, plain)], "{column}={value}");
+        assert_eq!(problems, [format!("runs.csv:3: {reason}")]);
+    }
+
+    let root = tempfile::tempdir().unwrap();
+    let dir = new_dir(root.path());
+    dir.append_run(&[run_row("a-1", "send")]).unwrap();
+    let path = dir.path().join("runs.csv");
+    let mut bytes = fs::read(&path).unwrap();
+    bytes.extend(b"1,\xff\xfe\n");
+    fs::write(&path, bytes).unwrap();
+    let (rows, problems) = read(&dir);
+    assert_eq!(rows.len(), 1);
+    // The previous row has a line break in a quoted field.
+    assert_eq!(
+        problems,
+        [format!(
+            "runs.csv:4: it has 2 fields, but the header has {}",
+            RunLine::columns().len()
+        )]
+    );
+}
+
+#[test]
+fn stages_and_events_with_impossible_values_are_left_out() {
+    let root = tempfile::tempdir().unwrap();
+    let dir = new_dir(root.path());
+    let error = dir.read_stages().unwrap_err().to_string();
+    assert_eq!(error, "stages.csv: there is no such file");
+    let error = dir.read_events().unwrap_err().to_string();
+    assert_eq!(error, "events.csv: there is no such file");
+
+    let file = |name: &str, columns: &[&str], rows: &[&str]| {
+        let text = [&[columns.join(",").as_str()], rows].concat().join("\n") + "\n";
+        fs::write(dir.path().join(name), text).unwrap();
+    };
+    file(
+        StageRow::FILE,
+        StageRow::columns(),
+        &[
+            "1,a-1,2,queue,3,812.5,3,4,5",
+            "1,a-1,2,queue,0,812.5,,,",
+            "1,a-1,2,queue,0,,,4,",
+            "1,a-1,2,queue,3,812.5,3,2,5",
+            "1,a-1,2,queue,3,-1,3,4,5",
+            "1,a-1,2,../queue,3,812.5,3,4,5",
+            "1,a-1,2,queue,3,,3,4,5",
+            "1,a-1,second,queue,3,,3,4,5",
+        ],
+    );
+    let read = dir.read_stages().unwrap();
+    let good: Vec<u64> = read.rows.iter().map(|(line, _)| *line).collect();
+    assert_eq!(good, [2, 8]);
+    let message: Vec<String> = read.problems.iter().map(ToString::to_string).collect();
+    assert_eq!(
+        message,
+        [
+            "stages.csv:3: count is 0, but the row has times",
+            "stages.csv:4: count is 0, but the row has times",
+            "stages.csv:5: percentiles [3, 2, 5] do not ascend",
+            "stages.csv:6: mean_us -1 is negative or not finite",
+            "stages.csv:7: stage \"../queue\" has characters other than letters, digits, '.', '_' \
+             and '-'",
+            "stages.csv:9: column replica: \"second\" is no number",
+        ]
+    );
+
+    file(
+        EventRow::FILE,
+        EventRow::columns(),
+        &[
+            "1,a-1,2.5,kill,3,\"the leader, twice\"",
+            "1,a-1,-2.5,kill,3,",
+            "1,a-1,NaN,kill,3,",
+            "1,a-1,2.5,kill -9,3,",
+            "1,a/1,2.5,kill,3,",
+            "1,a-1,2.5,kill,,",
+        ],
+    );
+    let read = dir.read_events().unwrap();
+    assert_eq!(
+        read.rows,
+        [(2, event_row("a-1", 2.5, "kill", "the leader, twice"))]
+    );
+    let lines: Vec<Option<u64>> = read.problems.iter().map(|one| one.line).collect();
+    assert_eq!(lines, [3, 4, 5, 6, 7].map(Some));
+}
+
+/// The files have the line breaks of editors and spreadsheets on Windows.
+#[test]
+fn line_numbers_are_right_with_any_line_break() {
+    let root = tempfile::tempdir().unwrap();
+    let dir = new_dir(root.path());
+    let rows: Vec<RunRow> = (1..=4)
+        .map(|nth| run_row(&format!("a-{nth}"), "send"))
+        .collect();
+    dir.append_run(&rows).unwrap();
+    let path = dir.path().join("runs.csv");
+    // Each row has a line break in a quoted field. One row is bad, and there is an empty line.
+    let text = fs::read_to_string(&path).unwrap();
+    let text = text
+        .replacen("a-2", "../2", 1)
+        .replacen("\n1,a-3", "\n\n1,a-3", 1);
+    let expected: Vec<(u64, &str)> = vec![(2, "a-1"), (7, "a-3"), (9, "a-4")];
+    for text in [text.clone(), text.replace('\n', "\r\n")] {
+        let mut bytes = text.into_bytes();
+        bytes.extend(b"1,\xff\r\n1,tor");
+        fs::write(&path, bytes).unwrap();
+        let (rows, problems) = read(&dir);
+        let rows: Vec<(u64, &str)> = rows
+            .iter()
+            .map(|(at, row)| (*at, &row.run_id[..]))
+            .collect();
+        assert_eq!(rows, expected);
+        let lines: Vec<&str> = problems.iter().map(|message| &message[..12]).collect();
+        assert_eq!(
+            lines,
+            ["runs.csv:4: ", "runs.csv:11:", "runs.csv:12:"],
+            "{problems:?}"
+        );
+    }
+
+    // Rows can still be appended.
+    let bytes = [RunRow::columns().join(",").as_bytes(), b"\r\n"].concat();
+    fs::write(&path, bytes).unwrap();
+    dir.append_run(&rows[..1]).unwrap();
+    assert_eq!(read(&dir), (vec![(2, rows[0].clone())], vec![]));
+}
+
+/// The format of a German spreadsheet: semicolons, decimal commas, and separated thousands in one
+/// column.
+#[test]
+fn a_file_from_a_spreadsheet_can_be_read() {
+    let root = tempfile::tempdir().unwrap();
+    let dir = new_dir(root.path());
+    let mut plain = run_row("a-1", "send");
+    plain.audit = AuditResult::Ok.into();
+    (plain.ok, plain.ok_per_s) = (78_781, 7_502.95);
+    dir.append_run(&[plain.clone(), plain.clone()]).unwrap();
+    let path = dir.path().join("runs.csv");
+    let text = fs::read_to_string(&path).unwrap();
+    let (head, rows) = text.split_once('\n').unwrap();
+    let german: String = rows
+        .split(',')
+        .map(|field| match field.parse::<f64>() {
+            Ok(_) => field.replace('.', ","),
+            Err(_) => field.to_owned(),
+        })
+        .collect::<Vec<_>>()
+        .join(";");
+    let german = format!(
+        "\u{feff}{}\n{german};;\n",
+        head.to_uppercase().replace(',', ";")
+    );
+    for (saved, goes_on) in [
+        (german.replace('\n', "\r\n"), false),
+        (text.replace('\n', "\r"), false),
+        (text.replace(",78781,", ",\"78,781\","), true),
+    ] {
+        fs::write(&path, &saved).unwrap();
+        let rows = vec![(2, plain.clone()), (3, plain.clone())];
+        assert_eq!(read(&dir), (rows, vec![]));
+        // Appending to this file fails and changes nothing.
+        let appended = dir.append_run(std::slice::from_ref(&plain));
+        assert_eq!(appended.is_ok(), goes_on, "{appended:?}");
+        assert!(fs::read_to_string(&path).unwrap().starts_with(&saved));
+    }
+}

@@ -1,0 +1,15 @@
+//! The tests of `telegraft-generator` that use only its public items. They are one program, because each program compiles
+//! the crate's generic code again.
+
+#![allow(clippy::unwrap_used, reason = "tests and their helpers may panic")]
+
+mod audit;
+mod checks;
+mod determinism;
+mod draws;
+mod drivers;
+mod fit;
+mod open_loop;
+mod retries;
+mod support;
+mod traces;

@@ -1,0 +1,106 @@
+//! Tests `--cpus`. `scripts/check-known-answers.py` checks the rates that a share allows.
+
+use std::path::Path;
+
+use rustix::process::Signal;
+
+use crate::harness::{slot, until};
+use crate::runs::{
+    Results, Running, assert_sound, file, path_in, processes_in, run, suite_of_sends, telegraft,
+};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let part = "[[also]]\nname = 'shares'\ncpus = 0.05";
+    let suite = suite_of_sends(&format!("warmup = '200ms'\nduration = '1s'\n{part}"));
+    let suite = file(dir.path(), "suite.toml", &suite.replace("[1]", "[1, 3]"));
+    let out = path_in(dir.path(), "out");
+    let ended = run(&["bench", &suite, "--quiet", "--out", &out]).await;
+    ended.exits_with(0);
+    let results = Results::open(&out);
+    for replicas in [1, 3] {
+        let row = results.row(&format!("telegraft-{replicas}-sends-shares-t1"), "all");
+        assert_sound(row);
+        // Each process may be a clock tick of 10 ms ahead, and the window may end late.
+        assert!(
+            row.cluster_cpu_cores <= 0.1 * f64::from(replicas),
+            "{row:?}"
+        );
+    }
+    let report = results.text("report.md");
+    for text in [
+        "With 0.05 processors for each replica, three replicas handle",
+        "processors of one machine, three handle",
+        "plots/cost-replicas",
+    ] {
+        assert!(report.contains(text), "{text}: {report}");
+    }
+    assert!(!report.contains("Ailijiang"), "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_replica_stays_stopped_after_the_command_is_killed() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let out = path_in(dir.path(), "out");
+    let mut command = telegraft(&["bench", "send-only", "--cpus", "0.05", "--duration", "10m"]);
+    let running = Running::start(command.args(["--quiet", "--out", &out]));
+    until("a replica is stopped", async || {
+        has_stopped_process(dir.path()).then_some(())
+    })
+    .await;
+    running.signal(Signal::KILL);
+    running.ended().await;
+    until("the replicas are gone", async || {
+        processes_in(dir.path()).is_empty().then_some(())
+    })
+    .await;
+}
+
+/// Whether a process that mentions the directory is stopped.
+fn has_stopped_process(dir: &Path) -> bool {
+    let processes = std::fs::read_dir("/proc").expect("/proc exists");
+    processes.flatten().any(|process| {
+        let read = |name| std::fs::read_to_string(process.path().join(name)).unwrap_or_default();
+        read("cmdline").contains(&*dir.to_string_lossy()) && read("status").contains("T (stopped)")
+    })
+}
+
+#[tokio::test]
+async fn only_a_share_that_the_user_gave_is_refused() {
+    for (arguments, cause) in [
+        ("failover --cpus 0.1", "cannot be used with the faults of"),
+        (
+            "send-only --cpus 0.1 --hosts a,b",
+            "cannot be used with --hosts",
+        ),
+        (
+            "send-only --cpus 0.1 --elections 2",
+            "cannot be used with --elections",
+        ),
+        (
+            "send-only --cpus 1000",
+            "needs 3001.00 processors for 3 replicas",
+        ),
+        (
+            "send-only --cpus 0.01",
+            "0.01 is out of bounds, 0.05 to 1024",
+        ),
+        ("send-only --cpus 10%", "write 0.1 for a tenth of one"),
+    ] {
+        let command = format!("bench --explain {arguments}");
+        let ended = run(&Vec::from_iter(command.split(' '))).await;
+        ended.exits_with(2).says(&[cause]);
+    }
+    for option in [
+        ["--hosts", "a,b"],
+        ["--election-timeout", "150ms"],
+        ["--cpus", "0.05"],
+    ] {
+        let ended = run(&["bench", "--explain", option[0], option[1]]).await;
+        let ended = ended.exits_with(0).says(&["these parts are left out"]);
+        assert!(!ended.stdout.contains("-shares"), "{}", ended.stdout);
+    }
+}
