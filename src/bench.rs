@@ -289,7 +289,7 @@ fn exit(outcome: &SuiteTotals) -> Exit {
     } else if outcome.not_audited + outcome.failed > 0 || outcome.has_failed_before {
         Exit::Failed
     } else {
-        outcome.standing.into()
+        outcome.goals.into()
     }
 }
 

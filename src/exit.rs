@@ -11,7 +11,7 @@ use telegraft_cluster::say;
 use telegraft_cluster::tls::CertsError;
 use telegraft_history::export::ExportError;
 use telegraft_loadgen::jobs::JobError;
-use telegraft_loadgen::jobs::goals::Standing;
+use telegraft_loadgen::jobs::goals::GoalOutcome;
 use telegraft_loadgen::jobs::stress::StressError;
 
 use crate::admin::RequestError;
@@ -51,12 +51,12 @@ impl Exit {
     }
 }
 
-impl From<Standing> for Exit {
-    fn from(standing: Standing) -> Exit {
-        match standing {
-            Standing::Passed => Exit::Done,
-            Standing::Missed => Exit::SloMissed,
-            Standing::Unjudged | Standing::NothingCounts => Exit::Failed,
+impl From<GoalOutcome> for Exit {
+    fn from(goal_outcome: GoalOutcome) -> Exit {
+        match goal_outcome {
+            GoalOutcome::Passed => Exit::Done,
+            GoalOutcome::Missed => Exit::SloMissed,
+            GoalOutcome::Unjudged | GoalOutcome::NothingCounts => Exit::Failed,
         }
     }
 }

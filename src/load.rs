@@ -10,7 +10,7 @@ use telegraft_formats::workload::Share;
 use telegraft_generator::audit;
 use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs;
-use telegraft_loadgen::jobs::goals::Standing;
+use telegraft_loadgen::jobs::goals::GoalOutcome;
 use telegraft_loadgen::jobs::load::{self, Job, Outcome};
 
 use crate::args::{self, LoadArgs};
@@ -132,14 +132,14 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         build: args::build(),
         quiet,
     };
-    let (outcome, standing) = runtime::launcher()?.block_on(async {
+    let (outcome, goal_outcome) = runtime::launcher()?.block_on(async {
         let interrupt = runtime::interrupt()?;
         load::run_and_judge(job, interrupt)
             .await
             .map_err(Failure::from)
     })?;
     publish::finish(
-        exit(&outcome, standing),
+        exit(&outcome, goal_outcome),
         &outcome.directory,
         &outcome.notes,
         quiet,
@@ -149,12 +149,12 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
 
 /// Returns the exit code of the worst thing that happened. An interruption may be why the audit was
 /// not possible, so it comes first.
-fn exit(outcome: &Outcome, standing: Standing) -> Exit {
+fn exit(outcome: &Outcome, goal_outcome: GoalOutcome) -> Exit {
     match &outcome.audit {
         Some(audit::Verdict::Violated(_)) => Exit::Inconsistent,
         _ if outcome.interrupted => Exit::Interrupted,
         Some(audit::Verdict::Impossible(_)) => Exit::Failed,
-        _ => standing.into(),
+        _ => goal_outcome.into(),
     }
 }
 

@@ -38,7 +38,7 @@ use telegraft_generator::engine::recorder::Window;
 use telegraft_generator::engine::world::Checks;
 use telegraft_generator::engine::{DRAIN, Stop};
 use telegraft_generator::plan::Scenario;
-use telegraft_loadgen::jobs::run::{Run, Site};
+use telegraft_loadgen::jobs::run::{Run, RunContext};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
@@ -169,8 +169,8 @@ impl Setting {
         }
     }
 
-    fn site(&self) -> Site<'_> {
-        Site {
+    fn context(&self) -> RunContext<'_> {
+        RunContext {
             endpoints: std::slice::from_ref(&self.endpoint),
             scraped: false,
             results: &self.results,
@@ -179,20 +179,20 @@ impl Setting {
     }
 
     async fn clients(&self, run: &Run) -> Vec<Client> {
-        let site = self.site();
-        let set_up = run.set_up(&self.scenario, &site, Instant::now());
+        let context = self.context();
+        let set_up = run.set_up(&self.scenario, &context, Instant::now());
         set_up.await.unwrap()
     }
 
     /// Runs the engine's closed loop with everything that it records.
     fn engine(&self) -> Speed {
         let run = self.run(WINDOW);
-        let site = self.site();
+        let context = self.context();
         let measured = runtime().block_on(async {
             let clients = self.clients(&run).await;
             let clients = run.connect(&self.scenario, clients, None).await.unwrap();
             let start = Instant::now();
-            run.load(&self.scenario, &site, clients, start, None, |_, _| {})
+            run.load(&self.scenario, &context, clients, start, None, |_, _| {})
                 .await
                 .unwrap()
         });

@@ -1,14 +1,14 @@
 //! `telegraft cluster`: a local cluster to try out.
 
-mod keeper;
 mod page;
+mod supervisor;
 
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use keeper::Keeper;
 use page::Page;
+use supervisor::Supervisor;
 use telegraft_cluster::http::Origin;
 use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replica};
 use telegraft_cluster::log::Durability;
@@ -191,12 +191,12 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     }
 
     let (orders, taken) = mpsc::channel(MAX_ORDERS);
-    let (published, view) = watch::channel(keeper::View::default());
+    let (published, view) = watch::channel(supervisor::View::default());
     let certs = args
         .certs
         .as_deref()
         .map(|it| ClientCerts::load(it, Right::Chat));
-    let keeper = Keeper::new(&mut cluster, args, arguments, certs.transpose()?);
+    let supervisor = Supervisor::new(&mut cluster, args, arguments, certs.transpose()?);
     let serving = async {
         match page {
             Some(page) => page.serve(orders, view).await,
@@ -205,7 +205,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     };
     let watched = tokio::select! {
         () = interrupts.next() => Ok(()),
-        failure = keeper.run(taken, published) => Err(failure),
+        failure = supervisor.run(taken, published) => Err(failure),
         never = serving => match never {},
     };
     if !args.quiet {

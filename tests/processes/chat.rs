@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::harness::{PATIENCE, POLL, until};
+use crate::harness::{POLL, TIMEOUT, until};
 
 /// The time limit for one answer. It is longer than the server's own.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
@@ -158,7 +158,7 @@ impl Chat {
 
     /// Writes with a key, and retries through each replica in turn until the outcome is known.
     pub(crate) async fn write_until_answered(&self, path: &str, key: &str, body: &Value) -> Answer {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         for url in self.urls.iter().cycle() {
             let answer = post(&self.http, &format!("{url}{path}"), Some(key), body).await;
             match answer {
@@ -167,7 +167,7 @@ impl Chat {
             }
             assert!(
                 Instant::now() < deadline,
-                "{path} with key {key}, not within {PATIENCE:?}; the last answer: {answer:?}"
+                "{path} with key {key}, not within {TIMEOUT:?}; the last answer: {answer:?}"
             );
             tokio::time::sleep(POLL).await;
         }

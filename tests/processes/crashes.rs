@@ -5,7 +5,7 @@ use telegraft_cluster::local::{
 };
 
 use crate::chat::{Chat, Load, get};
-use crate::harness::{Cluster, PATIENCE, is_running, options, slot, until};
+use crate::harness::{Cluster, TIMEOUT, is_running, options, slot, until};
 
 const CLIENTS: usize = 8;
 
@@ -171,7 +171,7 @@ async fn a_cluster_continues_on_its_directory() {
     let again = LocalCluster::start(options(cluster.dir.path(), 3)).await;
     let error = again.expect_err("it runs already").to_string();
     assert!(error.contains("cluster.json"), "{error}");
-    assert!(cluster.local.wait_for_leader(PATIENCE).await.is_ok());
+    assert!(cluster.local.wait_for_leader(TIMEOUT).await.is_ok());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -185,7 +185,7 @@ async fn the_null_system_is_one_process_that_accepts_the_same_requests() {
     let local = LocalCluster::start(options).await.expect("it starts");
     let replicas = local.replicas();
     assert_eq!(replicas.len(), 1);
-    assert_eq!(local.wait_for_leader(PATIENCE).await.ok(), Some(1));
+    assert_eq!(local.wait_for_leader(TIMEOUT).await.ok(), Some(1));
     let chat = Chat::new(vec![replicas[0].url.clone()]).await;
     let mut session = chat.session().await;
     for seq in 1..=3 {

@@ -26,28 +26,28 @@ const SLOTS: usize = 6;
 /// The time limit for a free slot.
 const SLOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The time limit for conditions that take a second on an idle machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const POLL: Duration = Duration::from_millis(20);
 
 /// Calls `ask` until it returns an answer.
 ///
 /// # Panics
-/// If there is no answer within [`PATIENCE`].
+/// If there is no answer within [`TIMEOUT`].
 pub(crate) async fn until<T>(what: &str, ask: impl AsyncFnMut() -> Option<T>) -> T {
-    wait_at_most(PATIENCE, what, ask).await
+    wait_at_most(TIMEOUT, what, ask).await
 }
 
 pub(crate) async fn wait_at_most<T>(
-    patience: Duration,
+    timeout: Duration,
     what: &str,
     mut ask: impl AsyncFnMut() -> Option<T>,
 ) -> T {
-    let deadline = Instant::now() + patience;
+    let deadline = Instant::now() + timeout;
     loop {
         if let Some(answer) = ask().await {
             return answer;
         }
-        assert!(Instant::now() < deadline, "not within {patience:?}: {what}");
+        assert!(Instant::now() < deadline, "not within {timeout:?}: {what}");
         tokio::time::sleep(POLL).await;
     }
 }
@@ -141,7 +141,7 @@ impl Cluster {
     /// Waits until a replica leads that is not in `not`.
     pub(crate) async fn wait_for_leader_except(&self, not: &[u64]) -> u64 {
         until("another one leads", async || {
-            let leader = self.local.wait_for_leader(PATIENCE).await.ok()?;
+            let leader = self.local.wait_for_leader(TIMEOUT).await.ok()?;
             (!not.contains(&leader)).then_some(leader)
         })
         .await
@@ -168,7 +168,7 @@ impl Cluster {
 
     pub(crate) async fn leader(&self) -> u64 {
         self.local
-            .wait_for_leader(PATIENCE)
+            .wait_for_leader(TIMEOUT)
             .await
             .expect("a leader serves")
     }
@@ -240,7 +240,7 @@ pub(crate) fn options(dir: &Path, replicas: usize) -> LocalOptions {
         base_port: Some(base_port()),
         durability: Durability::Fsync,
         mailbox: Mailbox::Lanes,
-        ready_timeout: PATIENCE,
+        ready_timeout: TIMEOUT,
         links: Links::Direct,
         disk: None,
         segment_bytes: None,

@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 use std::time::Instant;
 
 use crate::chat::{Chat, Load};
-use crate::harness::{BINARY, Cluster, PATIENCE, POLL, Port, until};
+use crate::harness::{BINARY, Cluster, POLL, Port, TIMEOUT, until};
 
 /// Runs a node that must be refused, and returns its output. Its ports are never used.
 ///
@@ -25,7 +25,7 @@ fn node(id: u64, dir: &Path, more: &[&str]) -> Output {
         .stderr(Stdio::piped())
         .spawn()
         .expect("the program runs");
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while child.try_wait().expect("it is ours").is_none() {
         if Instant::now() >= deadline {
             child.kill().expect("it is ours");

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use telegraft_cluster::local::Replica;
 
-use crate::harness::{BINARY, PATIENCE, Slots, base_port, is_running, slot, until};
+use crate::harness::{BINARY, Slots, TIMEOUT, base_port, is_running, slot, until};
 
 /// A running `telegraft cluster`. Dropping it ends the command and its replicas.
 pub(crate) struct Launched {
@@ -45,7 +45,7 @@ impl Launched {
             let lines: Result<Vec<String>, _> = lines.collect();
             lines.expect("it prints text")
         });
-        let read = tokio::time::timeout(PATIENCE, reading).await;
+        let read = tokio::time::timeout(TIMEOUT, reading).await;
         let read = read.expect("it prints three replicas in time");
         for line in read.expect("reading does not fail") {
             let value: serde_json::Value = serde_json::from_str(&line).expect("a line of JSON");

@@ -6,7 +6,7 @@ use telegraft_cluster::local::anonymous_memory_bytes;
 use tokio::task::JoinSet;
 
 use crate::chat::{Chat, answer, get, metric};
-use crate::harness::{Cluster, PATIENCE, until};
+use crate::harness::{Cluster, TIMEOUT, until};
 
 /// The size of a message in bytes.
 const TEXT_BYTES: usize = 60_000;
@@ -52,7 +52,7 @@ async fn readers_of_long_pages_cost_little_memory_and_no_leadership() {
         let (http, url) = (chat.http.clone(), url.clone());
         readers.spawn(async move {
             // All pages together have 290 MB, which take long on a busy machine.
-            let request = http.get(&url).timeout(PATIENCE);
+            let request = http.get(&url).timeout(TIMEOUT);
             let page = answer(request).await.expect("a whole page");
             assert_eq!(page.status, 200);
             let messages = page.body["messages"].as_array().expect("messages");

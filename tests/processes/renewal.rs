@@ -11,7 +11,7 @@ use serde_json::Value;
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::tls::{ClientCerts, Right};
 
-use crate::harness::{PATIENCE, POLL, until};
+use crate::harness::{POLL, TIMEOUT, until};
 use crate::launched::Launched;
 use crate::runs::{path_in, run};
 use crate::tls::{ask, connect, fixture, make_certs, read};
@@ -84,7 +84,7 @@ fn succeed(url: &str, certs: &str, request: &str, body: &str) -> String {
             return answer;
         }
         let is_election = answer.starts_with("HTTP/1.1 50") && !answer.contains("TLS");
-        assert!(is_election && since.elapsed() < PATIENCE, "{answer}");
+        assert!(is_election && since.elapsed() < TIMEOUT, "{answer}");
         is_repeated = true;
         std::thread::sleep(POLL);
     }
@@ -192,7 +192,7 @@ async fn certificate_and_authority_are_renewed_while_clients_send() {
         &format!(r#"{{"id":{}}}"#, follower["id"]),
     );
     urls.iter().for_each(|url| drop(send(url, &new)));
-    let own_client = ReplicaClient::alone(PATIENCE, Some(own_client));
+    let own_client = ReplicaClient::alone(TIMEOUT, Some(own_client));
     own_client.full_status(&urls[0]).await.unwrap();
 
     let now_s = SystemTime::now()

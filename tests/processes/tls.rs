@@ -18,7 +18,7 @@ use telegraft_cluster::tls::{CertFiles, ReplicaCerts};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message};
 
-use crate::harness::{PATIENCE, slot, until};
+use crate::harness::{TIMEOUT, slot, until};
 use crate::launched::Launched;
 use crate::runs::{Results, path_in, run};
 
@@ -66,7 +66,7 @@ pub(crate) fn connect(address: &str, trusted: &str, own: Option<&str>) -> Secure
     .expect("the files are valid");
     let stream = TcpStream::connect(address.trim_start_matches("https://")).expect("it listens");
     stream
-        .set_read_timeout(Some(PATIENCE))
+        .set_read_timeout(Some(TIMEOUT))
         .expect("it is a socket");
     StreamOwned::new(tls, stream)
 }

@@ -4,7 +4,7 @@
 
 use super::comparison::{Compared, Comparison};
 use super::rows::MetricRow;
-use super::trial::Measure;
+use super::trial::Statistic;
 use crate::stats::Better;
 
 /// A change of `null`.
@@ -27,9 +27,9 @@ impl Comparison {
         let controls = || rows.iter().filter(|row| row.is_control());
         let p = |row: &MetricRow| row.difference.and_then(|it| it.p()).unwrap_or(1.0);
         // The median of an open loop depends on how fast idle processors wake up, so rates come first.
-        let has_rate = controls().any(|row| row.measure == Measure::OkPerS && row.is_tested());
+        let has_rate = controls().any(|row| row.measure == Statistic::OkPerS && row.is_tested());
         let row = controls()
-            .filter(|row| row.differs() && (row.measure == Measure::OkPerS || !has_rate))
+            .filter(|row| row.differs() && (row.measure == Statistic::OkPerS || !has_rate))
             .min_by(|one, other| p(one).total_cmp(&p(other)))?;
         let ratio = row.ratio()?;
         let ends = ratio.interval?;

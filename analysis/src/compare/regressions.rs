@@ -11,7 +11,7 @@ use super::judgement::{Judgement, Regressions};
 use super::pairs::{Selection, Subject, name};
 use super::rows::{MetricRow, Sample, Untestable};
 use super::stalls::Stalls;
-use super::trial::Measure;
+use super::trial::Statistic;
 use super::write::described;
 use crate::lists::distinct;
 use crate::number::sig3;
@@ -210,15 +210,15 @@ impl Comparison {
 }
 
 /// Returns the loss beyond which an estimate is gross, as a fraction.
-fn gross_loss(measure: Measure) -> f64 {
+fn gross_loss(measure: Statistic) -> f64 {
     match measure {
-        Measure::OkPerS | Measure::Arrived | Measure::P50 => 0.25,
-        Measure::P99 => 1.0,
+        Statistic::OkPerS | Statistic::Arrived | Statistic::P50 => 0.25,
+        Statistic::P99 => 1.0,
     }
 }
 
 /// Whether a ratio is worse than 1 by more than `limit`.
-fn exceeds(measure: Measure, ratio: f64, limit: f64) -> bool {
+fn exceeds(measure: Statistic, ratio: f64, limit: f64) -> bool {
     match measure.better() {
         Better::Higher => ratio < 1.0 - limit,
         Better::Lower => ratio > 1.0 + limit,
@@ -229,9 +229,9 @@ fn exceeds(measure: Measure, ratio: f64, limit: f64) -> bool {
 /// its earlier speed.
 fn is_loss(row: &MetricRow, limit: f64, speed: f64) -> bool {
     let of_machine = match row.measure {
-        Measure::OkPerS => speed,
-        Measure::P50 | Measure::P99 => 1.0 / speed,
-        Measure::Arrived => 1.0,
+        Statistic::OkPerS => speed,
+        Statistic::P50 | Statistic::P99 => 1.0 / speed,
+        Statistic::Arrived => 1.0,
     };
     let is_beyond = |ratio: f64, limit| exceeds(row.measure, ratio / of_machine, limit);
     row.ratio().is_some_and(|ratio| {

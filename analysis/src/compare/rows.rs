@@ -1,7 +1,7 @@
 //! The rows of a comparison, with their tests.
 
 use super::pairs::{self, Names, Pair, Selection, Subject};
-use super::trial::{Measure, Trial, TrialValue};
+use super::trial::{Statistic, Trial, TrialValue};
 use crate::groups::metric::Figure;
 use crate::groups::pairing::{Difference, Shared, resolution};
 use crate::input::op::{ALL, is_apart};
@@ -30,7 +30,7 @@ pub(super) struct MetricRow {
     /// The system, followed by what distinguishes the pair from others.
     pub(super) system: String,
     pub(super) op: String,
-    pub(super) measure: Measure,
+    pub(super) measure: Statistic,
     pub(super) sides: [Sample; 2],
     /// The comparison of the second side with the first, in the trials that both have.
     pub(super) difference: Option<Difference>,
@@ -43,7 +43,7 @@ pub(super) struct MetricRow {
 pub(super) struct Sample {
     /// The value in each trial that has the operation.
     values: Vec<(Turn, TrialValue)>,
-    measure: Measure,
+    measure: Statistic,
     /// If the figure is beyond the timeout, the number of trials whose own percentile is, too.
     pub(super) beyond_timeout: usize,
     /// The figure of all trials; `None` if it is 0 or lies beyond the timeout.
@@ -89,7 +89,7 @@ pub(super) fn correct_together(rows: &mut [MetricRow]) {
 
 /// Returns each operation and measure that any of the trials has, with all operations together after
 /// the single ones, and deliveries and elections last.
-pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Measure)> {
+pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Statistic)> {
     let readings = trials.flat_map(|trial| &trial.readings);
     let mut keys = distinct(readings.map(|it| (it.op.as_str(), it.measure)));
     keys.sort_by_key(|(op, _)| (is_apart(op), *op == ALL.as_str()));
@@ -97,7 +97,7 @@ pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str,
 }
 
 /// Whether `op` covers all operations: it is their sum, or the only one of the load's requests.
-pub(super) fn is_total(op: &str, keys: &[(&str, Measure)]) -> bool {
+pub(super) fn is_total(op: &str, keys: &[(&str, Statistic)]) -> bool {
     let is_alone = keys
         .iter()
         .all(|(other, _)| *other == op || is_apart(other));
@@ -107,7 +107,7 @@ pub(super) fn is_total(op: &str, keys: &[(&str, Measure)]) -> bool {
 fn of_pair(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
     let trials = pair.trials(selection);
     let keys = keys(trials.iter().flatten());
-    let row = |&(op, measure): &(&str, Measure)| {
+    let row = |&(op, measure): &(&str, Statistic)| {
         let sides = trials.each_ref().map(|side| Sample::of(side, op, measure));
         let values = second_and_first(sides.each_ref().map(|it| &it.values[..]), pair.has_turns);
         let shared = Shared::of(values.each_ref().map(Vec::as_slice));
@@ -115,9 +115,9 @@ fn of_pair(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<Metr
         let lacks_ratio = found.is_none() && shared.count() > 0;
         let is_total = is_total(op, &keys);
         let is_main = match measure {
-            Measure::OkPerS | Measure::Arrived => true,
-            Measure::P50 => !keys.contains(&(op, Measure::OkPerS)),
-            Measure::P99 => false,
+            Statistic::OkPerS | Statistic::Arrived => true,
+            Statistic::P50 => !keys.contains(&(op, Statistic::OkPerS)),
+            Statistic::P99 => false,
         };
         MetricRow {
             pair: at,
@@ -254,7 +254,7 @@ impl Sample {
     pub(super) fn of<'a>(
         trials: impl IntoIterator<Item = &'a Trial>,
         op: &str,
-        measure: Measure,
+        measure: Statistic,
     ) -> Sample {
         let (mut values, mut lengths, mut step) = (Vec::new(), Vec::new(), 0.0_f64);
         for trial in trials {
@@ -275,7 +275,7 @@ impl Sample {
         }
     }
 
-    fn new(values: Vec<(Turn, TrialValue)>, measure: Measure, step: f64) -> Sample {
+    fn new(values: Vec<(Turn, TrialValue)>, measure: Statistic, step: f64) -> Sample {
         let present: Vec<&TrialValue> = values.iter().map(|it| &it.1).collect();
         let figure = measure.metric().pool(&present);
         let beyond_timeout = match figure {
@@ -309,7 +309,7 @@ impl Sample {
         let steps = samples.iter().map(|sample| sample.step);
         let measure = samples
             .first()
-            .map_or(Measure::OkPerS, |sample| sample.measure);
+            .map_or(Statistic::OkPerS, |sample| sample.measure);
         Sample::new(
             values.cloned().collect(),
             measure,
@@ -335,7 +335,7 @@ mod tests {
         let side = |us: u64| {
             let reading = Reading {
                 op: "send".to_owned(),
-                measure: Measure::P99,
+                measure: Statistic::P99,
                 value: TrialValue::Known(us as f64),
                 step: 0.0,
                 seconds: None,

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::comparison::{Compared, Comparison};
 use super::pairs::{self, Configuration, Pair, Subject};
-use super::trial::{Measure, Trial, TrialValue};
+use super::trial::{Statistic, Trial, TrialValue};
 use super::{Judgement, Setting};
 use crate::input::data::Data;
 use crate::stats::simulation_tests::Random;
@@ -32,7 +32,7 @@ fn real_configurations() -> Vec<Configuration> {
     all
 }
 
-fn scale(trial: &mut Trial, measure: Measure, factor: f64) {
+fn scale(trial: &mut Trial, measure: Statistic, factor: f64) {
     for reading in trial.readings.iter_mut().filter(|it| it.measure == measure) {
         match &mut reading.value {
             TrialValue::Rate(value, _) | TrialValue::Known(value) => *value *= factor,
@@ -45,7 +45,7 @@ fn scale(trial: &mut Trial, measure: Measure, factor: f64) {
 fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
     let rate = |trial: &Trial| {
         let mut readings = trial.readings.iter();
-        let total = readings.find(|it| it.op == "all" && it.measure == Measure::OkPerS);
+        let total = readings.find(|it| it.op == "all" && it.measure == Statistic::OkPerS);
         (total.unwrap().value.known().unwrap(), 1.0)
     };
     let [first, second] = sides
@@ -121,14 +121,16 @@ fn simulate(draws: usize, slack: f64) {
     let changes: [(&str, Change); 4] = [
         ("equal builds", |_, _| {}),
         ("a loss of 10 %", |trial, _| {
-            scale(trial, Measure::OkPerS, 0.9)
+            scale(trial, Statistic::OkPerS, 0.9)
         }),
-        ("a doubled p99", |trial, _| scale(trial, Measure::P99, 2.0)),
+        ("a doubled p99", |trial, _| {
+            scale(trial, Statistic::P99, 2.0)
+        }),
         (
             "stalls of 0.3 s in a quarter of the trials",
             |trial, random| {
                 if random.below(4) == 0 {
-                    scale(trial, Measure::OkPerS, 0.7);
+                    scale(trial, Statistic::OkPerS, 0.7);
                     trial.waits.as_mut().unwrap().longest_us = Some(300_000);
                 }
             },
@@ -173,7 +175,7 @@ fn simulate(draws: usize, slack: f64) {
         };
         let (equal, halved) = (
             passed(|_, _| {}),
-            passed(|trial, _| scale(trial, Measure::OkPerS, 0.5)),
+            passed(|trial, _| scale(trial, Statistic::OkPerS, 0.5)),
         );
         let found = format!(
             "seed {SEED}, {trials} trials: {equal} % of equal builds pass, and {halved} % with half the rate"

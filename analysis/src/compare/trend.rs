@@ -20,7 +20,7 @@ use super::pairs::{self, Configuration, Pair};
 use super::rows::{self, MetricRow, Sample};
 use super::side::Side;
 use super::trend_rows::{Step, Trend, TrendRow, TrendSide};
-use super::trial::{self, Measure, Trial};
+use super::trial::{self, Statistic, Trial};
 use crate::AnalysisError;
 use crate::groups::pairing::Difference;
 use crate::input::data::Data;
@@ -334,7 +334,7 @@ impl<'a> ConfigurationOverTime<'a> {
         let (_, any) = self.members().next().expect("a series has a member");
         let trials = self.trials();
         let keys = rows::keys(trials.iter().flatten());
-        let row = |(op, measure): &(&str, Measure)| {
+        let row = |(op, measure): &(&str, Statistic)| {
             let is_it = |row: &MetricRow| {
                 pair == Some(row.pair) && row.op == *op && row.measure == *measure
             };

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use super::rows::{MetricRow, Sample};
-use super::trial::Measure;
+use super::trial::Statistic;
 use crate::groups::pairing::Difference;
 
 /// The values of all sides.
@@ -33,7 +33,7 @@ pub(super) struct TrendRow {
     pub(super) workload: String,
     pub(super) system: String,
     pub(super) op: String,
-    pub(super) measure: Measure,
+    pub(super) measure: Statistic,
     /// [`MetricRow::is_total`].
     pub(super) is_total: bool,
     /// The trials of each side.

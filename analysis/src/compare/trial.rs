@@ -13,7 +13,7 @@ use crate::stats::Better;
 
 /// What a row compares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray)]
-pub(super) enum Measure {
+pub(super) enum Statistic {
     OkPerS,
     P50,
     P99,
@@ -25,7 +25,7 @@ pub(super) enum Measure {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Reading {
     pub(super) op: String,
-    pub(super) measure: Measure,
+    pub(super) measure: Statistic,
     pub(super) value: TrialValue,
     /// The resolution of the value if it is coarser than [`Metric::step`].
     pub(super) step: f64,
@@ -44,13 +44,13 @@ pub(super) struct Trial {
     pub(super) waits: Option<Waits>,
 }
 
-impl Measure {
+impl Statistic {
     /// The metric whose statistics apply. A share is a quotient of two sums, like a rate.
     pub(super) fn metric(self) -> Metric {
         match self {
-            Measure::OkPerS | Measure::Arrived => Metric::OkPerS,
-            Measure::P50 => Metric::P50,
-            Measure::P99 => Metric::P99,
+            Statistic::OkPerS | Statistic::Arrived => Metric::OkPerS,
+            Statistic::P50 => Metric::P50,
+            Statistic::P99 => Metric::P99,
         }
     }
 
@@ -59,59 +59,59 @@ impl Measure {
     }
 
     pub(super) fn is_percentile(self) -> bool {
-        matches!(self, Measure::P50 | Measure::P99)
+        matches!(self, Statistic::P50 | Statistic::P99)
     }
 
     /// The name in JSON, which includes the unit.
     pub(super) fn key(self) -> &'static str {
         match self {
-            Measure::OkPerS => "ok_per_s",
-            Measure::P50 => "response_p50_us",
-            Measure::P99 => "response_p99_us",
-            Measure::Arrived => "arrived_share",
+            Statistic::OkPerS => "ok_per_s",
+            Statistic::P50 => "response_p50_us",
+            Statistic::P99 => "response_p99_us",
+            Statistic::Arrived => "arrived_share",
         }
     }
 
     /// The name and unit for readers.
     pub(super) fn shown(self) -> &'static str {
         match self {
-            Measure::OkPerS => "ops/s",
-            Measure::P50 => "p50 ms",
-            Measure::P99 => "p99 ms",
-            Measure::Arrived => "arrived %",
+            Statistic::OkPerS => "ops/s",
+            Statistic::P50 => "p50 ms",
+            Statistic::P99 => "p99 ms",
+            Statistic::Arrived => "arrived %",
         }
     }
 
     /// The name in sentences.
     pub(super) fn noun(self) -> &'static str {
         match self {
-            Measure::OkPerS => "rate",
-            Measure::P50 => "median",
-            Measure::P99 => "99th percentile",
-            Measure::Arrived => "share of deliveries",
+            Statistic::OkPerS => "rate",
+            Statistic::P50 => "median",
+            Statistic::P99 => "99th percentile",
+            Statistic::Arrived => "share of deliveries",
         }
     }
 
     /// Converts `value` to the unit that readers see.
     pub(super) fn in_shown_unit(self, value: f64) -> f64 {
         match self {
-            Measure::OkPerS => value,
-            Measure::P50 | Measure::P99 => value / 1000.0,
-            Measure::Arrived => value * 100.0,
+            Statistic::OkPerS => value,
+            Statistic::P50 | Statistic::P99 => value / 1000.0,
+            Statistic::Arrived => value * 100.0,
         }
     }
 
     /// Returns the value in a run; `None` if the measure does not apply to the operation.
     fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
         match (self, op.as_str() == SEEN) {
-            (Measure::Arrived, true) => {
+            (Statistic::Arrived, true) => {
                 let row = run.row(op)?;
                 let due = row.ok as f64 + missed(row) as f64;
                 (due > 0.0).then(|| TrialValue::Rate(row.ok as f64 / due, due))
             }
-            (Measure::Arrived, false) => None,
+            (Statistic::Arrived, false) => None,
             // The rate of deliveries follows from that of sends, and elections have none.
-            (Measure::OkPerS, _) if is_apart(op.as_str()) => None,
+            (Statistic::OkPerS, _) if is_apart(op.as_str()) => None,
             _ => self.metric().of(run, op),
         }
     }
@@ -127,7 +127,7 @@ pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
     operations.extend(all.filter(|op| is_apart(op.as_str())));
     let mut readings = Vec::new();
     for op in operations {
-        for &measure in Measure::VARIANTS {
+        for &measure in Statistic::VARIANTS {
             readings.extend(measure.of(run, op).map(|value| Reading {
                 op: op.to_string(),
                 measure,

@@ -61,7 +61,7 @@ impl Data {
             let own = self
                 .runs
                 .iter()
-                .filter(|run| run.source == at && !run.standing());
+                .filter(|run| run.source == at && !run.is_external());
             let reached = own.map(|run| run.any().trial).max()?;
             let planned = source.planned_trials.filter(|_| source.probes.is_empty())?;
             (reached < planned).then(|| {
@@ -92,7 +92,7 @@ impl Data {
             };
             let machine = machines.into_iter().find(|it| it.has_shared_folder())?;
             Some(format!(
-                "The replicas of {} kept their logs in a shared folder ({}), where a sync is not that of a disk. Measure in a directory on the machine's own disk.",
+                "The replicas of {} kept their logs in a shared folder ({}), where a sync is not that of a disk. MeasuredColumn in a directory on the machine's own disk.",
                 source.name, machine.file_system
             ))
         };

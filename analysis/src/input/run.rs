@@ -149,7 +149,7 @@ impl Run {
     }
 
     /// Whether the cluster was running before. Then it is unknown how the cluster keeps its log.
-    pub(crate) fn standing(&self) -> bool {
+    pub(crate) fn is_external(&self) -> bool {
         self.any().durability == LogStorage::Unknown
     }
 

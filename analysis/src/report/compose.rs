@@ -52,7 +52,7 @@ load on it: first for the warm-up, then for the measured time. An audit then com
 hold with what was acknowledged.";
 
 /// The method of `telegraft load`.
-const STANDING: &str = "\
+const EXTERNAL_CLUSTER: &str = "\
 These runs put load on a cluster that was already running: first for the warm-up, then for the measured \
 time. An audit then compared what the replicas hold with what was acknowledged, as far as it could reach \
 them. The result files do not say where the cluster ran and how it kept its logs.";
@@ -164,13 +164,15 @@ fn experiments(context: &Context<'_>) -> Section {
     section
         .blocks
         .extend(design::extent(context).map(Block::Paragraph));
-    let standing = |run: &&Run| run.standing();
     let runs = &context.data.runs;
-    if runs.iter().any(|run| !standing(&run) && !run.is_stress()) {
+    if runs
+        .iter()
+        .any(|run| !run.is_external() && !run.is_stress())
+    {
         section.paragraph(Text::parse(FRESH));
     }
-    if runs.iter().any(|run| standing(&run)) {
-        section.paragraph(Text::parse(STANDING));
+    if runs.iter().any(|run| run.is_external()) {
+        section.paragraph(Text::parse(EXTERNAL_CLUSTER));
     }
     let stressed = runs.iter().any(Run::is_stress);
     if stressed || !context.data.stress.is_empty() {

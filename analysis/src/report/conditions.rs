@@ -45,7 +45,10 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
         parts.push("delays by proxies".to_owned());
     }
     // If the cluster was started elsewhere, the generator's disk does not matter.
-    let fresh = |at: usize| runs.iter().any(|run| run.source == at && !run.standing());
+    let fresh = |at: usize| {
+        runs.iter()
+            .any(|run| run.source == at && !run.is_external())
+    };
     let sources = data.sources.iter().enumerate();
     let sources = sources.filter(|(at, _)| runs.iter().any(|run| run.source == *at));
     let machine = each_once(sources.filter_map(|(at, source)| {

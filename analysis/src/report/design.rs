@@ -129,8 +129,8 @@ pub(super) fn environment(data: &Data) -> Table {
         Column::text("condition", "condition"),
         Column::text("value", "value"),
     ];
-    let standing = data.runs.iter().any(Run::standing);
-    let caption = Text::parse(if standing {
+    let is_external = data.runs.iter().any(Run::is_external);
+    let caption = Text::parse(if is_external {
         "The machine of the load generator. The result files do not describe the machines of a cluster \
          that was already running. fdatasync was measured before the first run, on the idle machine."
     } else if data.sources.iter().any(|source| source.testbed.is_some()) {

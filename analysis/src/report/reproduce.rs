@@ -140,7 +140,7 @@ fn command(source: &Source, runs: &[&Run]) -> (&'static str, &'static str) {
                        directory. The files do not have the limits and steps of the search.";
         return (preface, "telegraft bench suite.toml --rate RATE");
     }
-    let preface = if runs.iter().any(|run| run.standing()) {
+    let preface = if runs.iter().any(|run| run.is_external()) {
         "This load ran on a cluster that was already running (`telegraft load --target`). To put the same load \
          on a fresh cluster, save the suite.toml below and run in its directory:"
     } else {

@@ -8,7 +8,7 @@ use crate::input::run::Run;
 
 /// Whether the generator and the replicas shared the machine of the command.
 pub(super) fn is_local(run: &Run) -> bool {
-    !run.standing() && run.any().hosts.is_none()
+    !run.is_external() && run.any().hosts.is_none()
 }
 
 /// Whether delays stood in for a slower network or disk.
@@ -20,7 +20,7 @@ pub(super) fn is_simulated(run: &Run) -> bool {
 /// Says where a run ran.
 pub(super) fn sentence(data: &Data, run: &Run) -> String {
     let source = &data.sources[run.source];
-    if run.standing() {
+    if run.is_external() {
         return "The cluster was already running. The result files do not say on which machines, how it kept its log, \
                 and what else it did."
             .to_owned();

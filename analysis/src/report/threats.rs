@@ -119,7 +119,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
     groups.retain(|group| !group.is_stress());
     let extent = trials::extent(&groups);
     let mut found = Vec::from_iter(extent.map(|it| format!("A configuration has {it}.")));
-    let is_young = |run: &&Run| run.any().duration_s < STEADY_FROM_S && !run.standing();
+    let is_young = |run: &&Run| run.any().duration_s < STEADY_FROM_S && !run.is_external();
     let are_young = groups.iter().all(|it| it.runs.iter().all(is_young));
     if are_young && !found.is_empty() {
         found.push(

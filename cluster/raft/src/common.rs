@@ -297,10 +297,10 @@ impl Common {
     }
 
     /// How long a leader waits for a majority's answers, and for its successor.
-    pub(super) fn patience(&self) -> Duration {
+    pub(super) fn follower_timeout(&self) -> Duration {
         self.config
             .election_timeout
-            .max(self.options.least_patience)
+            .max(self.options.min_follower_timeout)
     }
 
     /// Sends a message in the current term, ⚠ once the term and vote are durable.
@@ -458,7 +458,7 @@ impl Common {
                     longest_timeout: _,
                     lease_limit: _,
                     earlier_promise: _,
-                    least_patience: _,
+                    min_follower_timeout: _,
                     longest_backoff: _,
                 },
             // The log and the first members determine these, and a model checker keeps the first ones.

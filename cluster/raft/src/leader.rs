@@ -245,7 +245,7 @@ impl Leader {
         }
         self.transfer = Some(Transfer {
             to,
-            until: now + common.patience(),
+            until: now + common.follower_timeout(),
             asked: false,
         });
         self.go_on_with_transfer(common);
@@ -293,7 +293,7 @@ impl Leader {
     /// §6.2).
     pub(super) fn is_deserted(&self, common: &Common, now: Time) -> bool {
         let heard_at = self.quorum_of(common, now, |peer| peer.heard_at);
-        now >= heard_at.max(self.answers_due) + common.patience()
+        now >= heard_at.max(self.answers_due) + common.follower_timeout()
     }
 
     pub(super) fn handle_timeout(&mut self, common: &Common, now: Time) {

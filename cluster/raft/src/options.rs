@@ -25,7 +25,7 @@ pub struct Options {
     /// The promise on which a leader from before the restart may rely.
     pub(crate) earlier_promise: Duration,
     /// The least time that a leader waits for a majority's answers, and for its successor.
-    pub(crate) least_patience: Duration,
+    pub(crate) min_follower_timeout: Duration,
     /// The most that a candidate adds to its timeout for late votes, and a new leader to its wait for the first answers.
     pub(crate) longest_backoff: Duration,
 }
@@ -87,8 +87,8 @@ impl Options {
 
     /// Lets a leader wait at least this long for a majority's answers, and for a transfer of leadership. By default, it
     /// waits for one election timeout. No leader lasts if that is shorter than a round trip.
-    pub fn wait_for_followers(mut self, patience: Duration) -> Self {
-        self.least_patience = patience;
+    pub fn wait_for_followers(mut self, timeout: Duration) -> Self {
+        self.min_follower_timeout = timeout;
         self
     }
 

@@ -237,7 +237,7 @@ impl FollowerReads {
     /// Repeats the newest question, if the leader has not answered for too long. The follower calls this when it hears from
     /// the leader. The question keeps its number, so a far leader's first answer still counts.
     pub(super) fn ask_again(&mut self, common: &mut Common, now: Time, leader: NodeId) {
-        if now.since(self.asked_at) >= Self::patience(common)
+        if now.since(self.asked_at) >= Self::retry_timeout(common)
             && let Some(&(context, _)) = self.asked.last()
         {
             self.asked_at = now;
@@ -246,7 +246,7 @@ impl FollowerReads {
     }
 
     /// How long a question may stay unanswered before it counts as lost.
-    fn patience(common: &Common) -> Duration {
+    fn retry_timeout(common: &Common) -> Duration {
         common.config.heartbeat_interval * ASK_AGAIN_AFTER
     }
 
@@ -292,6 +292,6 @@ impl FollowerReads {
             out.numbers(reads.iter().map(|ReadContext(read)| *read));
         }
         out.number(0);
-        out.flag(!asked.is_empty() && now.since(*asked_at) >= Self::patience(common));
+        out.flag(!asked.is_empty() && now.since(*asked_at) >= Self::retry_timeout(common));
     }
 }

@@ -130,7 +130,7 @@ impl Progress {
     /// Updates whether this follower is behind because it has been away. One that stays and stores all the time is never
     /// limited, however much clients send at once.
     pub(super) fn notice_return(&mut self, common: &Common, now: Time) {
-        let is_away = self.is_probing() || now >= self.progressed_at + common.patience();
+        let is_away = self.is_probing() || now >= self.progressed_at + common.follower_timeout();
         self.is_returning = (self.is_returning || is_away) && self.match_index < common.fresh_from;
     }
 

@@ -87,22 +87,22 @@ impl Raft {
         }
     }
 
-    /// The last entry that the core may forget. All followers that made progress within `patience` have it, unless they
+    /// The last entry that the core may forget. All followers that made progress within `timeout` have it, unless they
     /// already lack forgotten entries. The others may need a checkpoint later.
-    pub fn forgettable(&self, now: Time, patience: Duration) -> LogIndex {
-        self.forgettable_without(now, patience, &[])
+    pub fn forgettable(&self, now: Time, timeout: Duration) -> LogIndex {
+        self.forgettable_without(now, timeout, &[])
     }
 
     /// Like [`forgettable`](Self::forgettable), but it does not wait for the followers in `ignored`.
     pub fn forgettable_without(
         &self,
         now: Time,
-        patience: Duration,
+        timeout: Duration,
         ignored: &[NodeId],
     ) -> LogIndex {
         let settled = self.common.settled();
         match &self.role {
-            RoleState::Leader(leader) => settled.min(leader.all_have(now, patience, ignored)),
+            RoleState::Leader(leader) => settled.min(leader.all_have(now, timeout, ignored)),
             _ => settled,
         }
     }

@@ -122,9 +122,9 @@ impl Allocator {
         self.preparing.is_some()
     }
 
-    /// Starts a thread that allocates the next file, unless there is one, `background` is off, or there is no room.
-    pub(super) fn prepare_ahead(&mut self, has_room: impl FnOnce() -> bool) {
-        if self.background && self.preparing.is_none() && has_room() {
+    /// Starts a thread that allocates the next file, unless there is one, `background` is off, or there is no space.
+    pub(super) fn prepare_ahead(&mut self, has_space: impl FnOnce() -> bool) {
+        if self.background && self.preparing.is_none() && has_space() {
             let maker = self.maker.clone();
             // If no thread can start, `take` allocates the file.
             self.preparing = std::thread::Builder::new()

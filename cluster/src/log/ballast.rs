@@ -1,7 +1,7 @@
 //! A file that keeps disk space back, so that retention can free a full disk.
 //!
 //! Before a replica can remove a segment, it must store the command that drops the messages, a checkpoint, and the header of
-//! another segment. It removes the ballast to get room for these, and makes it again before its next usual segment.
+//! another segment. It removes the ballast to get space for these, and makes it again before its next usual segment.
 //!
 //! The ballast has two parts. Clients' entries may take the first one, because some are always on their way when the disk
 //! becomes full, and the command comes after them. A leader has no more entries open than fit (`node/consensus/admission.rs`).
@@ -18,16 +18,16 @@ use crate::env::{Disk, Space};
 const FILE: &str = "ballast";
 /// The assumed length of a checkpoint that is shorter or does not exist yet, in bytes. Its digests alone grow to this.
 const LEAST_CHECKPOINT_BYTES: u64 = 1 << 20;
-/// The most room for entries that wait before the command that drops messages, in bytes. A leader has no more open.
+/// The most space for entries that wait before the command that drops messages, in bytes. A leader has no more open.
 const MOST_ENTRY_BYTES: u64 = 16 << 20;
 /// Each of these two guesses takes at most this fraction of the disk.
 const GUESS_PART: u64 = 32;
 /// The whole ballast takes at most this fraction of the disk.
 const MOST_PART: u64 = 4;
 
-/// The room for entries on a disk, in bytes.
+/// The space for entries on a disk, in bytes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Room {
+pub(crate) struct FreeSpace {
     /// What is free besides the whole ballast and one more segment; none if these two do not fit.
     pub(crate) beside_ballast: Option<u64>,
     /// The ballast's first part; its largest size if the disk's size is unknown.
@@ -52,20 +52,20 @@ impl Ballast {
         }
     }
 
-    pub(crate) fn measure_room(&self) -> Room {
+    pub(crate) fn measure_free_space(&self) -> FreeSpace {
         let space = self.disk.space(&self.directory);
-        Room {
-            beside_ballast: space.map_or(Some(u64::MAX), |space| self.room_in(space)),
+        FreeSpace {
+            beside_ballast: space.map_or(Some(u64::MAX), |space| self.free_bytes_in(space)),
             in_ballast: space.map_or(MOST_ENTRY_BYTES, entry_bytes),
         }
     }
 
-    /// Brings the ballast to its size, if that leaves room for one more segment. Returns whether it does.
+    /// Brings the ballast to its size, if that leaves space for one more segment. Returns whether it does.
     pub(super) fn fill(&self) -> bool {
         let Some(space) = self.disk.space(&self.directory) else {
             return true;
         };
-        let fits = self.room_in(space).is_some();
+        let fits = self.free_bytes_in(space).is_some();
         let wanted = self.wanted_bytes(space);
         if fits && self.length(FILE) < wanted {
             let path = self.directory.join(FILE);
@@ -86,19 +86,19 @@ impl Ballast {
         }
     }
 
-    /// Whether entries may take so many bytes of the released ballast. ⚠ None may take the room of the checkpoint: without
-    /// it, nothing can be removed. Unless they `lead_to_room`, they get only the ballast's first part.
-    pub(super) fn can_spare(&self, bytes: u64, lead_to_room: bool) -> bool {
+    /// Whether entries may take so many bytes of the released ballast. ⚠ None may take the space of the checkpoint: without
+    /// it, nothing can be removed. Unless they `lead_to_space`, they get only the ballast's first part.
+    pub(super) fn can_spare(&self, bytes: u64, lead_to_space: bool) -> bool {
         self.disk.space(&self.directory).is_some_and(|space| {
             let mut kept = self.checkpoint_bytes(space);
-            if !lead_to_room {
+            if !lead_to_space {
                 kept = kept.max(self.wanted_bytes(space) - entry_bytes(space));
             }
             space.free_bytes >= bytes + kept
         })
     }
 
-    fn room_in(&self, space: Space) -> Option<u64> {
+    fn free_bytes_in(&self, space: Space) -> Option<u64> {
         let needed = self.wanted_bytes(space) + self.segment_bytes;
         (space.free_bytes + self.length(FILE)).checked_sub(needed)
     }
@@ -108,7 +108,7 @@ impl Ballast {
         (2 * self.checkpoint_bytes(space) + entry_bytes(space)).min(space.total_bytes / MOST_PART)
     }
 
-    /// Room for a new checkpoint next to the old one.
+    /// The space for a new checkpoint next to the old one.
     fn checkpoint_bytes(&self, space: Space) -> u64 {
         let least = LEAST_CHECKPOINT_BYTES.min(space.total_bytes / GUESS_PART);
         self.length(checkpoint::FILE).max(least)

@@ -68,7 +68,7 @@ pub(super) fn create(
     })
 }
 
-/// Makes a segment with room for a first batch of `bytes`; none if the disk is full. The file gets its
+/// Makes a segment with space for a first batch of `bytes`; none if the disk is full. The file gets its
 /// name only after its header is durable.
 pub(super) fn make_segment(
     disk: &Arc<dyn Disk>,

@@ -10,7 +10,7 @@
 //!                0000000001.index                   …  (what recovery must know of the first segment)
 //!
 //! segment │ header │ batch │ batch │ batch │ zeros …                     │ reserve │
-//!         At least LogOptions::segment_bytes long: a batch that needs more room gets a longer
+//!         At least LogOptions::segment_bytes long: a batch that needs more space gets a longer
 //!         one. Only a full disk leads to shorter ones (`writer/next_segment.rs`). The whole file
 //!         is allocated when it is made. Only terms and votes may go into the reserve at its end.
 //!
@@ -76,7 +76,7 @@ mod zeros;
 use std::path::{Path, PathBuf};
 
 pub(crate) use allocate::is_out_of_space;
-pub(crate) use ballast::{Ballast, Room};
+pub(crate) use ballast::{Ballast, FreeSpace};
 pub use check::Check;
 pub use checkpoint::{Checkpoint, CheckpointError, CheckpointFile, NewCheckpoint};
 pub(crate) use identity::descends_from;
@@ -84,7 +84,7 @@ pub use identity::{DirectoryLock, Identity, IdentityError};
 pub use index::Beginning;
 pub use known_peers::KnownPeers;
 pub(crate) use lease_note::LeaseNote;
-pub(crate) use notices::{Lost, Notice, Refill};
+pub(crate) use notices::{Lost, Notice, StaleCopy};
 pub use reader::LogReader;
 pub use writer::{Log, Written};
 
@@ -120,7 +120,7 @@ pub enum Durability {
 pub struct LogOptions {
     /// Whether appends are synced.
     pub durability: Durability,
-    /// The usual size of a segment file, in bytes. A batch that needs more room gets a larger file.
+    /// The usual size of a segment file, in bytes. A batch that needs more space gets a larger file.
     pub segment_bytes: u64,
     /// Recovery returns the newest entries in memory, up to this many encoded bytes.
     pub tail_bytes: usize,

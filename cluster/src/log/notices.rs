@@ -32,15 +32,15 @@ pub(crate) trait Notice: Serialize + DeserializeOwned {
     }
 }
 
-/// The directory is an older copy. The replica must not vote for a log that ends before this entry. The order is that in
-/// which Raft compares logs.
+/// Marks the directory as a stale copy, such as a restored backup. The replica must not vote for a log that ends before this
+/// entry. Marks are ordered as Raft compares logs: by term, then by index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Refill {
+pub(crate) struct StaleCopy {
     pub(crate) term: Term,
     pub(crate) index: LogIndex,
 }
 
-impl Notice for Refill {
+impl Notice for StaleCopy {
     const FILE: &str = "refill.json";
 }
 

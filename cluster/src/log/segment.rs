@@ -8,7 +8,7 @@ use crate::raft::{Entry, HardState, LogIndex, Members, Term};
 /// The most records in one batch, in bytes; a single record may be larger. Recovery holds one batch
 /// in memory. Larger batches would save hardly any syncs.
 pub(super) const MAX_BATCH_BYTES: usize = 4 << 20;
-/// The end of a segment that is reserved for terms and votes, in bytes. It has room for 1,200 of them.
+/// The end of a segment that is reserved for terms and votes, in bytes. It has space for 1,200 of them.
 /// Elections are rare while the disk is full, because the leader goes on leading.
 pub(super) const RESERVE_BYTES: u64 = 64 << 10;
 /// Small segments, as tests use them, reserve this fraction of their length.

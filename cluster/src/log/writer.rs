@@ -98,7 +98,7 @@ pub struct Log {
     shared: Arc<Shared>,
     allocator: Allocator,
     ballast: Option<Ballast>,
-    /// Set if the cluster drops old messages. Only then do entries get the ballast's room.
+    /// Set if the cluster drops old messages. Only then do entries get the ballast's space.
     drops_messages: Option<DropsMessages>,
     /// Whether the current segment is a short one, because a usual one did not fit.
     is_short: bool,
@@ -167,7 +167,7 @@ impl Log {
 
     /// Limits the entries in each batch, and so in each sync. One append may then need several.
     pub(crate) fn limit_batches(&mut self, entries: usize) {
-        assert!(entries > 0, "a batch has room for an entry");
+        assert!(entries > 0, "a batch has space for an entry");
         self.batch_entries = entries;
     }
 
@@ -256,7 +256,7 @@ impl Log {
                 return Ok(());
             }
             let (entries, bytes) = self.next_batch_size();
-            if bytes > self.room() && !self.make_room(bytes)? {
+            if bytes > self.space_left() && !self.make_space(bytes)? {
                 self.out_of_space = true;
                 let hard_state_fits = self.segment.end
                     + (BATCH_HEADER_BYTES + HARD_STATE_BYTES) as u64
@@ -279,14 +279,14 @@ impl Log {
             self.zero_ahead();
         }
         if self.segment.end > self.segment.length / AHEAD_PART {
-            let has_room = || self.ballast.as_ref().is_none_or(Ballast::fill);
-            self.allocator.prepare_ahead(has_room);
+            let has_space = || self.ballast.as_ref().is_none_or(Ballast::fill);
+            self.allocator.prepare_ahead(has_space);
         }
         Ok(())
     }
 
     /// How many more bytes of entries fit into the current segment.
-    fn room(&self) -> u64 {
+    fn space_left(&self) -> u64 {
         let reserve = reserve_bytes(self.segment.length);
         (self.segment.length - self.segment.end).saturating_sub(reserve)
     }
@@ -306,7 +306,7 @@ impl Log {
         if self.waiting_hard_state.is_some() {
             bytes += HARD_STATE_BYTES;
         }
-        let most = MAX_BATCH_BYTES.min(self.usual_room());
+        let most = MAX_BATCH_BYTES.min(self.usual_space());
         let mut count = 0;
         for entry in self.waiting.iter().flat_map(|w| w.entries.as_slice()) {
             let entry_bytes = entry_record_bytes(entry);
@@ -320,10 +320,10 @@ impl Log {
     }
 
     /// How many bytes of entries fit into a segment of the usual length.
-    fn usual_room(&self) -> usize {
+    fn usual_space(&self) -> usize {
         let length = self.options.segment_bytes;
-        let room = length.saturating_sub(reserve_bytes(length) + self.segment.header_bytes);
-        usize::try_from(room).unwrap_or(usize::MAX)
+        let space = length.saturating_sub(reserve_bytes(length) + self.segment.header_bytes);
+        usize::try_from(space).unwrap_or(usize::MAX)
     }
 
     /// Writes and syncs one batch with the waiting term and vote and the given number of waiting

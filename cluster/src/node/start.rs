@@ -42,7 +42,7 @@ use crate::raft::{Config, Options, Raft, Role, SparePace};
 const FIRST_ELECTION_INTERVAL: Duration = Duration::from_millis(5);
 /// A leader waits at least this long for a majority's answers, and for its successor. A round trip or a sync may take longer
 /// than a very short election timeout.
-const LEAST_PATIENCE: Duration = Duration::from_millis(100);
+const MIN_FOLLOWER_TIMEOUT: Duration = Duration::from_millis(100);
 /// The most entries in one AppendEntries, in bytes.
 const MAX_APPEND_BYTES: usize = 256 << 10;
 /// The same for the smallest batches. It still holds more entries than a follower syncs one by one in a round trip.
@@ -132,7 +132,7 @@ pub(super) async fn start_as(
         restored,
         chat,
         ballast,
-        refill,
+        stale_copy,
         earlier_promise,
         lock,
     } = blocking(env.spawner.as_ref(), opening)
@@ -183,7 +183,7 @@ pub(super) async fn start_as(
     let config = raft_config(&settings, options);
     let core_options = raft_options(options).keep_earlier_promise(earlier_promise);
     let mut core = Raft::with_options(config, core_options, restored, seed, now);
-    if let Some(to) = refill {
+    if let Some(to) = stale_copy {
         tracing::warn!(
             "this replica's data directory is an older copy: until it has entry {}, it votes only for candidates that have it",
             to.index
@@ -201,7 +201,7 @@ pub(super) async fn start_as(
         url,
         known_peers: Mutex::new(known_peers),
         more_peers: Notify::new(),
-        refill: Mutex::new(refill),
+        stale_copy: Mutex::new(stale_copy),
         refusals: Mutex::default(),
         asks: asks_tx.clone(),
         transfers: transfers_tx,
@@ -327,7 +327,7 @@ fn raft_options(start: &StartOptions) -> Options {
     let options = Options::default()
         .longest_election_timeout(start.timing.election_timeout().longest())
         .limit_lease(start.timing.promise_for_lease())
-        .wait_for_followers(LEAST_PATIENCE)
+        .wait_for_followers(MIN_FOLLOWER_TIMEOUT)
         .wait_for_late_votes(LONGEST_WISE_TIMEOUT)
         .adapt_window(MAX_WINDOW_BYTES, start.timing.longest_wait())
         .pace_spare_followers(SPARE_PACE)

@@ -9,7 +9,7 @@ use telegraft_cluster::http::{ChangeRefused, HttpOptions};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::http_support::{Fake, PATIENCE, Server};
+use crate::http_support::{Fake, Server, TIMEOUT};
 
 async fn listen() -> (TcpListener, String) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -32,7 +32,7 @@ async fn answer_once(listener: &TcpListener, answer: &str) -> String {
 async fn answers_and_refusals_of_a_replica_are_typed() {
     let fake = Fake::new();
     let server = Server::start(&fake).await;
-    let (client, url) = (ReplicaClient::new(PATIENCE), server.url());
+    let (client, url) = (ReplicaClient::new(TIMEOUT), server.url());
     assert_eq!(client.status(&url).await.unwrap().term, 3);
     *fake.digest.lock().unwrap() = Ok((4, DigestAt::Known(Digest(7))));
     let digest = client.digest(&url, 4).await.unwrap();
@@ -75,7 +75,7 @@ async fn statuses_keep_their_order_and_name_the_innermost_cause() {
         server.url(),
         format!("http://{}", closed.local_addr().unwrap()),
     ];
-    let statuses = ReplicaClient::new(PATIENCE).statuses(&urls).await;
+    let statuses = ReplicaClient::new(TIMEOUT).statuses(&urls).await;
     assert_eq!(statuses[0].as_ref().unwrap().id, 1);
     let error = statuses[1].as_ref().unwrap_err();
     let cause = "Connection refused (os error 111)";
@@ -87,7 +87,7 @@ async fn statuses_keep_their_order_and_name_the_innermost_cause() {
 #[tokio::test]
 async fn a_restarted_replica_is_reached_again() {
     let listener = listen().await.0.into_std().unwrap();
-    let client = ReplicaClient::new(PATIENCE);
+    let client = ReplicaClient::new(TIMEOUT);
     for _ in 0..3 {
         let listener = TcpListener::from_std(listener.try_clone().unwrap()).unwrap();
         let mut server = Server::on(listener, &Fake::new(), HttpOptions::default());
@@ -100,7 +100,7 @@ async fn a_restarted_replica_is_reached_again() {
 #[tokio::test]
 async fn a_url_may_have_a_password_a_prefix_and_a_trailing_slash() {
     let (listener, url) = listen().await;
-    let client = ReplicaClient::new(PATIENCE);
+    let client = ReplicaClient::new(TIMEOUT);
     for end in ["/chat", "/chat/"] {
         let url = url.replace("//", "//ann:secret@") + end;
         let redirect = "HTTP/1.1 307 \r\nlocation: /other\r\nconnection: close\r\n\r\n";
@@ -115,7 +115,7 @@ async fn a_url_may_have_a_password_a_prefix_and_a_trailing_slash() {
 #[tokio::test]
 async fn a_strange_a_broken_and_a_missing_answer_are_told_apart() {
     let (listener, url) = listen().await;
-    let client = ReplicaClient::new(PATIENCE);
+    let client = ReplicaClient::new(TIMEOUT);
     let page = "HTTP/1.1 200 \r\nconnection: close\r\n\r\n<html>";
     let (_, status) = tokio::join!(answer_once(&listener, page), client.status(&url));
     let error = status.unwrap_err();

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use telegraft_cluster::chat::{Answer, ChatMessage};
 use telegraft_cluster::http::{HttpOptions, MessageStream, Refusal};
 
-use crate::http_support::{Client, Fake, PATIENCE, Server, get, soon};
+use crate::http_support::{Client, Fake, Server, TIMEOUT, get, soon};
 
 const PATH: &str = "/v1/rooms/7/messages?after=0&limit=1000";
 /// The number of messages in a page that does not fit into a connection's buffers.
@@ -111,7 +111,7 @@ async fn reading_a_page_does_not_block_other_requests() {
     *backend.page.lock().unwrap() = Some(Box::new(move || {
         let reads = Arc::clone(&reads);
         let read = move |seq| {
-            reads.lock().unwrap().recv_timeout(PATIENCE).unwrap();
+            reads.lock().unwrap().recv_timeout(TIMEOUT).unwrap();
             Ok(message(seq, "read"))
         };
         MessageStream::new((1..=2).map(read), None)

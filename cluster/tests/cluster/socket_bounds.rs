@@ -15,7 +15,7 @@ use tokio::runtime::Builder;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Message, WebSocket};
 
-use crate::http_support::{PATIENCE, Server, Socket, assert_problem, soon};
+use crate::http_support::{Server, Socket, TIMEOUT, assert_problem, soon};
 use crate::socket_requests::{leader, slow_leader, writes_arrived};
 use crate::socket_subscriptions::{chat, say};
 
@@ -283,13 +283,13 @@ fn a_send_among_many_takes_fewer_than_two_allocations() {
     const SENDS: u64 = 2048;
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     let cluster = runtime.block_on(chat());
-    let registering = cluster.nodes[0].write(Action::RegisterSession, None, PATIENCE);
+    let registering = cluster.nodes[0].write(Action::RegisterSession, None, TIMEOUT);
     runtime.block_on(registering).unwrap();
     let session = cluster.nodes[0].applied().0;
     let socket = runtime.block_on(Socket::open(&cluster.servers[0]));
     let stream = socket.0.into_inner().into_std().unwrap();
     stream.set_nonblocking(false).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let body = "b".repeat(128);
     let sends = (1..=SENDS).map(move |id| {
         format!(

@@ -13,7 +13,7 @@ use telegraft_cluster::http::{
 };
 use tokio_tungstenite::tungstenite::Message;
 
-use crate::http_support::{Client, Fake, PATIENCE, Server, Socket, assert_problem, soon};
+use crate::http_support::{Client, Fake, Server, Socket, TIMEOUT, assert_problem, soon};
 
 fn send(id: usize, body: &str) -> Value {
     json!({"id": id, "op": "send", "room_id": 1, "author": 1, "body": body})
@@ -225,8 +225,8 @@ async fn a_follower_forwards_a_bounded_number_of_sends_and_names_its_leader() {
 /// Options with which no forwarded send of a test reaches its deadline.
 fn patient() -> HttpOptions {
     HttpOptions {
-        deadline: 2 * PATIENCE,
-        connect_timeout: PATIENCE,
+        deadline: 2 * TIMEOUT,
+        connect_timeout: TIMEOUT,
         ..HttpOptions::default()
     }
 }

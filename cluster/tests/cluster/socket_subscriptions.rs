@@ -7,7 +7,7 @@ use telegraft_cluster::chat::{Action, Outcome};
 use telegraft_cluster::http::{Backend, MAX_MESSAGE_BYTES};
 use tokio::time::Instant;
 
-use crate::http_support::{Cluster, PATIENCE, Socket, assert_problem};
+use crate::http_support::{Cluster, Socket, TIMEOUT, assert_problem};
 
 /// A cluster with the users 1 and 2, who have created the rooms 1 and 2.
 pub(crate) async fn chat() -> Cluster {
@@ -30,10 +30,7 @@ pub(crate) async fn chat() -> Cluster {
 }
 
 async fn write(cluster: &Cluster, action: Action) -> Outcome {
-    let outcome = cluster.nodes[0]
-        .write(action, None, PATIENCE)
-        .await
-        .unwrap();
+    let outcome = cluster.nodes[0].write(action, None, TIMEOUT).await.unwrap();
     assert!(!matches!(outcome, Outcome::Refused(_)), "{outcome:?}");
     outcome
 }

@@ -250,12 +250,12 @@ impl Login {
         });
     }
 
-    /// Waits for the launcher to end, and kills it after `patience`.
-    fn end_process(&self, patience: Duration) {
+    /// Waits for the launcher to end, and kills it after `timeout`.
+    fn end_process(&self, timeout: Duration) {
         let Some(mut child) = lock(&self.process).take() else {
             return;
         };
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         while matches!(child.try_wait(), Ok(None)) {
             if Instant::now() >= deadline {
                 // Both fail only if the process is gone.

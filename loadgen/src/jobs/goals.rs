@@ -16,9 +16,9 @@ use telegraft_generator::engine::recorder::{ByKind, Counts};
 
 use super::run::{all, misses, too_many_errors};
 
-/// How runs stand with their goals. The worst comes last.
+/// Whether runs meet their goals. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Standing {
+pub enum GoalOutcome {
     /// All goals are met, or there are none.
     #[default]
     Passed,
@@ -50,14 +50,14 @@ pub(crate) fn judge(
     configurations: &[Configuration<'_>],
     is_suite: bool,
     notes: &mut Vec<String>,
-) -> Result<Standing, ResultsError> {
+) -> Result<GoalOutcome, ResultsError> {
     let mut rows: BTreeMap<String, Vec<RunRow>> = BTreeMap::new();
     results.for_each(|_, row: RunRow| {
         if row.verdict != RunVerdict::Interrupted {
             rows.entry(row.run_id.clone()).or_default().push(row);
         }
     })?;
-    let mut standing = Standing::Passed;
+    let mut goal_outcome = GoalOutcome::Passed;
     let mut systems: BTreeMap<&str, SystemRuns<'_>> = BTreeMap::new();
     for configuration in configurations {
         let workload = configuration.workload;
@@ -67,7 +67,7 @@ pub(crate) fn judge(
                 Ok(trial) => trial,
                 Err(error) => {
                     notes.push(format!("{}: SLO not judged: {error}", rows[0].run_id));
-                    standing = standing.max(Standing::Unjudged);
+                    goal_outcome = goal_outcome.max(GoalOutcome::Unjudged);
                     continue;
                 }
             };
@@ -84,7 +84,7 @@ pub(crate) fn judge(
                 left_out.add(&trial);
             }
         }
-        standing = standing.max(configuration.judge(&counted, &left_out, notes));
+        goal_outcome = goal_outcome.max(configuration.judge(&counted, &left_out, notes));
     }
     for (system, runs) in systems.iter().filter(|(_, runs)| runs.counted == 0) {
         let is_measured = *system != System::Null.name() || systems.len() == 1;
@@ -96,9 +96,9 @@ pub(crate) fn judge(
             _ => "too many operations failed".to_owned(),
         };
         notes.push(format!("No run of {system} counts: {why}."));
-        standing = Standing::NothingCounts;
+        goal_outcome = GoalOutcome::NothingCounts;
     }
-    Ok(standing)
+    Ok(goal_outcome)
 }
 
 /// The number of a system's runs that count, and of the others in which too many operations failed.
@@ -165,7 +165,7 @@ impl Pool {
 }
 
 impl Configuration<'_> {
-    fn judge(&self, counted: &Pool, left_out: &Pool, notes: &mut Vec<String>) -> Standing {
+    fn judge(&self, counted: &Pool, left_out: &Pool, notes: &mut Vec<String>) -> GoalOutcome {
         let name = self.name;
         let together = match counted.trials {
             1 => String::new(),
@@ -179,7 +179,7 @@ impl Configuration<'_> {
         );
         let deciding = self.deciding_goals();
         if !counted.misses(&deciding).is_empty() {
-            return Standing::Missed;
+            return GoalOutcome::Missed;
         }
         if !misses.is_empty() {
             notes.push(format!(
@@ -191,7 +191,7 @@ impl Configuration<'_> {
         // A late generator says nothing about the cluster, so as many other trials can speak for it. Failed operations do.
         let has_failed = all(&left_out.total).missed() > 0 || left_out.seen.missed() > 0;
         if counted.trials >= left_out.trials && !has_failed {
-            return Standing::Passed;
+            return GoalOutcome::Passed;
         }
         let mut every = counted.clone();
         every.add(left_out);
@@ -203,13 +203,13 @@ impl Configuration<'_> {
         };
         notes.extend(misses.iter().map(note));
         if misses.is_empty() {
-            Standing::Passed
+            GoalOutcome::Passed
         } else {
-            Standing::Unjudged
+            GoalOutcome::Unjudged
         }
     }
 
-    /// Returns the workload with the goals that decide the standing.
+    /// Returns the workload with the goals that decide the outcome.
     fn deciding_goals(&self) -> Workload {
         let mut workload = self.workload.clone();
         for slo in workload.slo.values_mut().filter(|_| self.tolerates_stalls) {
@@ -241,7 +241,7 @@ mod tests {
     type Trial = (RunVerdict, u64, u64);
 
     /// Writes the trials and judges them. `chat` allows a p99 of 100 ms, and `send-only` has no goals.
-    fn judged(workload: &str, tolerates_stalls: bool, trials: &[Trial]) -> (Standing, String) {
+    fn judged(workload: &str, tolerates_stalls: bool, trials: &[Trial]) -> (GoalOutcome, String) {
         let mut workload = load_workload(workload, &Overrides::default()).unwrap();
         workload.slo.remove("inbox");
         let directory = tempfile::tempdir().unwrap();
@@ -281,19 +281,22 @@ mod tests {
             tolerates_stalls,
         };
         let mut notes = Vec::new();
-        let standing = judge(&results, &[configuration], true, &mut notes).unwrap();
-        (standing, notes.join("\n"))
+        let goal_outcome = judge(&results, &[configuration], true, &mut notes).unwrap();
+        (goal_outcome, notes.join("\n"))
     }
 
-    fn standing(trials: &[Trial]) -> Standing {
+    fn goal_outcome(trials: &[Trial]) -> GoalOutcome {
         judged("chat", false, trials).0
     }
 
     #[test]
     fn all_trials_that_count_are_judged_together() {
-        assert_eq!(standing(&[(Valid, 15, 0), (Valid, 0, 0)]), Standing::Passed);
-        let (standing, notes) = judged("chat", false, &[(NotSteady, 40, 0), (Valid, 0, 0)]);
-        assert_eq!(standing, Standing::Missed);
+        assert_eq!(
+            goal_outcome(&[(Valid, 15, 0), (Valid, 0, 0)]),
+            GoalOutcome::Passed
+        );
+        let (goal_outcome, notes) = judged("chat", false, &[(NotSteady, 40, 0), (Valid, 0, 0)]);
+        assert_eq!(goal_outcome, GoalOutcome::Missed);
         assert!(
             notes.starts_with("mine: SLO missed: send: response_p99"),
             "{notes}"
@@ -304,55 +307,70 @@ mod tests {
     #[test]
     fn a_trial_that_does_not_count_misses_no_goal() {
         assert_eq!(
-            standing(&[(GeneratorSaturated, 500, 0), (Valid, 0, 0)]),
-            Standing::Passed
+            goal_outcome(&[(GeneratorSaturated, 500, 0), (Valid, 0, 0)]),
+            GoalOutcome::Passed
         );
-        assert_eq!(standing(&[(Interrupted, 500, 500)]), Standing::Passed);
+        assert_eq!(
+            goal_outcome(&[(Interrupted, 500, 500)]),
+            GoalOutcome::Passed
+        );
     }
 
     #[test]
     fn no_check_passes_because_a_trial_is_left_out() {
         assert_eq!(
-            standing(&[(Errors, 0, 500), (Valid, 0, 0)]),
-            Standing::Unjudged
+            goal_outcome(&[(Errors, 0, 500), (Valid, 0, 0)]),
+            GoalOutcome::Unjudged
         );
         let slow = (GeneratorSaturated, 500, 0);
-        assert_eq!(standing(&[slow, slow, (Valid, 0, 0)]), Standing::Unjudged);
         assert_eq!(
-            standing(&[(Errors, 0, 500), (Valid, 50, 0)]),
-            Standing::Missed
+            goal_outcome(&[slow, slow, (Valid, 0, 0)]),
+            GoalOutcome::Unjudged
+        );
+        assert_eq!(
+            goal_outcome(&[(Errors, 0, 500), (Valid, 50, 0)]),
+            GoalOutcome::Missed
         );
     }
 
     #[test]
     fn a_system_fails_if_no_run_counts() {
-        let standing = |trials: &[Trial]| judged("send-only", false, trials).0;
-        assert_eq!(standing(&[(Errors, 0, 500)]), Standing::NothingCounts);
+        let goal_outcome = |trials: &[Trial]| judged("send-only", false, trials).0;
         assert_eq!(
-            standing(&[(GeneratorSaturated, 0, 500)]),
-            Standing::NothingCounts
+            goal_outcome(&[(Errors, 0, 500)]),
+            GoalOutcome::NothingCounts
+        );
+        assert_eq!(
+            goal_outcome(&[(GeneratorSaturated, 0, 500)]),
+            GoalOutcome::NothingCounts
         );
         let (found, notes) = judged("chat", false, &[(GeneratorSaturated, 0, 0)]);
-        assert_eq!(found, Standing::NothingCounts);
+        assert_eq!(found, GoalOutcome::NothingCounts);
         assert_eq!(
             notes,
             "No run of telegraft counts: invalid:generator-saturated."
         );
         assert_eq!(
-            standing(&[(Errors, 0, 500), (Valid, 0, 0)]),
-            Standing::Passed
+            goal_outcome(&[(Errors, 0, 500), (Valid, 0, 0)]),
+            GoalOutcome::Passed
         );
     }
 
     #[test]
     fn tolerated_stalls_are_reported_and_a_slow_cluster_still_fails() {
-        let (standing, notes) = judged("chat", true, &[(Valid, 120, 0); 3]);
-        assert_eq!(standing, Standing::Passed);
+        let (goal_outcome, notes) = judged("chat", true, &[(Valid, 120, 0); 3]);
+        assert_eq!(goal_outcome, GoalOutcome::Passed);
         assert!(
             notes.contains("SLO missed") && notes.contains("bench chat"),
             "{notes}"
         );
-        assert_eq!(judged("chat", true, &[(Valid, 600, 0)]).0, Standing::Missed);
-        assert_eq!(judged("chat", true, &[(Valid, 0, 5)]).0, Standing::Missed);
+        assert_eq!(
+            judged("chat", true, &[(Valid, 600, 0)]).0,
+            GoalOutcome::Missed
+        );
+        assert_eq!(
+            judged("chat", true, &[(Valid, 0, 5)]).0,
+            GoalOutcome::Missed
+        );
     }
 }

@@ -19,7 +19,7 @@ use telegraft_generator::driver::Endpoint;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::world::Checks;
 use telegraft_generator::plan::Scenario;
-use telegraft_loadgen::jobs::run::{ClusterFacts, Measured, Run, Site};
+use telegraft_loadgen::jobs::run::{ClusterFacts, Measured, Run, RunContext};
 use tokio::runtime::Builder;
 use tokio::time::Instant;
 
@@ -111,20 +111,23 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
     };
     let stop = Stop::default();
     let endpoint = Endpoint::from(server.url.clone());
-    let site = Site {
+    let context = RunContext {
         endpoints: std::slice::from_ref(&endpoint),
         scraped: false,
         results: &results,
         stop: &stop,
     };
-    let clients = run.set_up(scenario, &site, Instant::now()).await.unwrap();
+    let clients = run
+        .set_up(scenario, &context, Instant::now())
+        .await
+        .unwrap();
     let clients = run.connect(scenario, clients, None).await.unwrap();
     let before = server.messages();
     let start = Instant::now();
     if let Some((after, length)) = plan.stall {
         server.stall(start + after, length);
     }
-    let measured = run.load(scenario, &site, clients, start, None, |_, _| {});
+    let measured = run.load(scenario, &context, clients, start, None, |_, _| {});
     let measured = measured.await.unwrap();
     let served = server.messages() - before;
     let facts = ClusterFacts {
@@ -133,7 +136,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
         faults: Vec::new(),
         audit: audit::Verdict::Skipped,
     };
-    run.write(scenario, &site, &measured, &facts).unwrap();
+    run.write(scenario, &context, &measured, &facts).unwrap();
 
     let rows = results.read_runs().unwrap();
     let intervals = results.read_intervals().unwrap();

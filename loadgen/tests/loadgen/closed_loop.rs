@@ -11,7 +11,7 @@ use telegraft_generator::driver::{Endpoint, Trouble};
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::world::Checks;
 use telegraft_generator::plan::Scenario;
-use telegraft_loadgen::jobs::run::{ClusterFacts, Run, Site};
+use telegraft_loadgen::jobs::run::{ClusterFacts, Run, RunContext};
 use tokio::time::Instant;
 
 use crate::support::{
@@ -224,17 +224,27 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
             url: url.clone(),
             advertised,
         };
-        let site = Site {
+        let context = RunContext {
             endpoints: std::slice::from_ref(&endpoint),
             scraped: false,
             results: &results,
             stop: &stop,
         };
-        let clients = run.set_up(&scenario, &site, Instant::now()).await.unwrap();
+        let clients = run
+            .set_up(&scenario, &context, Instant::now())
+            .await
+            .unwrap();
         let clients = run.connect(&scenario, clients, None).await.unwrap();
-        let loading = run.load(&scenario, &site, clients, Instant::now(), None, |_, _| {});
+        let loading = run.load(
+            &scenario,
+            &context,
+            clients,
+            Instant::now(),
+            None,
+            |_, _| {},
+        );
         let measured = loading.await.unwrap();
-        run.write(&scenario, &site, &measured, &facts).unwrap();
+        run.write(&scenario, &context, &measured, &facts).unwrap();
         let (_, row) = results.read_runs().unwrap().rows.pop().unwrap();
         let is_noted = measured.notes.iter().any(|note| note.contains(&url));
         recorded.push((row.targets, is_noted));

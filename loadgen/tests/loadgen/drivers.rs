@@ -14,7 +14,7 @@ use telegraft_formats::workload::{Kind, Share, Step, Targets};
 use telegraft_generator::audit::{CATCH_UP, Expected, Verdict, audit};
 use telegraft_generator::driver::{
     Applied, Driver, Endpoint, Failed, MessageSink, NewMessage, Page, Pool, Populated,
-    ReadBackError, Scene, Sent, Session, SetUpError, Tries,
+    ReadBackError, Sent, Session, SetUpError, SetUpParams, Tries,
 };
 use telegraft_generator::engine::client::{Client, Ending};
 use telegraft_generator::engine::set_up;
@@ -58,12 +58,12 @@ impl Driver for Memory {
 
     fn populate<'a>(
         &self,
-        scene: &'a Scene,
+        params: &'a SetUpParams,
         _: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
         let populated = Populated {
-            users: (1..=scene.people.users() as u64).collect(),
-            rooms: (1..=scene.people.rooms() as u64).collect(),
+            users: (1..=params.people.users() as u64).collect(),
+            rooms: (1..=params.people.rooms() as u64).collect(),
             sessions: vec![Box::new(self.clone())],
         };
         Box::pin(async { Ok(populated) })
@@ -162,7 +162,7 @@ impl Session for Memory {
 async fn filled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
     let state = Arc::default();
     let driver = Box::leak(Box::new(Memory { bug, state }));
-    let scene = Scene {
+    let params = SetUpParams {
         transport: Default::default(),
         nonce: NONCE.to_owned(),
         people: Arc::new(People::new(&workload(1).population, 1).unwrap()),
@@ -175,7 +175,7 @@ async fn filled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
         all_users: true,
         deadline: Instant::now(),
     };
-    let clients = set_up(driver, scene, &[], Checks::Ascending { fresh }).await;
+    let clients = set_up(driver, params, &[], Checks::Ascending { fresh }).await;
     (driver, clients.unwrap().remove(0))
 }
 

@@ -16,7 +16,7 @@ use crate::support::{Reply, Scripted, Seen};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How long a replica may take to answer.
-const PATIENCE: Duration = Duration::from_millis(800);
+const TIMEOUT: Duration = Duration::from_millis(800);
 
 fn status(id: u64, role: &str, term: u64, leader: Option<u64>, last_index: u64) -> NodeStatus {
     NodeStatus {
@@ -475,9 +475,9 @@ async fn a_replica_that_hangs_is_given_up_before_the_next_second() {
     advance(SECOND).await;
     // The replica answers the status request but not the metrics request.
     hangs.acquire().await.unwrap().forget();
-    advance(PATIENCE).await;
+    advance(TIMEOUT).await;
     assert_eq!(running.scraped().await, None);
-    advance(SECOND - PATIENCE).await;
+    advance(SECOND - TIMEOUT).await;
     assert_eq!(running.scraped().await, Some(1));
     advance(SECOND).await;
     assert_eq!(running.scraped().await, Some(1));

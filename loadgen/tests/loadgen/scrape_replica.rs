@@ -19,7 +19,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
 /// Only a hang takes this long.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test]
 async fn every_field_of_a_leader_that_writes_is_filled() {
@@ -68,28 +68,28 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(PATIENCE, leads).await.unwrap();
+    timeout(TIMEOUT, leads).await.unwrap();
 
     let scraper = Scraper::new("run-t1".to_owned(), &[url]).unwrap();
     let mut leader = scraper.leader();
     let (stop, stopped) = oneshot::channel::<()>();
     let scraping = scraper.run(Instant::now(), async { drop(stopped.await) });
     let scraping = tokio::spawn(scraping);
-    let scraped = timeout(PATIENCE, leader.changed());
+    let scraped = timeout(TIMEOUT, leader.changed());
     scraped.await.unwrap().unwrap();
     assert_eq!(*leader.borrow_and_update(), Some(4));
     // Two seconds, because the machine may be too busy in one of them.
     for second in 0..2 {
         for user in 0..10 {
             let name = format!("user {user} of {second}");
-            let written = node.write(Action::CreateUser { name }, None, PATIENCE);
+            let written = node.write(Action::CreateUser { name }, None, TIMEOUT);
             written.await.unwrap();
         }
-        timeout(PATIENCE, leader.changed()).await.unwrap().unwrap();
+        timeout(TIMEOUT, leader.changed()).await.unwrap().unwrap();
         leader.borrow_and_update();
     }
     stop.send(()).unwrap();
-    let scraped = timeout(PATIENCE, scraping).await.unwrap().unwrap();
+    let scraped = timeout(TIMEOUT, scraping).await.unwrap().unwrap();
     let rows = scraped.cluster;
 
     let filled = |row: &&ClusterRow| {
@@ -144,6 +144,6 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
     }
 
     drop(stop_http);
-    timeout(PATIENCE, server).await.unwrap().unwrap().unwrap();
+    timeout(TIMEOUT, server).await.unwrap().unwrap().unwrap();
     node.stop();
 }

@@ -19,7 +19,7 @@ use crate::world::World;
 /// others, the client is told which node leads.
 const PASSED_ON: usize = 3;
 /// How much longer than the node's deadline a client waits.
-const PATIENCE: Duration = Duration::from_millis(1_500);
+const ANSWER_GRACE: Duration = Duration::from_millis(1_500);
 
 /// Calls a node, and reports the call and its reply to the judge.
 pub(crate) async fn ask(
@@ -79,7 +79,7 @@ pub(crate) async fn ask_together(
                 let _ = sender.send(replies);
             };
             drop(up.sim.spawner().spawn(Box::pin(serving)));
-            match timeout(deadline + PATIENCE, receiver).await {
+            match timeout(deadline + ANSWER_GRACE, receiver).await {
                 Ok(Ok(replies)) => replies,
                 Ok(Err(_)) => for_all(Reply::Lost),
                 Err(_) => for_all(Reply::GaveUp),

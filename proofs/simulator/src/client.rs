@@ -22,9 +22,9 @@ use crate::world::World;
 /// The number of rooms that are created. Messages go to these.
 pub(crate) const ROOMS: u64 = 4;
 /// How long a client tries to find out the outcome of a write.
-const PATIENCE: Duration = Duration::from_secs(8);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long it tries once all faults have ended. By then, everything must have an answer.
-const CALM_PATIENCE: Duration = Duration::from_secs(30);
+const CALM_TIMEOUT: Duration = Duration::from_secs(30);
 /// The shortest and the longest pause before a retry.
 const RETRY: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(150));
 /// The limit of a page. Larger pages would find no more errors, and their bodies would dominate the
@@ -316,9 +316,9 @@ impl Client {
                 _ => {}
             }
             let calm = self.over.load(Ordering::Relaxed);
-            if calm && begun.elapsed() > CALM_PATIENCE {
+            if calm && begun.elapsed() > CALM_TIMEOUT {
                 let text = format!(
-                    "client {} has no answer to {} of {key:?} after {CALM_PATIENCE:?}, most of \
+                    "client {} has no answer to {} of {key:?} after {CALM_TIMEOUT:?}, most of \
                      them calm",
                     self.number,
                     keyed_call(&write, key),
@@ -326,7 +326,7 @@ impl Client {
                 self.world.judge().fail(Rule::Heals.broken(text));
                 return None;
             }
-            if !calm && begun.elapsed() > PATIENCE {
+            if !calm && begun.elapsed() > RETRY_TIMEOUT {
                 return None;
             }
             self.wait_a_little().await;

@@ -429,7 +429,7 @@ pub struct Facts {
     /// The highest log index that any completed call has shown.
     pub floor: LogIndex,
     /// How long a leader keeps dropped entries for a follower without progress.
-    pub follower_patience: Duration,
+    pub follower_timeout: Duration,
     /// The size of each disk without a fault, in bytes; none for no limit.
     pub disk_bytes: Option<u64>,
     /// The election timeouts of the nodes.

@@ -120,7 +120,7 @@ pub enum Fault {
     FlipRunning(Target),
     /// The node loses its data directory, and comes back with an empty one.
     Wipe,
-    /// The disk has room for only this many more bytes.
+    /// The disk has space for only this many more bytes.
     FullDisk(Disks, u64),
     /// The wall clock jumps by this many milliseconds.
     StepClock(Target, i64),

@@ -142,7 +142,7 @@ impl Judge {
                 committed_in: Vec::new(),
                 changes: Vec::new(),
                 floor: 0,
-                follower_patience: plan.follower_patience,
+                follower_timeout: plan.follower_timeout,
                 timeouts: plan.timeouts.clone(),
                 disk_bytes: plan.disk_bytes,
                 faults_in_force: 0,

@@ -85,7 +85,7 @@ pub struct Plan {
     /// The size of each disk, in bytes; none for no limit.
     pub disk_bytes: Option<u64>,
     /// How long a leader keeps dropped entries for a follower without progress.
-    pub follower_patience: Duration,
+    pub follower_timeout: Duration,
     /// The number of outcomes that a session remembers.
     pub window: u64,
     /// The most sessions that may be open.
@@ -178,7 +178,7 @@ impl Plan {
             operations: OPERATIONS,
             checkpoint_entries: rng.random_range(20..600),
             retain_messages: rng.random_bool(0.6).then(|| rng.random_range(20..300)),
-            follower_patience: millis(rng.random_range(50..3_000)),
+            follower_timeout: millis(rng.random_range(50..3_000)),
             operator: (nodes > THREE && rng.random_bool(0.3)).then(|| rng.random()),
             timeouts: Timeouts::default(),
             first_voters: THREE,
@@ -227,7 +227,7 @@ impl Plan {
                 messages: self.retain_messages,
                 bytes: self.retain_bytes,
             },
-            follower_patience: self.follower_patience,
+            follower_patience: self.follower_timeout,
             sessions: SessionLimits {
                 window: self.window,
                 sessions: self.sessions,

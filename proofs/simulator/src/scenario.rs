@@ -128,7 +128,7 @@ fn draw_mistakes(plan: &mut Plan, rng: &mut StdRng) {
 fn drop_entries_soon(plan: &mut Plan, rng: &mut StdRng) {
     plan.retain_messages = Some(rng.random_range(20..100));
     plan.segment_bytes = 1 << 13;
-    plan.follower_patience = Duration::from_millis(rng.random_range(50..1_000));
+    plan.follower_timeout = Duration::from_millis(rng.random_range(50..1_000));
 }
 
 /// Draws the faults of the siege. In some plans the disks are small, and one of them is slow.
@@ -141,7 +141,7 @@ fn draw_siege(plan: &mut Plan, rng: &mut StdRng) {
             plan.disk_bytes = Some(SMALL_DISK_BYTES);
             plan.retain_bytes = Some(SMALL_RETENTION_BYTES);
             plan.segment_bytes = 1 << 16;
-            plan.follower_patience = Duration::from_secs(60);
+            plan.follower_timeout = Duration::from_secs(60);
             // The follower stays just fast enough to count as alive.
             let most = Duration::from_millis(rng.random_range(900..1_200));
             faults[0] = Fault::SlowDisk(Disks::One(Target::Follower), most);

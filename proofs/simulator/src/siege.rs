@@ -37,13 +37,13 @@ const LONG_MESSAGE_BYTES: usize = 24_000;
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The longest time from the end of one streak to the end of the next.
-fn patience(plan: &Plan) -> Duration {
+fn recovery_timeout(plan: &Plan) -> Duration {
     plan.timeouts.stretch(ELECTIONS) + STREAK
 }
 
-/// How long a siege lasts. It outlasts the patience, also if the writes begin to fail late.
+/// How long a siege lasts. It outlasts the recovery timeout, also if the writes begin to fail late.
 pub(crate) fn length(plan: &Plan) -> Duration {
-    Duration::from_millis(ONSET_MS) + SHOWS_WITHIN + patience(plan)
+    Duration::from_millis(ONSET_MS) + SHOWS_WITHIN + recovery_timeout(plan)
 }
 
 /// Carries out the plan's siege on a cluster that serves, and waits until its faults have ended.
@@ -104,7 +104,7 @@ async fn await_streak(
 ) -> Result<(), Broken> {
     let judge = world.judge();
     let begun = Instant::now();
-    let mut due = begun + patience(world.plan());
+    let mut due = begun + recovery_timeout(world.plan());
     let mut have_led = BTreeSet::from_iter(judge.leader());
     writer.begin_streak();
     while Instant::now() < end && judge.violation().is_none() {
@@ -120,7 +120,7 @@ async fn await_streak(
         // Each of the others may be elected once before its fault shows.
         let leader = judge.leader().filter(|id| others.contains(id));
         if has_streak || leader.is_some_and(|id| have_led.insert(id) || is_excepted(world, id)) {
-            due = Instant::now() + patience(world.plan());
+            due = Instant::now() + recovery_timeout(world.plan());
         }
         if Instant::now() >= due {
             return Err(Rule::MajorityMakesProgress.broken(format!(

@@ -557,7 +557,7 @@ impl World {
         }
     }
 
-    /// A node could not start. `full` tells whether its disk had no room for something.
+    /// A node could not start. `full` tells whether its disk had no space for something.
     fn could_not_start(&self, id: NodeId, error: &node::NodeError, full: bool) {
         let reason = &error.to_string();
         self.0

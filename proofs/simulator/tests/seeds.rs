@@ -139,7 +139,7 @@ fn a_replica_answers_a_member_that_it_does_not_know_of() {
     }
 }
 
-/// All disks fill behind a leader with a slow one. Its checkpoint then waits for entries that find no room.
+/// All disks fill behind a leader with a slow one. Its checkpoint then waits for entries that find no free space.
 #[test]
 fn full_disks_are_freed_although_the_leader_lags() {
     let plan = Plan::draw(4_834, 5);

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `GET /`, and the other files of this directory | the page, which has no secrets |
 //! | `GET /state` | the replicas and the latest events |
-//! | `POST /do` | carries out an `Action` of `keeper/orders.rs` |
+//! | `POST /do` | carries out an `Action` of `supervisor/orders.rs` |
 //! | `POST /join` | the ids of a user and a room, see `join.rs` |
 //!
 //! The last three need the token. The page reads it from the fragment of its address, which browsers do not send.
@@ -37,7 +37,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::keeper::{Order, Refused, View};
+use super::supervisor::{Order, Refused, View};
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 const STYLE: &str = "text/css; charset=utf-8";

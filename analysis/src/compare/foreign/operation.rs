@@ -1,6 +1,6 @@
 //! The results of one kind of operation, in the form that all tools share.
 
-use crate::compare::trial::{Measure, Reading, TrialValue};
+use crate::compare::trial::{Reading, Statistic, TrialValue};
 
 /// The results of one kind of operation.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,10 +34,10 @@ impl Operation {
         let weight = self.seconds.filter(|_| is_weighted).unwrap_or(1.0);
         let throughput = self.ok_per_s.iter();
         let throughput =
-            throughput.map(|ok| reading(Measure::OkPerS, TrialValue::Rate(*ok, weight), 0.0));
+            throughput.map(|ok| reading(Statistic::OkPerS, TrialValue::Rate(*ok, weight), 0.0));
         let latencies = [
-            (Measure::P50, self.p50, 0.5),
-            (Measure::P99, self.p99, 0.01),
+            (Statistic::P50, self.p50, 0.5),
+            (Statistic::P99, self.p99, 0.01),
         ];
         let latencies = latencies
             .into_iter()

@@ -1,7 +1,7 @@
 //! Changes in words.
 
 use crate::compare::rows::{MetricRow, Untestable};
-use crate::compare::trial::Measure;
+use crate::compare::trial::Statistic;
 use crate::number::{TIMES, percent_off, plain, times};
 use crate::stats::{Interval, Verdict};
 
@@ -55,9 +55,9 @@ fn change(row: &MetricRow) -> String {
         return String::new();
     };
     let [as_much, more, less] = match row.measure {
-        Measure::OkPerS => ["as fast", "faster", "slower"],
-        Measure::P50 | Measure::P99 => ["as long", "longer", "shorter"],
-        Measure::Arrived => ["as many", "more", "fewer"],
+        Statistic::OkPerS => ["as fast", "faster", "slower"],
+        Statistic::P50 | Statistic::P99 => ["as long", "longer", "shorter"],
+        Statistic::Arrived => ["as many", "more", "fewer"],
     };
     let (text, write, unit): (_, fn(f64) -> String, _) = match Amount::of(ratio.value) {
         Amount::Times(n) => (format!("{n} times {as_much}"), times, ""),
@@ -82,8 +82,8 @@ pub(crate) fn described(row: &MetricRow) -> String {
 }
 
 /// Returns for each measure the range that covers the intervals of all these rows.
-pub(super) fn ranges<'a>(rows: impl Iterator<Item = &'a MetricRow>) -> Vec<(Measure, Interval)> {
-    let mut ranges: Vec<(Measure, Interval)> = Vec::new();
+pub(super) fn ranges<'a>(rows: impl Iterator<Item = &'a MetricRow>) -> Vec<(Statistic, Interval)> {
+    let mut ranges: Vec<(Statistic, Interval)> = Vec::new();
     for (measure, own) in rows.filter_map(|row| Some((row.measure, row.ratio()?.interval?))) {
         match ranges.iter_mut().find(|it| it.0 == measure) {
             Some((_, all)) => (all.low, all.high) = (all.low.min(own.low), all.high.max(own.high)),

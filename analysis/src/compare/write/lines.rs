@@ -7,7 +7,7 @@ use crate::compare::pairs::name;
 use crate::compare::rows::{MetricRow, Sample};
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
-use crate::compare::trial::Measure;
+use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
 use crate::number::{Number, plain, signed_percent};
 use crate::report::table::Cell;
@@ -18,7 +18,7 @@ pub(super) struct Line<'a> {
     pub(super) workload: &'a str,
     pub(super) system: &'a str,
     pub(super) op: &'a str,
-    pub(super) measure: Measure,
+    pub(super) measure: Statistic,
     pub(super) values: &'a [Sample],
     /// The change from the first side to the last; `None` if one of them lacks the configuration.
     pub(super) change: Option<&'a MetricRow>,

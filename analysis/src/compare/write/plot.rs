@@ -4,7 +4,7 @@ use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
 use crate::compare::rows::Sample;
 use crate::compare::trend_rows::{Trend, TrendRow};
-use crate::compare::trial::Measure;
+use crate::compare::trial::Statistic;
 use crate::plots::sweep::DrawnEstimate;
 use crate::plots::trend::{self, Measurement, Series};
 use crate::plots::{Heading, Plot};
@@ -46,8 +46,8 @@ fn of_configuration(trend: &Trend, rows: &[TrendRow]) -> Series {
     };
     Series {
         label: name(&rows[0].workload, &rows[0].system),
-        throughput_percent: changes(Measure::OkPerS),
-        p99_percent: changes(Measure::P99),
+        throughput_percent: changes(Statistic::OkPerS),
+        p99_percent: changes(Statistic::P99),
     }
 }
 

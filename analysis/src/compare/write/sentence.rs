@@ -10,7 +10,7 @@ use crate::compare::pairs::{Names, Subject};
 use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
-use crate::compare::trial::Measure;
+use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
 use crate::number::percent_off;
 use crate::report::lists::listed;
@@ -488,11 +488,11 @@ pub(super) fn weight_of(row: &MetricRow) -> f64 {
 }
 
 /// How much a measure changed, whatever the direction.
-fn weight(measure: Measure, ratio: Estimate) -> f64 {
+fn weight(measure: Statistic, ratio: Estimate) -> f64 {
     let change = ratio.value.ln().abs();
     match measure {
-        Measure::OkPerS | Measure::Arrived => change * THROUGHPUT_WEIGHT,
-        Measure::P50 | Measure::P99 => change,
+        Statistic::OkPerS | Statistic::Arrived => change * THROUGHPUT_WEIGHT,
+        Statistic::P50 | Statistic::P99 => change,
     }
 }
 
@@ -502,7 +502,7 @@ pub(super) struct Changed<'a> {
     op: &'a str,
     /// [`MetricRow::is_total`].
     is_total: bool,
-    measure: Measure,
+    measure: Statistic,
     ratio: f64,
 }
 
@@ -527,7 +527,7 @@ pub(super) fn verb(changed: Changed<'_>, names: Option<&Names>) -> String {
     };
     let amount = Amount::of(changed.ratio);
     let percentile = match changed.measure {
-        Measure::OkPerS => {
+        Statistic::OkPerS => {
             let ops = if changed.is_total {
                 "operations".to_owned()
             } else {
@@ -544,7 +544,7 @@ pub(super) fn verb(changed: Changed<'_>, names: Option<&Names>) -> String {
                 Amount::Less(n) => format!("handles {n} % fewer {ops} a second{}", than("than")),
             };
         }
-        Measure::Arrived => {
+        Statistic::Arrived => {
             let share = "of the messages";
             return match amount {
                 Amount::Times(n) => format!("delivers {n} times as many {share}{}", than("as")),

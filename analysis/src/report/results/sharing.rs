@@ -26,7 +26,7 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
 /// Says what a larger cluster would lose on separate machines. Returns `None` unless a loss is seen, and the replicas
 /// competed for the processors of one machine.
 pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
-    let is_shared = more.any().hosts.is_none() && !more.runs[0].standing();
+    let is_shared = more.any().hosts.is_none() && !more.runs[0].is_external();
     let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
     // Readers compute with the digits that they see.
     let shown = |group| Some(Number::sig3(leader_us(group)?).rounded());

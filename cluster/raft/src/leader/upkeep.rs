@@ -14,13 +14,13 @@ impl Leader {
         self.rounds.newest() + 1
     }
 
-    /// The last entry that all followers have which made progress within `patience`, and can go on from this log.
-    pub(crate) fn all_have(&self, now: Time, patience: Duration, ignored: &[NodeId]) -> LogIndex {
+    /// The last entry that all followers have which made progress within `timeout`, and can go on from this log.
+    pub(crate) fn all_have(&self, now: Time, timeout: Duration, ignored: &[NodeId]) -> LogIndex {
         let peers = self.peers.iter().filter(|(id, _)| !ignored.contains(id));
         let peers = peers
             .map(|(_, peer)| peer)
             .filter(|peer| !peer.is_left_behind());
-        let alive = peers.filter(|peer| now < peer.progressed_at + patience);
+        let alive = peers.filter(|peer| now < peer.progressed_at + timeout);
         let matched = alive.map(|peer| peer.match_index).min();
         matched.unwrap_or(LogIndex::MAX)
     }

@@ -13,20 +13,20 @@ use crate::raft::Payload;
 
 /// The longest short segment, in bytes, unless its first batch needs more.
 const SHORT_BYTES: u64 = 64 << 10;
-/// It is also at most this fraction of a usual one. On a small disk, its unused end would take the room for the drop.
+/// It is also at most this fraction of a usual one. On a small disk, its unused end would take the space for the drop.
 const SHORT_PART: u64 = 8;
 
 impl Log {
-    /// Lets the log keep a ballast. Entries get its room only with `drops_messages`, which recognises the commands that can
+    /// Lets the log keep a ballast. Entries get its space only with `drops_messages`, which recognises the commands that can
     /// free the disk.
     pub(crate) fn keep_ballast(&mut self, ballast: Ballast, drops_messages: Option<DropsMessages>) {
         self.ballast = Some(ballast);
         self.drops_messages = drops_messages;
     }
 
-    /// Makes room for a batch of `bytes` that does not fit into the current segment. Returns false if the disk is full.
-    pub(super) fn make_room(&mut self, bytes: u64) -> Result<bool, LogError> {
-        if self.next_usual_segment(bytes)? || bytes <= self.room() {
+    /// Makes space for a batch of `bytes` that does not fit into the current segment. Returns false if the disk is full.
+    pub(super) fn make_space(&mut self, bytes: u64) -> Result<bool, LogError> {
+        if self.next_usual_segment(bytes)? || bytes <= self.space_left() {
             return Ok(true);
         }
         let (Some(ballast), Some(drops_messages)) = (&self.ballast, self.drops_messages) else {
@@ -34,20 +34,20 @@ impl Log {
         };
         // Nothing is dropped without a leader, which needs votes and a no-op.
         let mut entries = self.waiting.iter().flat_map(|w| w.entries.as_slice());
-        let leads_to_room = self.waiting.is_empty()
+        let leads_to_space = self.waiting.is_empty()
             || entries.any(|entry| match &entry.payload {
                 Payload::Command(command) => drops_messages(command),
                 Payload::Noop | Payload::Configuration(_) | Payload::Joint(_) => true,
             });
         ballast.release();
-        if !ballast.can_spare(bytes.max(self.short_bytes()), leads_to_room) {
+        if !ballast.can_spare(bytes.max(self.short_bytes()), leads_to_space) {
             return Ok(false);
         }
         let segment = self.make_short(&self.next_header(), bytes)?;
         Ok(segment.map(|segment| self.go_on_in(segment)).is_some())
     }
 
-    /// Begins a usual segment with room for a batch of `bytes`. If the disk is full, it first removes the dropped segments.
+    /// Begins a usual segment with space for a batch of `bytes`. If the disk is full, it first removes the dropped segments.
     /// Returns false if that does not help.
     pub(super) fn next_usual_segment(&mut self, bytes: u64) -> Result<bool, LogError> {
         let mut segment = self.make_usual(&self.next_header(), bytes)?;
@@ -75,7 +75,7 @@ impl Log {
         Ok(made)
     }
 
-    /// Makes a short segment in the room of the ballast; none if the disk is full all the same.
+    /// Makes a short segment in the space of the ballast; none if the disk is full all the same.
     pub(super) fn make_short(
         &mut self,
         header: &Header,

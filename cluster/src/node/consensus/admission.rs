@@ -20,7 +20,7 @@ pub(crate) struct Admission {
     open_bytes: usize,
     drops_messages: bool,
     /// See [`Limits::follower_patience`].
-    pub(super) follower_patience: Duration,
+    pub(super) follower_timeout: Duration,
     /// The end of the log when this leader began to refuse writes, until that entry is durable here.
     refused_at: Option<LogIndex>,
     /// Grows while that entry waits only for this leader's disk, and shrinks at all other times.
@@ -32,7 +32,7 @@ impl Admission {
         Admission {
             open_bytes: bounds.open_bytes,
             drops_messages: limits.retention.is_on(),
-            follower_patience: limits.follower_patience,
+            follower_timeout: limits.follower_patience,
             refused_at: None,
             outrun_for: Duration::ZERO,
         }
@@ -83,8 +83,8 @@ impl Consensus {
         };
         let mut most = self.admission.open_bytes;
         if self.admission.drops_messages {
-            let room = self.context.shared.ballast_entry_bytes();
-            most = most.min(usize::try_from(room).unwrap_or(most));
+            let space = self.context.shared.ballast_entry_bytes();
+            most = most.min(usize::try_from(space).unwrap_or(most));
         }
         let fits = |command: &&Bytes| {
             let is_first = open == 0;
@@ -103,7 +103,7 @@ impl Consensus {
     /// Lets another replica lead if this one refuses writes, and a majority without it is better off.
     ///
     /// - ⚠ A new leader serves no read until a majority has stored its first entry, and all before it. A follower that has just
-    ///   died or filled its disk still seems to have room. So a follower counts only if it has stored the waiting entries.
+    ///   died or filled its disk still seems to have space. So a follower counts only if it has stored the waiting entries.
     /// - If disks are full, only the leader's drops can free them. So a leader with a slow disk lets all disks fill, and a full
     ///   follower that has stored more is better off.
     /// - If too many proposals are open, they must wait only for this leader's disk most of the time. Disks that are equally

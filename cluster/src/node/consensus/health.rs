@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::Consensus;
 use crate::http::PeerError;
-use crate::log::Refill;
+use crate::log::StaleCopy;
 use crate::node::peers::outbox::Reach;
 use crate::node::peers::wire::Frame;
 use crate::node::shared::health::STALLED_AFTER;
@@ -119,7 +119,7 @@ impl Consensus {
 
     fn tell_older_copy(&self, peer: NodeId, copy: OlderCopy) {
         let (term, index) = copy.refill_to;
-        let frame = Frame::Refill(Refill { term, index });
+        let frame = Frame::StaleCopy(StaleCopy { term, index });
         self.channels.peers.send(peer, frame);
     }
 

@@ -3,12 +3,12 @@
 mod admission;
 mod details;
 mod divergence;
+mod free_space;
 mod freshness;
 mod health;
 mod lease;
 mod members;
 mod meter;
-mod room;
 mod upkeep;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -102,7 +102,7 @@ pub(crate) struct Consensus {
     admission: Admission,
     /// The chat has dropped the messages before this entry, and a checkpoint has its state.
     dropped_before: LogIndex,
-    full_disks: room::FullDisks,
+    full_disks: free_space::FullDisks,
     /// When each follower last said that a read of its disk hangs.
     hanging_reads: BTreeMap<NodeId, Time>,
     recent_commits: freshness::RecentCommits,
@@ -133,7 +133,7 @@ impl Consensus {
             admission,
             lease_notes,
             dropped_before: 0,
-            full_disks: room::FullDisks::default(),
+            full_disks: free_space::FullDisks::default(),
             hanging_reads: BTreeMap::new(),
             recent_commits: freshness::RecentCommits::default(),
             next_housekeeping: context.now(),
@@ -273,7 +273,7 @@ impl Consensus {
             Input::SentCheckpoint { peer, bytes } => {
                 self.core.sent_checkpoint_bytes(now, peer, bytes);
             }
-            Input::Refill(to) => self.core.await_refill(now, (to.term, to.index)),
+            Input::StaleCopy(to) => self.core.await_refill(now, (to.term, to.index)),
             Input::Removed { at } => self.core.removed_at(now, at),
             Input::Client(ClientInput::Write {
                 commands,

@@ -124,7 +124,7 @@ impl Consensus {
         self.feed_writer();
         self.feed_applier(Work::default());
         self.shorten_log(now);
-        self.publish_room_of_majority(now);
+        self.publish_majority_space(now);
         self.report_hanging_reads(now);
         self.give_way_if_refusing(now);
         self.judge_digests(now);
@@ -184,7 +184,7 @@ impl Consensus {
         }
     }
 
-    /// Transfers the leadership to a voter that has all committed entries, and room if possible. It chooses another one in each
+    /// Transfers the leadership to a voter that has all committed entries, and space if possible. It chooses another one in each
     /// term, because a peer that cannot read its log either gives the leadership back.
     fn hand_over(&mut self, now: Time, why: Why) {
         let status = self.core.status();

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::{ChangeReply, ReadReply, WriteReply};
 use crate::chat::Query;
 use crate::http::{MemberChange, Refusal};
-use crate::log::{LogError, Refill};
+use crate::log::{LogError, StaleCopy};
 use crate::node::Bounds;
 use crate::node::settings::Mailbox as Kind;
 use crate::raft::{Completion, Entry, LogIndex, Message, NodeId, ReadMode, Status};
@@ -53,16 +53,16 @@ pub(crate) enum Input {
     },
     /// The chat has dropped the messages before this entry, and a checkpoint has its state.
     Dropped { first: LogIndex },
-    /// A follower says that its disk is full, or that it has room again.
+    /// A follower says that its disk is full, or that it has free space again.
     Disk { from: NodeId, is_full: bool },
     /// A follower says that a read of its disk hangs.
     ReadHangs(NodeId),
-    /// A command that drops messages. It is proposed even if the disk is full, because it leads to room.
+    /// A command that drops messages. It is proposed even if the disk is full, because it frees space.
     ProposeDrop { command: Bytes, reply: WriteReply },
     /// A follower has got so many bytes of a checkpoint.
     SentCheckpoint { peer: NodeId, bytes: u64 },
     /// The leader says that this replica is an older copy.
-    Refill(Refill),
+    StaleCopy(StaleCopy),
     /// A peer says that the members which were committed at this index do not include this replica.
     Removed { at: LogIndex },
     /// A client has sent a request.

@@ -9,9 +9,9 @@ use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
 use super::local::Local;
-use super::standing::Dialler;
-use super::wire::{COMMON_KINDS, Hello, ReadError, Seat, Welcome, WireError, read_frame};
-use super::{addresses, directories, standing};
+use super::member_status::Dialler;
+use super::wire::{COMMON_KINDS, Hello, MemberRole, ReadError, Welcome, WireError, read_frame};
+use super::{addresses, directories, member_status};
 use crate::env::Stream;
 use crate::http::MAX_MEMBERS;
 use crate::log::{IdentityError, descends_from};
@@ -136,10 +136,10 @@ pub(super) async fn connect(
         directory_id: local.identity.directory_id.clone(),
         url: local.url.clone(),
         peer: own_address.filter(|_| says_address),
-        standing: None,
+        status: None,
     };
     let full = Hello {
-        standing: Some(standing::towards(local, peer)),
+        status: Some(member_status::towards(local, peer)),
         ..plain.clone()
     };
     match introduce(local, address, &full).await {
@@ -171,8 +171,8 @@ async fn introduce(
     let welcome = timeout(TIMEOUT, exchange)
         .await
         .map_err(|_| ConnectError::HandshakeTimeout)??;
-    if let Some(theirs) = welcome.standing()
-        && !standing::heed(local, theirs, Dialler::ThisReplica)
+    if let Some(theirs) = welcome.status()
+        && !member_status::heed(local, theirs, Dialler::ThisReplica)
     {
         // The node is ending.
         return std::future::pending().await;
@@ -181,13 +181,13 @@ async fn introduce(
         Welcome::Accepted {
             directory_id,
             url,
-            standing,
+            status,
         } => {
             directories::check(local, hello.to, &directory_id)?;
             local.context.shared.set_url(hello.to, url);
             Ok(Connection {
                 stream,
-                newest_kind: standing.map_or(COMMON_KINDS, |standing| standing.newest_kind),
+                newest_kind: status.map_or(COMMON_KINDS, |status| status.newest_kind),
             })
         }
         Welcome::Refused { reason, .. } => Err(ConnectError::Refused(reason)),
@@ -214,21 +214,22 @@ pub(super) async fn welcome(
             return None;
         }
     };
-    let checked = match &hello.standing {
+    let checked = match &hello.status {
         Some(theirs)
-            if hello.to == local.context.id && !standing::heed(local, theirs, Dialler::Peer) =>
+            if hello.to == local.context.id
+                && !member_status::heed(local, theirs, Dialler::Peer) =>
         {
             Err(Refusal::Lost(hello.to))
         }
         _ => check(local, &hello),
     };
-    let understands = hello.standing.is_some();
-    let standing = understands.then(|| standing::towards(local, hello.from));
+    let understands = hello.status.is_some();
+    let status = understands.then(|| member_status::towards(local, hello.from));
     let answer = match checked {
         Ok(()) => Welcome::Accepted {
             directory_id: local.identity.directory_id.clone(),
             url: local.url.clone(),
-            standing,
+            status,
         },
         Err(refusal) => {
             metrics.reject_peer(refusal.reason());
@@ -239,7 +240,7 @@ pub(super) async fn welcome(
             } else {
                 tracing::warn!(peer = hello.from, "a peer was refused: {refusal}");
             }
-            Welcome::Refused { reason, standing }
+            Welcome::Refused { reason, status }
         }
     };
     let mut bytes = Vec::new();
@@ -249,7 +250,7 @@ pub(super) async fn welcome(
         return None;
     }
     local.context.shared.set_url(hello.from, hello.url);
-    if let Some(theirs) = hello.standing {
+    if let Some(theirs) = hello.status {
         addresses::note(local, hello.from, theirs.sender_addresses);
     }
     if let Some(address) = hello.peer {
@@ -314,14 +315,14 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
 /// Whether a stranger can be a member that this replica has missed. ⚠ Otherwise it may be of another cluster with the same id,
 /// to which an operator has added this address. Its log would overwrite this one.
 fn is_related(local: &Local, hello: &Hello) -> bool {
-    let Some(theirs) = &hello.standing else {
+    let Some(theirs) = &hello.status else {
         // An earlier version does not say what it knows.
         return true;
     };
     let knows_this_replica = match &theirs.receiver_directory {
         Some(directory_id) => *directory_id == local.identity.directory_id,
         // A replica that is added is a learner first. So only a first member is a voter before anybody has met it.
-        None => theirs.receiver_seat == Seat::Voter,
+        None => theirs.receiver_role == MemberRole::Voter,
     };
     knows_this_replica || !directories::knows_a_voter(local, &local.context.shared.members())
 }

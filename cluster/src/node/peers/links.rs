@@ -21,7 +21,7 @@ use super::handshake::Connection;
 use super::local::Local;
 use super::outbox::{Outbox, Outgoing, outbox};
 use super::wire::{Frame, ReadError, WireError, read_frame};
-use super::{directories, standing};
+use super::{directories, member_status};
 use crate::codec::DecodeError;
 use crate::env::Stream;
 use crate::log::USE_LATER;
@@ -200,9 +200,9 @@ async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Durati
             false
         }
         Frame::Transfer(message) => local.transfers.try_send((from, message)).is_err(),
-        Frame::Refill(to) => {
-            standing::note_refill(local, from, to);
-            to_consensus(Input::Refill(to)).await
+        Frame::StaleCopy(to) => {
+            member_status::mark_stale_copy(local, from, to);
+            to_consensus(Input::StaleCopy(to)).await
         }
         Frame::Disk { is_full } => to_consensus(Input::Disk { from, is_full }).await,
         Frame::ReadHangs => to_consensus(Input::ReadHangs(from)).await,

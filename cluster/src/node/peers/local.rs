@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use tokio::sync::{Notify, mpsc};
 
 use super::wire::Transfer;
-use crate::log::{Identity, KnownPeers, Refill};
+use crate::log::{Identity, KnownPeers, StaleCopy};
 use crate::node::mailboxes::applier::Ask;
 use crate::node::settings::timing::Timing;
 use crate::node::shared::context::Context;
@@ -30,8 +30,8 @@ pub(crate) struct Local {
     /// Tells the links that `known_peers` has grown. A `watch` channel would wake them in random order, so a simulation
     /// could not be repeated.
     pub(crate) more_peers: Notify,
-    /// The refill that is recorded in the data directory.
-    pub(crate) refill: Mutex<Option<Refill>>,
+    /// The mark in the data directory, if the directory is a stale copy.
+    pub(crate) stale_copy: Mutex<Option<StaleCopy>>,
     /// Why each peer was last refused. A reason is logged once.
     pub(crate) refusals: Mutex<BTreeMap<NodeId, String>>,
     /// The way to the applier.

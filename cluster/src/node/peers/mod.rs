@@ -7,7 +7,7 @@
 //! | `wire` | what replicas send each other, and how it is encoded |
 //! | `handshake`, `addresses` | how two replicas check each other, and where they look for each other |
 //! | `directories` | how replicas notice a peer that has lost its data directory |
-//! | `standing` | what a replica does when a peer says that its directory is lost or old, or that it was removed |
+//! | `member_status` | what a replica does when a peer says that its directory is lost or old, or that it was removed |
 //! | `transfers` | the actor that sends and receives checkpoints |
 
 pub(super) mod addresses;
@@ -15,8 +15,8 @@ mod directories;
 mod handshake;
 pub(super) mod links;
 pub(super) mod local;
+mod member_status;
 pub(super) mod outbox;
-mod standing;
 pub(super) mod transfers;
 pub(crate) mod wire;
 

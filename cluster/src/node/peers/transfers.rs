@@ -27,7 +27,7 @@ use crate::time::Time;
 
 /// The length of a piece, in bytes. It is the same in all versions, because a replica asks for pieces that follow unseen ones.
 const PIECE_BYTES: usize = 256 << 10;
-/// The most pieces that a replica asks for at once. A leader of an earlier version has room for no more requests.
+/// The most pieces that a replica asks for at once. A leader of an earlier version has space for no more requests.
 const MAX_OPEN_PIECES: usize = 16;
 /// The pause after each piece. With it, a transfer takes at most 50 MB a second from the leader's disk and network.
 const PAUSE: Duration = Duration::from_millis(5);
@@ -104,11 +104,11 @@ impl Transfers {
         self.inbox.recv().await
     }
 
-    /// Removes the unfinished checkpoint. If it found no room, the next one gets the ballast's: it will free the whole log.
-    async fn discard_arriving(&mut self, found_no_room: bool) {
+    /// Removes the unfinished checkpoint. If it found no space, the next one gets the ballast's: it will free the whole log.
+    async fn discard_arriving(&mut self, found_no_space: bool) {
         self.arriving = None;
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
-        let ballast = found_no_room.then(|| self.ballast.clone());
+        let ballast = found_no_space.then(|| self.ballast.clone());
         let discarded = self.blocking(move || {
             ballast.inspect(Ballast::release);
             NewCheckpoint::discard_received(disk.as_ref(), &directory)

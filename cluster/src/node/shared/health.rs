@@ -75,13 +75,13 @@ impl OwnHealth {
         hanging.map(|(_, purpose)| *purpose).collect()
     }
 
-    /// Whether the log has room, and no write of it hangs.
+    /// Whether the log has space, and no write of it hangs.
     pub(crate) fn can_store(&self, now: Time) -> bool {
         let since = *self.writing_since.read().expect(NO_PANIC);
         !self.is_full() && since.is_none_or(|since| now < since + STALLED_AFTER)
     }
 
-    /// Checks that this replica's disk answers, and has room.
+    /// Checks that this replica's disk answers, and has space.
     pub(crate) fn check_disk(&self, now: Time) -> Result<(), DiskTrouble> {
         let since = *self.writing_since.read().expect(NO_PANIC);
         let reads = self.reading_since.read().expect(NO_PANIC);

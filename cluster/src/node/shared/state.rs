@@ -10,7 +10,7 @@ use super::health::OwnHealth;
 use crate::chat::Digest;
 use crate::http::PeerError;
 use crate::http::api::RaftDetails;
-use crate::log::Room;
+use crate::log::FreeSpace;
 use crate::raft::{LogIndex, Members, NodeId, Raft, Role, Term};
 
 const NO_PANIC: &str = "no holder of this lock panics";
@@ -123,10 +123,10 @@ impl Life {
 pub(crate) struct Shared {
     pub(crate) health: OwnHealth,
     /// Whether this replica leads, and has no majority without a follower whose disk is full. The consensus actor sets it.
-    pub(crate) majority_lacks_room: AtomicBool,
-    /// The two parts of the disk's last [`Room`]. The log writer measures it for each segment, and the actor of the checkpoints
+    pub(crate) majority_lacks_space: AtomicBool,
+    /// The two parts of the disk's last [`FreeSpace`]. The log writer measures it for each segment, and the actor of the checkpoints
     /// in between.
-    room_bytes: AtomicU64,
+    free_bytes: AtomicU64,
     ballast_entry_bytes: AtomicU64,
     /// Whether this replica is an older copy that waits for its refill. The consensus actor sets it.
     pub(crate) awaits_refill: AtomicBool,
@@ -172,17 +172,17 @@ impl Shared {
         }
     }
 
-    /// Whether clients' writes are refused for lack of room, here or on the followers.
+    /// Whether clients' writes are refused for lack of space, here or on the followers.
     pub(crate) fn refuses_writes(&self) -> bool {
-        self.health.is_full() || self.majority_lacks_room.load(Ordering::Relaxed)
+        self.health.is_full() || self.majority_lacks_space.load(Ordering::Relaxed)
     }
 
     /// By how many bytes the log may still grow, as last measured.
-    pub(crate) fn room_bytes(&self) -> u64 {
+    pub(crate) fn free_bytes(&self) -> u64 {
         if self.health.is_full() {
             return 0;
         }
-        self.room_bytes.load(Ordering::Relaxed)
+        self.free_bytes.load(Ordering::Relaxed)
     }
 
     /// How many bytes of entries a disk of this size still takes when it is full, before a drop must free it.
@@ -190,11 +190,11 @@ impl Shared {
         self.ballast_entry_bytes.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn set_room(&self, room: Room) {
-        let bytes = room.beside_ballast.unwrap_or(0);
-        self.room_bytes.store(bytes, Ordering::Relaxed);
+    pub(crate) fn set_free_space(&self, space: FreeSpace) {
+        let bytes = space.beside_ballast.unwrap_or(0);
+        self.free_bytes.store(bytes, Ordering::Relaxed);
         self.ballast_entry_bytes
-            .store(room.in_ballast, Ordering::Relaxed);
+            .store(space.in_ballast, Ordering::Relaxed);
     }
 
     pub(crate) fn peer_errors(&self) -> Vec<PeerError> {

@@ -23,7 +23,7 @@ use crate::raft::{LogIndex, Restored, Term};
 
 /// How often to look whether the log has caught up with a checkpoint.
 const LOG_CHECK_INTERVAL: Duration = Duration::from_millis(10);
-/// Checkpoints for lack of room take at most this fraction of the time.
+/// Checkpoints for lack of space take at most this fraction of the time.
 const URGENT_PART: u32 = 4;
 
 /// The actor that writes checkpoints. After each one, the log may drop what the chat has dropped before, and the leader
@@ -67,7 +67,7 @@ impl Checkpoints {
             let written = self.write(&image).await;
             let took = self.context.now().since(begun);
             pause = SPACE_CHECK_INTERVAL.max(took * URGENT_PART);
-            self.measure_room().await;
+            self.measure_free_space().await;
             if let Err(error) = &written {
                 // The old checkpoint still serves.
                 if !has_failed {
@@ -81,7 +81,7 @@ impl Checkpoints {
         }
     }
 
-    /// Waits for the next state that needs a checkpoint. Looks for a lack of room after each `pause`.
+    /// Waits for the next state that needs a checkpoint. Looks for a lack of space after each `pause`.
     async fn next_image(&mut self, pause: Duration) -> Option<Image> {
         if !self.drops.retention.is_on() {
             return self.images.recv().await;
@@ -90,19 +90,20 @@ impl Checkpoints {
             if let Ok(image) = timeout(pause, self.images.recv()).await {
                 return image;
             }
-            let lacks_room = !self.measure_room().await || self.context.shared.refuses_writes();
-            if lacks_room && let Some(image) = self.drops.current_image().await {
+            let lacks_space =
+                !self.measure_free_space().await || self.context.shared.refuses_writes();
+            if lacks_space && let Some(image) = self.drops.current_image().await {
                 return Some(image);
             }
         }
     }
 
-    /// Publishes how much room the disk has left. Returns whether another segment fits.
-    async fn measure_room(&self) -> bool {
+    /// Publishes how much space the disk has left. Returns whether another segment fits.
+    async fn measure_free_space(&self) -> bool {
         let ballast = self.ballast.clone();
-        let room = self.blocking(move || ballast.measure_room()).await;
-        self.context.shared.set_room(room);
-        room.beside_ballast.is_some()
+        let space = self.blocking(move || ballast.measure_free_space()).await;
+        self.context.shared.set_free_space(space);
+        space.beside_ballast.is_some()
     }
 
     /// Makes a state the durable checkpoint, unless that has this state or a later one.
@@ -112,7 +113,7 @@ impl Checkpoints {
             return Ok(());
         }
         // Other replicas can commit the entry before it is durable here. ⚠ The file is written only afterwards, because on a
-        // full disk it would take the room that this entry needs.
+        // full disk it would take the space that this entry needs.
         while !self.log_holds(at).await? {
             tokio::time::sleep(LOG_CHECK_INTERVAL).await;
         }
@@ -153,10 +154,11 @@ impl Checkpoints {
         holds.await.map_err(io::Error::other)
     }
 
-    /// Removes an unfinished checkpoint. If it found no room and the disk can be freed, the next one gets the ballast's.
-    async fn discard(&self, found_no_room: bool) {
+    /// Removes an unfinished checkpoint. If it found no space and the disk can be freed, the next one gets the ballast's.
+    async fn discard(&self, found_no_space: bool) {
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
-        let ballast = (found_no_room && self.drops.retention.is_on()).then(|| self.ballast.clone());
+        let ballast =
+            (found_no_space && self.drops.retention.is_on()).then(|| self.ballast.clone());
         self.blocking(move || {
             // If this fails too, the next checkpoint replaces the file.
             let _ = NewCheckpoint::discard(disk.as_ref(), &directory);
@@ -187,7 +189,7 @@ pub(super) struct Start {
 ///
 /// # Errors
 /// The log needs the checkpoint, because entries were dropped, and the checkpoint cannot be used. Or a log that must begin
-/// anew has no room for that.
+/// anew has no space for that.
 pub(super) fn restore(
     disk: &dyn Disk,
     directory: &Path,

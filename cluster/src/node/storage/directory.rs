@@ -8,7 +8,8 @@ use super::checkpoints::{self, Start};
 use crate::chat::{Chat, Command};
 use crate::env::{Disk, Env};
 use crate::log::{
-    Ballast, DirectoryLock, Identity, KnownPeers, LeaseNote, Log, LogOptions, Lost, Notice, Refill,
+    Ballast, DirectoryLock, Identity, KnownPeers, LeaseNote, Log, LogOptions, Lost, Notice,
+    StaleCopy,
 };
 use crate::node::error::NodeError;
 use crate::node::settings::Settings;
@@ -24,7 +25,7 @@ pub(crate) struct Opened {
     pub(crate) chat: Chat,
     pub(crate) ballast: Ballast,
     /// Set if the directory is an older copy that is not refilled yet.
-    pub(crate) refill: Option<Refill>,
+    pub(crate) stale_copy: Option<StaleCopy>,
     /// The longest promise on which a leader from before this start may rely.
     pub(crate) earlier_promise: Duration,
     pub(crate) lock: DirectoryLock,
@@ -83,10 +84,13 @@ pub(crate) fn open(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, 
         observer.loaded(applied, digest);
     }
     let restored = restored.unwrap_or(recovered.restored);
-    let mut refill = Refill::load(env.disk.as_ref(), directory)?;
+    let mut stale_copy = StaleCopy::load(env.disk.as_ref(), directory)?;
     let (index, term) = restored.last();
-    if refill.take_if(|to| Refill { term, index } >= *to).is_some() {
-        Refill::remove(env.disk.as_ref(), directory)?;
+    if stale_copy
+        .take_if(|to| StaleCopy { term, index } >= *to)
+        .is_some()
+    {
+        StaleCopy::remove(env.disk.as_ref(), directory)?;
     }
     let term = restored.hard_state.term;
     let earlier_promise = match LeaseNote::load(env.disk.as_ref(), directory) {
@@ -104,7 +108,7 @@ pub(crate) fn open(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, 
         restored,
         chat,
         ballast,
-        refill,
+        stale_copy,
         lock,
     })
 }

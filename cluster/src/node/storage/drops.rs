@@ -15,7 +15,7 @@ use crate::node::settings::Retention;
 use crate::node::shared::context::Context;
 use crate::raft::LogIndex;
 
-/// How often a replica with retention looks whether its disk lacks room.
+/// How often a replica with retention looks whether its disk lacks space.
 pub(super) const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long to wait for the outcome of a proposal.
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -31,7 +31,7 @@ pub(crate) struct Drops {
 
 impl Drops {
     /// Proposes drops whenever writes are refused, and never returns. ⚠ This must not wait for a checkpoint. A checkpoint
-    /// waits until the log has its last entry, and a full log gets room for that entry only when a drop follows it.
+    /// waits until the log has its last entry, and a full log gets space for that entry only when a drop follows it.
     pub(super) async fn propose_while_full(&self) {
         while self.retention.is_on() {
             sleep(SPACE_CHECK_INTERVAL).await;

@@ -99,7 +99,7 @@ impl Survivor {
             mut log,
             restored,
             ballast,
-            refill,
+            stale_copy,
             lock: _lock,
             ..
         } = open(&self.env, &self.settings, self.env.seed)?;
@@ -107,7 +107,9 @@ impl Survivor {
         ballast.release();
         log.keep_ballast(ballast, Some(Command::drops_messages));
         // No other replica can lead this term or an earlier one now. An entry of this term also ends the wait for a refill.
-        let term = 1 + refill.map_or(0, |to| to.term).max(restored.hard_state.term);
+        let term = 1 + stale_copy
+            .map_or(0, |to| to.term)
+            .max(restored.hard_state.term);
         let entry = Entry {
             index: restored.last_index + 1,
             term,

@@ -17,7 +17,7 @@ use crate::time::Time;
 pub(crate) struct LogWriter {
     pub(crate) log: Log,
     pub(crate) ballast: Ballast,
-    /// The segment in which the writer last measured the disk's room.
+    /// The segment in which the writer last measured the disk's space.
     pub(crate) measured_in: Option<u64>,
     /// The writer takes no further append once it has so many entries.
     pub(crate) batch: usize,
@@ -83,10 +83,12 @@ impl LogWriter {
         for at in gathered.times {
             metrics.log_write.observe(done.since(at).as_secs_f64());
         }
-        // ⚠ The leader must know the room before the completion lets it take further writes.
+        // ⚠ The leader must know the space before the completion lets it take further writes.
         let segment = self.log.current_segment();
         if self.measured_in.replace(segment) != Some(segment) {
-            self.context.shared.set_room(self.ballast.measure_room());
+            self.context
+                .shared
+                .set_free_space(self.ballast.measure_free_space());
         }
         let full = self.log.out_of_space();
         let was_full = self.context.shared.health.set_full(full);

@@ -18,7 +18,7 @@ use super::LocalError;
 /// The size of a replica's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskLimit {
-    /// The size in bytes. The system rounds it up to whole pages. A replica needs room for two log
+    /// The size in bytes. The system rounds it up to whole pages. A replica needs space for two log
     /// segments and one more megabyte.
     pub bytes: u64,
 }
@@ -27,7 +27,7 @@ pub struct DiskLimit {
 const FILLER: &str = "filler";
 /// The most free bytes that the filler takes. A larger disk shrinks first, because gigabytes would take seconds and much memory.
 const MOST_FILLED: u64 = 64 << 20;
-/// The bytes that the filler asks for at once. A request that finds too little room gives back all that it has taken.
+/// The bytes that the filler asks for at once. A request that finds too little space gives back all that it has taken.
 const FILL_STEP: u64 = 1 << 20;
 /// The most requests for one fill. The last ones compete with a replica that still writes.
 const FILL_ATTEMPTS: usize = 100_000;
@@ -85,7 +85,7 @@ impl SmallDisk {
             let disk = statvfs(&self.path)?;
             let excess = (disk.f_bavail * disk.f_frsize).saturating_sub(MOST_FILLED);
             if excess > 0 {
-                // If the system refuses this, the filler takes all the room.
+                // If the system refuses this, the filler takes all the space.
                 let _ = self.resize(disk.f_blocks * disk.f_frsize - excess);
             }
             let mut last = Ok(());

@@ -133,7 +133,7 @@ impl State {
     }
 
     /// Fails if the disk is too full for the file to become `len` bytes long.
-    fn check_room(&mut self, file: FileId, len: u64) -> io::Result<()> {
+    fn check_space(&mut self, file: FileId, len: u64) -> io::Result<()> {
         let growth = len.saturating_sub(self.files[&file].len);
         match self.capacity {
             Some(capacity) if growth > 0 && self.used() + growth > capacity => {
@@ -484,7 +484,7 @@ impl DiskFile for SimFile {
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.state()?;
         state.count_operation()?;
-        state.check_room(self.file, offset + bytes.len() as u64)?;
+        state.check_space(self.file, offset + bytes.len() as u64)?;
         if state.refuse_writes {
             state.counts.refused += 1;
             let half = &bytes[..bytes.len() / 2];
@@ -500,15 +500,15 @@ impl DiskFile for SimFile {
     fn allocate(&self, bytes: u64) -> io::Result<()> {
         let mut state = self.state()?;
         state.count_operation()?;
-        let room = state.check_room(self.file, bytes);
-        let left = match (&room, state.capacity) {
+        let space = state.check_space(self.file, bytes);
+        let left = match (&space, state.capacity) {
             // Like some real file systems, an allocation uses up the free space before it fails.
             (Err(_), Some(capacity)) => capacity.saturating_sub(state.used()),
             _ => u64::MAX,
         };
         let contents = state.contents(self.file);
         contents.len = bytes.min(contents.len.saturating_add(left));
-        room
+        space
     }
 
     fn sync_data(&self) -> io::Result<()> {

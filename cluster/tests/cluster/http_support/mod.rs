@@ -31,11 +31,11 @@ pub(crate) use {
 };
 
 /// After this time a test has hung.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Waits for something that a working server does soon. Panics after [`PATIENCE`].
+/// Waits for something that a working server does soon. Panics after [`TIMEOUT`].
 pub(crate) async fn soon<T>(what: &str, waiting: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, waiting)
+    tokio::time::timeout(TIMEOUT, waiting)
         .await
         .unwrap_or_else(|_| panic!("this did not happen in time: {what}"))
 }

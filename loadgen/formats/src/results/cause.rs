@@ -6,7 +6,7 @@
 use std::fmt;
 use std::mem::discriminant;
 
-use super::{ArrivalModel, LatencyUs, Measure, RunLine, RunRow, RunVerdict};
+use super::{ArrivalModel, LatencyUs, MeasuredColumn, RunLine, RunRow, RunVerdict};
 use crate::workload::{AS_NEEDED, with_commas};
 
 /// A generator thread that has a processor for a larger share of the time is the bottleneck.
@@ -70,10 +70,13 @@ enum Bottleneck {
 /// Returns the overload of a run, if it had one. The line is that of all operations.
 pub fn overload(line: &RunLine) -> Option<Cause> {
     line.measures
-        .get(Measure::Overloaded)
+        .get(MeasuredColumn::Overloaded)
         .filter(|it| *it > 0.0 && line.due() > 0.0)?;
-    let [used, allowed] =
-        [Measure::ConnectionsUsed, Measure::ConnectionsAllowed].map(|it| line.measures.get(it));
+    let [used, allowed] = [
+        MeasuredColumn::ConnectionsUsed,
+        MeasuredColumn::ConnectionsAllowed,
+    ]
+    .map(|it| line.measures.get(it));
     Some(Cause::Overload(Overload {
         bottleneck: if line.generator_busy > Some(MAX_BUSY) {
             Bottleneck::Generator
@@ -95,15 +98,15 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
     let is_scarce = processors_used(line).is_some_and(|share| share >= SCARCE);
     let found = [
         overload(line),
-        measured(Measure::PausedMs).map(|ms| Cause::Pause(ms / 1e3)),
+        measured(MeasuredColumn::PausedMs).map(|ms| Cause::Pause(ms / 1e3)),
         waits_for_connections(line),
-        measured(Measure::ListenOverflows)
+        measured(MeasuredColumn::ListenOverflows)
             .filter(|_| has_reconnected)
             .map(Cause::ListenQueue),
         line.generator_busy
             .filter(|share| *share > MAX_BUSY)
             .map(Cause::Generator),
-        measured(Measure::MachineOthers)
+        measured(MeasuredColumn::MachineOthers)
             .filter(|share| is_scarce && *share >= MUCH_OF_OTHERS)
             .map(Cause::OtherPrograms),
         line.machine_stolen
@@ -113,7 +116,10 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
     let mut found: Vec<Cause> = found.into_iter().flatten().collect();
     found.sort_by(|a, b| a.partial_cmp(b).expect("they are of different kinds"));
     // A pause leaves a backlog, too. The cluster gets the blame only if nothing else explains it.
-    let (is_alone, has_paused) = (found.len() == 1, measured(Measure::PausedMs).is_some());
+    let (is_alone, has_paused) = (
+        found.len() == 1,
+        measured(MeasuredColumn::PausedMs).is_some(),
+    );
     found.retain(|cause| match cause {
         Cause::Connections(..) | Cause::Opening(_) => !has_paused,
         Cause::Backlog(..) => is_alone,
@@ -133,7 +139,7 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     if matches!(line.response_p99_us, LatencyUs::Known(us) if wait_us < us / 10) {
         return None;
     }
-    let used = line.measures.get(Measure::ConnectionsUsed);
+    let used = line.measures.get(MeasuredColumn::ConnectionsUsed);
     let used = used.unwrap_or(line.connections as f64);
     let has_fault = line.failover_ms.is_some();
     // By Little's law, the rate times the service time is the number of busy connections.
@@ -152,8 +158,11 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     } else {
         line.connections
     };
-    let [lacking, allowed] =
-        [Measure::ConnectionsLacking, Measure::ConnectionsAllowed].map(|it| line.measures.get(it));
+    let [lacking, allowed] = [
+        MeasuredColumn::ConnectionsLacking,
+        MeasuredColumn::ConnectionsAllowed,
+    ]
+    .map(|it| line.measures.get(it));
     // `lacking` allows for four times the idle response time. If half of that was allowed, operations have queued in the cluster.
     let had_enough = lacking.is_some_and(|lacking| lacking <= allowed.unwrap_or(0.0));
     match overload(line) {
@@ -317,7 +326,7 @@ mod tests {
     use super::*;
 
     /// Returns a quiet run of 400 operations a second, each of which takes 200 ms.
-    fn line(change: impl Fn(&mut RunRow), measures: &[(Measure, f64)]) -> RunLine {
+    fn line(change: impl Fn(&mut RunRow), measures: &[(MeasuredColumn, f64)]) -> RunLine {
         let mut line = RunLine::from(RunRow {
             arrival: ArrivalModel::Open.into(),
             ok: 2_400,
@@ -355,16 +364,16 @@ mod tests {
         assert_eq!(causes(&fixed), [Cause::Connections(2_000_000, 64)]);
         let with_lacking = |lacking| {
             let measures = [
-                (Measure::ConnectionsUsed, 100.0),
-                (Measure::ConnectionsLacking, lacking),
+                (MeasuredColumn::ConnectionsUsed, 100.0),
+                (MeasuredColumn::ConnectionsLacking, lacking),
             ];
             causes(&line(waits, &measures))
         };
         assert_eq!(with_lacking(220.0), [Cause::Connections(2_000_000, 100)]);
         assert_eq!(with_lacking(0.0), [Cause::Backlog(2_000_000, 100)]);
         let paused = [
-            (Measure::ConnectionsLacking, 0.0),
-            (Measure::PausedMs, 2_000.0),
+            (MeasuredColumn::ConnectionsLacking, 0.0),
+            (MeasuredColumn::PausedMs, 2_000.0),
         ];
         assert_eq!(causes(&line(waits, &paused)), [Cause::Pause(2.0)]);
     }
@@ -378,10 +387,10 @@ mod tests {
                 row.machine_stolen = Some(0.5);
             };
             let measures = [
-                (Measure::Overloaded, 1.0),
-                (Measure::ConnectionsUsed, 100.0),
-                (Measure::ConnectionsAllowed, allowed),
-                (Measure::ConnectionsLacking, lacking),
+                (MeasuredColumn::Overloaded, 1.0),
+                (MeasuredColumn::ConnectionsUsed, 100.0),
+                (MeasuredColumn::ConnectionsAllowed, allowed),
+                (MeasuredColumn::ConnectionsLacking, lacking),
             ];
             causes(&line(change, &measures))
         };
@@ -418,13 +427,13 @@ mod tests {
     #[test]
     fn a_late_generator_gets_the_cause_that_was_measured() {
         let full = |row: &mut RunRow| row.machine_busy = Some(0.97);
-        let others = [(Measure::MachineOthers, 0.72)];
+        let others = [(MeasuredColumn::MachineOthers, 0.72)];
         assert_eq!(
             why_late(&line(full, &others)),
             Some(Cause::OtherPrograms(0.72))
         );
         assert_eq!(why_late(&line(full, &[])), Some(Cause::FullMachine(1.0)));
-        let paused = line(full, &[others[0], (Measure::PausedMs, 3_000.0)]);
+        let paused = line(full, &[others[0], (MeasuredColumn::PausedMs, 3_000.0)]);
         assert_eq!(why_late(&paused), Some(Cause::Pause(3.0)));
         let idle = why_late(&line(|_| {}, &[])).unwrap();
         assert!(matches!(idle, Cause::Stall(_)), "{idle:?}");
@@ -434,8 +443,8 @@ mod tests {
     #[test]
     fn what_delayed_nothing_is_no_cause() {
         let harmless = [
-            (Measure::MachineOthers, 0.3),
-            (Measure::ListenOverflows, 9.0),
+            (MeasuredColumn::MachineOthers, 0.3),
+            (MeasuredColumn::ListenOverflows, 9.0),
         ];
         assert_eq!(
             causes(&line(|row| row.machine_busy = Some(0.5), &harmless)),

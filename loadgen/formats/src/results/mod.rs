@@ -11,7 +11,7 @@
 //! | `slo.rs` | whether a recorded operation met its goals |
 //! | `stress/` | the verdict of a stress run |
 //! | `table.rs`, `read.rs` | writing and reading the CSV files |
-//! | `ceiling.rs`, `companion.rs` | the damage that spreadsheets do, and the files that Macs add |
+//! | `sanity.rs`, `companion.rs` | the damage that spreadsheets do, and the files that Macs add |
 //! | `hlog/` | the histogram logs |
 //! | `latencies.rs` | histograms in little memory |
 //! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs`, `hosts.rs` | the machines and the build |
@@ -21,7 +21,6 @@
 //! | `utc.rs` | times as text |
 
 pub mod cause;
-mod ceiling;
 mod companion;
 mod directory;
 mod disk;
@@ -37,13 +36,13 @@ mod memory;
 mod read;
 mod resume;
 mod rows;
+mod sanity;
 pub mod slo;
 pub mod stress;
 mod table;
 pub mod utc;
 mod wording;
 
-pub use ceiling::Ceiling;
 pub use companion::is_mac_companion;
 pub use directory::ResultDir;
 pub use disk::{PROBE_FILE, SyncStalls};
@@ -65,8 +64,10 @@ pub use later::LaterEnvironment;
 pub use resume::Recorded;
 pub use rows::{
     ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, IntervalRow, LAST_WRITE, LatencyUs,
-    Measure, Measures, ProbeRow, RefusalRow, RunLine, RunRow, SAME_BUILD, Shard, StageRow, Tenths,
+    MeasuredColumn, Measures, ProbeRow, RefusalRow, RunLine, RunRow, SAME_BUILD, Shard, StageRow,
+    Tenths,
 };
+pub use sanity::SanityCheck;
 pub use table::{BadValue, Row, Rows};
 pub use wording::{NOTHING, SettingValue};
 

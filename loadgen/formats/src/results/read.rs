@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::error::{Problem, ResultsError, newer};
 use super::table::{Row, Rows};
-use super::{RunRow, SCHEMA_VERSION, ceiling};
+use super::{RunRow, SCHEMA_VERSION, sanity};
 use crate::csv_reader::{self, Cause, Failure, Wrong};
 
 /// The largest `runs.csv`, in bytes. Reports keep all its rows in memory. The largest suite writes
@@ -138,7 +138,7 @@ fn checked<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, Wrong> {
     let read: T = row.read()?;
     read.check()
         .map_err(|error| Cause::Other(error.to_string()))?;
-    ceiling::check(&read, row)?;
+    sanity::check(&read, row)?;
     Ok(read)
 }
 

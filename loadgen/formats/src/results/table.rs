@@ -7,8 +7,8 @@ use std::path::Path;
 use serde::de::{self, DeserializeOwned, Deserializer, Visitor};
 use serde::{Serialize, forward_to_deserialize_any};
 
-use super::ceiling::Ceiling;
 use super::error::{Problem, ResultsError};
+use super::sanity::SanityCheck;
 
 /// A row of a CSV file. Its fields are the file's columns.
 pub trait Row: Serialize + DeserializeOwned {
@@ -38,7 +38,7 @@ pub trait Row: Serialize + DeserializeOwned {
 
     /// Returns the largest values that columns can have, as the rest of the row shows.
     #[doc(hidden)]
-    fn ceilings(&self) -> Vec<Ceiling> {
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
         Vec::new()
     }
 }

@@ -28,8 +28,8 @@ use tonic_prost::ProstCodec;
 
 use super::multiplexed::{self, Connection, Outgoing, Range};
 use super::{
-    Applied, Driver, Endpoint, MessageSink, Package, Populated, ReadBackError, Scene, SetUpError,
-    Trouble,
+    Applied, Driver, Endpoint, MessageSink, Package, Populated, ReadBackError, SetUpError,
+    SetUpParams, Trouble,
 };
 
 const PACKAGE: Package = Package {
@@ -166,10 +166,10 @@ impl Driver for Etcd {
 
     fn populate<'a>(
         &self,
-        scene: &'a Scene,
+        params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
-        Box::pin(async move { Ok(multiplexed::populate::<EtcdConnection>(scene, endpoints)) })
+        Box::pin(async move { Ok(multiplexed::populate::<EtcdConnection>(params, endpoints)) })
     }
 
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {

@@ -16,7 +16,9 @@ use telegraft_formats::systems::{Promise, SystemFile};
 
 use super::telegraft::inspector::{Inspector, leader};
 use super::telegraft::{Telegraft, populate, read_back};
-use super::{Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, Scene, SetUpError};
+use super::{
+    Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, SetUpError, SetUpParams,
+};
 
 /// How long a cluster may take to listen and to elect a leader. A JVM or `go run` takes seconds.
 pub const START_LIMIT: Duration = Duration::from_secs(20);
@@ -92,10 +94,10 @@ impl Driver for SystemFile {
 
     fn populate<'a>(
         &self,
-        scene: &'a Scene,
+        params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
-        Box::pin(populate::populate(scene, endpoints, self.promises()))
+        Box::pin(populate::populate(params, endpoints, self.promises()))
     }
 
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {

@@ -33,7 +33,7 @@ pub use installed::{Installed, NotInstalled, Package, Programs, Version, find};
 pub use read_back::{Applied, MessageSink, ReadBackError};
 pub use retry::{ATTEMPT_LIMIT, Failed, Limits, OPERATION_DEADLINE, Retry, Tries, Trouble};
 pub use session::{Delivered, InboxRead, NewMessage, Page, Pool, Sent, Session};
-pub use set_up::{Endpoint, Populated, Scene, SetUpError};
+pub use set_up::{Endpoint, Populated, SetUpError, SetUpParams};
 pub(crate) use set_up::{MAX_OPENED_TOGETHER, distribute, paced};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{LocalOptions, Replica};
@@ -77,7 +77,7 @@ pub trait Driver: Debug + Sync {
     /// Creates the users and rooms of a run, and a session for each client of this machine.
     fn populate<'a>(
         &self,
-        scene: &'a Scene,
+        params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>>;
 

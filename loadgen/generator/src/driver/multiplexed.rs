@@ -20,8 +20,8 @@ use tokio::time::{sleep, timeout};
 
 use super::retry::{Retry, travel};
 use super::{
-    Endpoint, Failed, Limits, MessageSink, NewMessage, Page, Pool, Populated, Scene, Sent, Session,
-    SetUpError, Tries, Trouble,
+    Endpoint, Failed, Limits, MessageSink, NewMessage, Page, Pool, Populated, Sent, Session,
+    SetUpError, SetUpParams, Tries, Trouble,
 };
 
 /// How long a near server may take to say whether it leads.
@@ -131,13 +131,13 @@ pub(super) async fn leader<C: Connection>(
 }
 
 /// Returns the ids of the users and rooms, and the sessions, for an empty cluster that only this machine loads.
-pub(super) fn populate<C: Connection>(scene: &Scene, endpoints: &[Endpoint]) -> Populated {
-    let (users, rooms) = (scene.people.users(), scene.people.rooms());
+pub(super) fn populate<C: Connection>(params: &SetUpParams, endpoints: &[Endpoint]) -> Populated {
+    let (users, rooms) = (params.people.users(), params.people.rooms());
     let cluster = Arc::new(Cluster {
         urls: endpoints.iter().map(|each| each.url.clone()).collect(),
-        targets: scene.targets,
-        reads: scene.consistency,
-        has_ids: scene.has_ids,
+        targets: params.targets,
+        reads: params.consistency,
+        has_ids: params.has_ids,
         rooms: (0..=rooms).map(|_| RoomSeqs::default()).collect(),
     });
     let slots = Slots::<C>::default();
@@ -145,7 +145,7 @@ pub(super) fn populate<C: Connection>(scene: &Scene, endpoints: &[Endpoint]) -> 
     Populated {
         users: (1..=users as u64).collect(),
         rooms: (1..=rooms as u64).collect(),
-        sessions: scene.clients().map(session).collect(),
+        sessions: params.clients().map(session).collect(),
     }
 }
 

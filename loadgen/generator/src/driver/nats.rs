@@ -27,8 +27,8 @@ use tokio::time::{sleep, timeout};
 
 use super::multiplexed::{self, Connection, Outgoing, Range};
 use super::{
-    Applied, Driver, Endpoint, MessageSink, Package, Populated, ReadBackError, Scene, SetUpError,
-    Trouble,
+    Applied, Driver, Endpoint, MessageSink, Package, Populated, ReadBackError, SetUpError,
+    SetUpParams, Trouble,
 };
 
 const PACKAGE: Package = Package {
@@ -98,10 +98,10 @@ impl Driver for Nats {
 
     fn populate<'a>(
         &self,
-        scene: &'a Scene,
+        params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
-        Box::pin(async move { Ok(multiplexed::populate::<NatsConnection>(scene, endpoints)) })
+        Box::pin(async move { Ok(multiplexed::populate::<NatsConnection>(params, endpoints)) })
     }
 
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {

@@ -46,7 +46,7 @@ impl From<String> for Endpoint {
 
 /// The population that a run needs, and this machine's part in it.
 #[derive(Clone, Debug)]
-pub struct Scene {
+pub struct SetUpParams {
     /// The run's nonce. It begins every name, so several runs on one cluster do not collide.
     pub nonce: String,
     /// The users and their rooms.
@@ -71,7 +71,7 @@ pub struct Scene {
     pub deadline: Instant,
 }
 
-impl Scene {
+impl SetUpParams {
     /// Returns the numbers of this machine's clients.
     pub(crate) fn clients(&self) -> impl Iterator<Item = usize> + '_ {
         (0..self.connections).filter(|client| self.share.has(*client as u64))

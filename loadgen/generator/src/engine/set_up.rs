@@ -6,7 +6,7 @@ use telegraft_formats::workload::Share;
 
 use super::client::Client;
 use super::world::{Checks, World};
-use crate::driver::{Driver, Endpoint, Scene, SetUpError, distribute};
+use crate::driver::{Driver, Endpoint, SetUpError, SetUpParams, distribute};
 
 /// Prepares the cluster for the run, and returns this machine's clients, ready to load it.
 ///
@@ -15,27 +15,27 @@ use crate::driver::{Driver, Endpoint, Scene, SetUpError, distribute};
 /// part in time.
 pub async fn set_up(
     driver: &dyn Driver,
-    scene: Scene,
+    params: SetUpParams,
     endpoints: &[Endpoint],
     checks: Checks,
 ) -> Result<Vec<Client>, SetUpError> {
-    if scene.clients().next().is_none() {
+    if params.clients().next().is_none() {
         return Err(SetUpError::EmptyShard {
-            share: scene.share,
-            connections: scene.connections,
+            share: params.share,
+            connections: params.connections,
         });
     }
-    let populated = driver.populate(&scene, endpoints).await?;
+    let populated = driver.populate(&params, endpoints).await?;
     let mut world = World::new(
-        scene.nonce.clone(),
+        params.nonce.clone(),
         checks,
-        Arc::clone(&scene.people),
+        Arc::clone(&params.people),
         populated.users,
         populated.rooms,
     );
-    world.users_are_shared = scene.all_users && scene.share != Share::WHOLE;
+    world.users_are_shared = params.all_users && params.share != Share::WHOLE;
     let world = Arc::new(world);
-    let clients = scene
+    let clients = params
         .clients()
         .zip(populated.sessions)
         .map(|(number, session)| {
@@ -43,27 +43,27 @@ pub async fn set_up(
             Client::new(number, Arc::clone(&world), session)
         });
     let mut clients: Vec<Client> = clients.collect();
-    send_first_messages(&Arc::new(scene), &mut clients).await?;
+    send_first_messages(&Arc::new(params), &mut clients).await?;
     Ok(clients)
 }
 
 /// Sends the messages that this machine's rooms begin with.
 async fn send_first_messages(
-    scene: &Arc<Scene>,
+    params: &Arc<SetUpParams>,
     clients: &mut Vec<Client>,
 ) -> Result<(), SetUpError> {
-    let count = scene.people.rooms();
-    let scene = Arc::clone(scene);
+    let count = params.people.rooms();
+    let params = Arc::clone(params);
     let sent = distribute(clients, count, move |client, room| {
-        let scene = Arc::clone(&scene);
+        let params = Arc::clone(&params);
         Box::pin(async move {
-            if !scene.creates_room(room) {
+            if !params.creates_room(room) {
                 return Ok(());
             }
             let room = u32::try_from(room).expect("populations are bounded");
-            for _ in 0..scene.people.prefill() {
-                let creator = scene.people.creator(room);
-                let sent = client.send(creator, room, scene.prefill_bytes).await;
+            for _ in 0..params.people.prefill() {
+                let creator = params.people.creator(room);
+                let sent = client.send(creator, room, params.prefill_bytes).await;
                 sent.map_err(SetUpError::FirstMessages)?;
             }
             Ok(())

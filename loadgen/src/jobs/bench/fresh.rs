@@ -22,7 +22,7 @@ use telegraft_generator::engine::world::Checks;
 use telegraft_generator::plan::{Replay, Scenario, ScenarioError};
 
 use super::{baseline, leader};
-use crate::jobs::run::{Done, Run, Site, Steps, summary};
+use crate::jobs::run::{Done, Run, RunContext, Steps, summary};
 use crate::jobs::{JobError, Lengths, Progress, Workplace};
 use crate::launch::{Launcher, Spec};
 
@@ -161,7 +161,7 @@ impl Bench {
         run.hosts = cluster.hosts();
         let endpoints: Vec<Endpoint> = cluster.urls().into_iter().map(Endpoint::from).collect();
         let promises = planned.system.promises();
-        let site = Site {
+        let context = RunContext {
             endpoints: &endpoints,
             scraped: promises.has(Promise::Metrics),
             results: &self.place.results,
@@ -176,7 +176,7 @@ impl Bench {
             audited: true,
         };
         let audited = run
-            .measure(&scenario, &site, Some(&mut *cluster), steps, progress)
+            .measure(&scenario, &context, Some(&mut *cluster), steps, progress)
             .await;
         progress.stage("stopping the cluster");
         let is_data_wanted =
@@ -190,7 +190,7 @@ impl Bench {
         let installed = self.installed(planned);
         audited.measured.system_version = installed.map(|installed| installed.version.clone());
         // Write the results first, so that no later failure loses them.
-        let mut done = run.conclude(&scenario, &site, audited)?;
+        let mut done = run.conclude(&scenario, &context, audited)?;
         let mut notes = done.measured.notes.clone();
         if let Some(places) = run.places() {
             notes.extend(leader::has_left(

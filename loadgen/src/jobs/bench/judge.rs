@@ -45,7 +45,7 @@ pub(super) fn all(
         configuration.runs.push(&run.id);
     }
     let configurations: Vec<_> = configurations.into_values().collect();
-    outcome.standing = goals::judge(results, &configurations, true, &mut outcome.notes)?;
+    outcome.goals = goals::judge(results, &configurations, true, &mut outcome.notes)?;
     Ok(outcome)
 }
 

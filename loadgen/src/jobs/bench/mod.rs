@@ -41,7 +41,7 @@ pub(super) use work::SuiteRuns;
 
 use crate::hosts::overview::warn_of_timeouts;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
-use crate::jobs::goals::Standing;
+use crate::jobs::goals::GoalOutcome;
 use crate::jobs::stress::StressRun;
 use crate::jobs::{
     JobError, Machines, ResumeError, Workplace, create_data_dir, new_nonce, recordings, result_dir,
@@ -99,8 +99,8 @@ pub struct SuiteTotals {
     pub failed: usize,
     /// Whether the stress run from before a resume has failed: exit code 1.
     pub has_failed_before: bool,
-    /// How all runs, those from before a resume too, stand with their goals.
-    pub standing: Standing,
+    /// Whether the runs meet their goals, including the runs from before a resume.
+    pub goals: GoalOutcome,
     /// The number of runs that had been finished before a resumed suite went on.
     pub resumed: usize,
     /// The systems whose programs this machine lacks. Their runs are missing.

@@ -15,7 +15,7 @@ use telegraft_generator::plan::Scenario;
 use super::job::DRAIN;
 use super::{FoundMax, Limit, ProbeRow};
 use crate::jobs::bench::fresh::{Bench, Planned};
-use crate::jobs::load::{measure, run_on, site_on};
+use crate::jobs::load::{context_on, measure, run_on};
 use crate::jobs::run::{Done, Flaw, Run, Steps, all};
 use crate::jobs::{JobError, Lengths, Progress};
 
@@ -187,12 +187,12 @@ impl Prober {
             drain: DRAIN,
             ..run_on(&cluster, &self.suite, id, nonce, &planned.workload)
         };
-        let site = site_on(&cluster, &self.results, &self.stop);
+        let context = context_on(&cluster, &self.results, &self.stop);
         let steps = Steps {
             audited: true,
             ..Steps::default()
         };
-        let done = measure(&run, &scenario, &site, &mut self.progress, steps).await;
+        let done = measure(&run, &scenario, &context, &mut self.progress, steps).await;
         done.map_err(JobError::in_run(&planned.id))
     }
 }
@@ -285,7 +285,7 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::jobs::run::{Audited, ClusterFacts, Measured, Site};
+    use crate::jobs::run::{Audited, ClusterFacts, Measured, RunContext};
     use crate::scrape::Scraped;
 
     /// Concludes half a minute of `chat` within its goals, with the successes and the median of each second.
@@ -351,13 +351,13 @@ mod tests {
             audit: audit::Verdict::Skipped,
         };
         let directory = tempfile::tempdir().unwrap();
-        let site = Site {
+        let context = RunContext {
             endpoints: &[],
             scraped: false,
             results: &ResultDir::create_at(directory.path()).unwrap(),
             stop: &Stop::default(),
         };
-        run.conclude(&scenario, &site, Audited { measured, facts })
+        run.conclude(&scenario, &context, Audited { measured, facts })
             .unwrap()
     }
 

@@ -11,7 +11,7 @@ use telegraft_generator::engine::{DRAIN, Stop};
 use telegraft_generator::plan::Scenario;
 
 use crate::jobs::Progress;
-use crate::jobs::run::{Done, Run, RunError, Site, Steps, summary};
+use crate::jobs::run::{Done, Run, RunContext, RunError, Steps, summary};
 
 /// Describes a whole run of `workload` on the cluster, with the lengths and the seed of `suite`.
 pub(crate) fn run_on(
@@ -55,12 +55,12 @@ pub(crate) fn run_on(
 }
 
 /// Returns where a run on the cluster is done.
-pub(crate) fn site_on<'a>(
+pub(crate) fn context_on<'a>(
     cluster: &'a TargetCluster,
     results: &'a ResultDir,
     stop: &'a Stop,
-) -> Site<'a> {
-    Site {
+) -> RunContext<'a> {
+    RunContext {
         endpoints: &cluster.endpoints,
         scraped: cluster.system.promises().has(Promise::Metrics),
         results,
@@ -76,14 +76,17 @@ pub(crate) fn site_on<'a>(
 pub(crate) async fn measure(
     run: &Run,
     scenario: &Scenario,
-    site: &Site<'_>,
+    context: &RunContext<'_>,
     progress: &mut Progress,
     steps: Steps<'_>,
 ) -> Result<Option<Done>, RunError> {
-    let Some(audited) = run.measure(scenario, site, None, steps, progress).await? else {
+    let Some(audited) = run
+        .measure(scenario, context, None, steps, progress)
+        .await?
+    else {
         return Ok(None);
     };
-    let mut done = run.conclude(scenario, site, audited)?;
+    let mut done = run.conclude(scenario, context, audited)?;
     progress.done(&summary(run, &done.measured, &done.facts, &done.judgement));
     let findings = match &done.facts.audit {
         audit::Verdict::Violated(findings) => findings.examples().to_vec(),

@@ -6,7 +6,7 @@ mod measure;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-pub(crate) use measure::{measure, run_on, site_on};
+pub(crate) use measure::{context_on, measure, run_on};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::say;
 use telegraft_formats::results::BuildInfo;
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
-use crate::jobs::goals::{self, Configuration, Standing};
+use crate::jobs::goals::{self, Configuration, GoalOutcome};
 use crate::jobs::recordings::check_record;
 use crate::jobs::run::{Judgement, Run, RunError, Steps};
 use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_dir};
@@ -149,17 +149,17 @@ pub async fn run(
 pub async fn run_and_judge(
     job: Job,
     interrupt: impl Future<Output = ()> + Send,
-) -> Result<(Outcome, Standing), JobError> {
+) -> Result<(Outcome, GoalOutcome), JobError> {
     let stop = Stop::default();
     stop.on(interrupt, boxed(job, stop.clone())).await
 }
 
 /// Boxes the load, so that this crate compiles it and not each caller of [`run`].
-fn boxed(job: Job, stop: Stop) -> BoxFuture<'static, Result<(Outcome, Standing), JobError>> {
+fn boxed(job: Job, stop: Stop) -> BoxFuture<'static, Result<(Outcome, GoalOutcome), JobError>> {
     Box::pin(load(job, stop))
 }
 
-async fn load(job: Job, stop: Stop) -> Result<(Outcome, Standing), JobError> {
+async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> {
     let mut suite = single_run_suite(&job.workload, &job.overrides)?;
     let workload = suite.workloads[0].clone();
     if !workload.faults.is_empty() {
@@ -212,14 +212,14 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, Standing), JobError> {
     };
     let mut progress = Progress::new(job.quiet, 0, Some(&[lengths]));
     progress.begin(&run.id, lengths);
-    let site = site_on(&cluster, &results, &stop);
+    let context = context_on(&cluster, &results, &stop);
     let steps = Steps {
         sync_check: None,
         start_at,
         record: job.record.as_deref(),
         audited: job.audited,
     };
-    let done = measure(&run, &scenario, &site, &mut progress, steps).await;
+    let done = measure(&run, &scenario, &context, &mut progress, steps).await;
     progress.finish();
     let mut outcome = Outcome {
         directory: results.path().to_owned(),
@@ -228,7 +228,7 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, Standing), JobError> {
         interrupted: stop.is_stopped(),
         notes: Vec::new(),
     };
-    let mut standing = Standing::Passed;
+    let mut goal_outcome = GoalOutcome::Passed;
     if let Some(done) = done.map_err(JobError::in_run(&id))? {
         outcome.notes.extend(done.notes);
         let configuration = Configuration {
@@ -237,11 +237,11 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, Standing), JobError> {
             runs: vec![&id],
             tolerates_stalls: false,
         };
-        standing = goals::judge(&results, &[configuration], false, &mut outcome.notes)?;
+        goal_outcome = goals::judge(&results, &[configuration], false, &mut outcome.notes)?;
         outcome.audit = Some(done.facts.audit);
         outcome.judgement = Some(done.judgement);
     }
-    Ok((outcome, standing))
+    Ok((outcome, goal_outcome))
 }
 
 /// Returns when the cluster's clock shows `at`, so that all shards begin together. This machine's clock is `offset_s` ahead.

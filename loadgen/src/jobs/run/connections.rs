@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
-use telegraft_formats::results::Measure;
+use telegraft_formats::results::MeasuredColumn;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::bounds::NEEDED_CONNECTIONS;
 use telegraft_formats::workload::{Kind, Workload};
@@ -120,9 +120,12 @@ impl Run {
         let idle: Duration = Kind::ALL.into_iter().filter_map(of_kind).sum();
         let needed = scenario.most_due_within(idle * SLOW) / self.share.of as usize;
         for (measure, count) in [
-            (Measure::ConnectionsUsed, measured.timing.most_open),
-            (Measure::ConnectionsLacking, needed.saturating_sub(allowed)),
-            (Measure::ConnectionsAllowed, allowed),
+            (MeasuredColumn::ConnectionsUsed, measured.timing.most_open),
+            (
+                MeasuredColumn::ConnectionsLacking,
+                needed.saturating_sub(allowed),
+            ),
+            (MeasuredColumn::ConnectionsAllowed, allowed),
         ] {
             measured.measures.set(measure, Some(count as f64));
         }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
-use telegraft_formats::results::{ClusterRow, DelayBy, Measure, ResultsError};
+use telegraft_formats::results::{ClusterRow, DelayBy, MeasuredColumn, ResultsError};
 use telegraft_formats::workload::Kind;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_generator::driver::Endpoint;
@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::summary::{caveat, delay_warning, unsteady_warning};
 use super::verdict::{is_overloaded, steadiness};
-use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Site};
+use super::{ClusterFacts, Done, LEAD, Measured, Run, RunContext, RunError};
 use crate::check::flushes;
 use crate::faults::FaultError;
 use crate::faults::planned::{Steered, steer};
@@ -55,7 +55,7 @@ impl Run {
     pub(crate) async fn measure(
         &self,
         scenario: &Scenario,
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         mut launcher: Option<&mut dyn Launcher>,
         steps: Steps<'_>,
         progress: &mut Progress,
@@ -64,7 +64,7 @@ impl Run {
         progress.stage("setting up users, rooms and sessions");
         let preparing = async {
             let deadline = steps.start_at.unwrap_or_else(Instant::now);
-            let mut clients = self.set_up(scenario, site, deadline).await?;
+            let mut clients = self.set_up(scenario, context, deadline).await?;
             let flushes = match steps.sync_check {
                 Some(directory) => {
                     let user = scenario.people().creator(0);
@@ -75,14 +75,14 @@ impl Run {
             let listeners = match scenario.workload().listening {
                 Some(listening) => {
                     let (world, driver) = (clients[0].world(), driver::of(self.system));
-                    Some(Listeners::start(listening, world, driver, site.endpoints).await?)
+                    Some(Listeners::start(listening, world, driver, context.endpoints).await?)
                 }
                 None => None,
             };
             let clients = self.connect(scenario, clients, steps.start_at).await?;
             Ok::<_, RunError>((clients, flushes, listeners))
         };
-        let Some(prepared) = site.stop.unless_stopped(preparing).await else {
+        let Some(prepared) = context.stop.unless_stopped(preparing).await else {
             return Ok(None);
         };
         let (clients, flushes_per_write, listeners) = prepared?;
@@ -105,13 +105,13 @@ impl Run {
                 self.window(start),
                 faults,
                 self.added.slowness(),
-                site.stop,
+                context.stop,
             );
             steered.await.map(Some)
         };
         let loading = self.load(
             scenario,
-            site,
+            context,
             clients,
             start,
             steps.record,
@@ -124,7 +124,7 @@ impl Run {
         measured.flushes_per_write = flushes_per_write;
         let first = &mut measured.clients[0];
         if let Some(listeners) = listeners {
-            let limit = if site.stop.is_stopped() {
+            let limit = if context.stop.is_stopped() {
                 LAST_PAGES
             } else {
                 self.drain
@@ -149,13 +149,13 @@ impl Run {
         let first_fault = steered.as_ref().and_then(|it| Some(it.hits.first()?.0));
         let is_overloaded = is_overloaded(scenario, &measured, first_fault);
         for (measure, value) in [
-            (Measure::Overloaded, Some(f64::from(is_overloaded))),
+            (MeasuredColumn::Overloaded, Some(f64::from(is_overloaded))),
             (
-                Measure::PausedMs,
+                MeasuredColumn::PausedMs,
                 Some(pauses.since(start).as_millis() as f64),
             ),
             (
-                Measure::ListenOverflows,
+                MeasuredColumn::ListenOverflows,
                 overflows.map(|(now, before)| now.saturating_sub(before) as f64),
             ),
         ] {
@@ -168,7 +168,7 @@ impl Run {
                     .elect_and_audit(
                         scenario,
                         (launcher, &steered),
-                        site,
+                        context,
                         &mut measured,
                         (progress, &pauses),
                     )
@@ -177,7 +177,7 @@ impl Run {
                 // Only here is the time of all replicas known, and are they on this machine.
                 if self.hosts.is_empty() {
                     let others = share_of_others(&measured, steered.used.cpu_s);
-                    measured.measures.set(Measure::MachineOthers, others);
+                    measured.measures.set(MeasuredColumn::MachineOthers, others);
                 }
                 for (name, used) in steered.used.hosts {
                     measured.add_host(name, used);
@@ -194,7 +194,8 @@ impl Run {
                 events: Vec::new(),
                 faults: Vec::new(),
                 audit: if steps.audited {
-                    self.audit_awake(&measured, site, (progress, &pauses)).await
+                    self.audit_awake(&measured, context, (progress, &pauses))
+                        .await
                 } else {
                     self.without_audit(&measured, audit::Verdict::Skipped)
                 },
@@ -225,7 +226,7 @@ impl Run {
         &self,
         scenario: &Scenario,
         (launcher, steered): (&mut dyn Launcher, &Steered),
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         measured: &mut Measured,
         (progress, pauses): (&Progress, &Pauses),
     ) -> Result<audit::Verdict, RunError> {
@@ -244,35 +245,43 @@ impl Run {
             restarted.map_err(|source| FaultError::Replica { action, id, source })?;
         }
         let cluster = (launcher, &steered.members[..]);
-        if !site.stop.is_stopped() {
-            self.hold_elections(scenario, cluster, measured, site.stop, (progress, pauses))
-                .await?;
+        if !context.stop.is_stopped() {
+            self.hold_elections(
+                scenario,
+                cluster,
+                measured,
+                context.stop,
+                (progress, pauses),
+            )
+            .await?;
             // The cluster may have no leader now, and the audit would wait for one.
-            if site.stop.is_stopped() {
+            if context.stop.is_stopped() {
                 return Ok(self.without_audit(measured, audit::Verdict::Skipped));
             }
         }
         let members = steered.members.iter();
         let endpoints: Vec<Endpoint> = members.map(|it| it.url.clone().into()).collect();
-        let site = Site {
+        let context = RunContext {
             endpoints: &endpoints,
-            ..*site
+            ..*context
         };
-        Ok(self.audit_awake(measured, &site, (progress, pauses)).await)
+        Ok(self
+            .audit_awake(measured, &context, (progress, pauses))
+            .await)
     }
 
     /// Audits the replicas, once more if this process has slept through the time that they had for their answers.
     async fn audit_awake(
         &self,
         measured: &Measured,
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         (progress, pauses): (&Progress, &Pauses),
     ) -> audit::Verdict {
         progress.stage("auditing");
         let began = Instant::now();
-        match self.audit(measured, site).await {
+        match self.audit(measured, context).await {
             audit::Verdict::Impossible(_) if !pauses.since(began).is_zero() => {
-                self.audit(measured, site).await
+                self.audit(measured, context).await
             }
             found => found,
         }
@@ -282,10 +291,10 @@ impl Run {
     pub(crate) fn conclude(
         &self,
         scenario: &Scenario,
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         Audited { measured, facts }: Audited,
     ) -> Result<Done, ResultsError> {
-        let (judgement, line) = self.write(scenario, site, &measured, &facts)?;
+        let (judgement, line) = self.write(scenario, context, &measured, &facts)?;
         let (_, unsteady) = steadiness(scenario.workload(), &facts, &measured);
         let note = caveat(scenario, &measured, &judgement, &line)
             .or_else(|| Some(unsteady_warning(self, scenario, &judgement, unsteady?)));

@@ -47,7 +47,7 @@ use telegraft_formats::systems::{Promise, Promises, System};
 use telegraft_formats::workload::trace::{RecordError, Recording, RecordingPart};
 use telegraft_formats::workload::{Kind, Share, Targets, Tls};
 use telegraft_generator::audit::{Expected, audit};
-use telegraft_generator::driver::{Endpoint, Scene, SetUpError};
+use telegraft_generator::driver::{Endpoint, SetUpError, SetUpParams};
 use telegraft_generator::engine::backlog::Backlog;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::collect::{Collected, Collector, Tick};
@@ -212,7 +212,7 @@ pub struct Done {
 
 /// The cluster and the result directory of a run.
 #[derive(Debug)]
-pub struct Site<'a> {
+pub struct RunContext<'a> {
     /// The replicas.
     pub endpoints: &'a [Endpoint],
     /// Whether the replicas are scraped every second.
@@ -223,7 +223,7 @@ pub struct Site<'a> {
     pub stop: &'a Stop,
 }
 
-impl Site<'_> {
+impl RunContext<'_> {
     fn urls(&self) -> Vec<String> {
         self.endpoints.iter().map(|e| e.url.clone()).collect()
     }
@@ -238,11 +238,11 @@ impl Run {
     pub async fn set_up(
         &self,
         scenario: &Scenario,
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         deadline: Instant,
     ) -> Result<Vec<Client>, SetUpError> {
         let workload = scenario.workload();
-        let scene = Scene {
+        let params = SetUpParams {
             nonce: self.nonce.clone(),
             people: Arc::clone(scenario.people()),
             connections: workload.connections(),
@@ -257,11 +257,11 @@ impl Run {
         };
         let endpoints = match self.entry(workload.targets) {
             Some((id, _)) if workload.targets != Targets::Leader => {
-                std::slice::from_ref(&site.endpoints[id as usize - 1])
+                std::slice::from_ref(&context.endpoints[id as usize - 1])
             }
-            _ => site.endpoints,
+            _ => context.endpoints,
         };
-        set_up(driver::of(self.system), scene, endpoints, self.checks).await
+        set_up(driver::of(self.system), params, endpoints, self.checks).await
     }
 
     /// Returns its places, if it has any.
@@ -298,7 +298,7 @@ impl Run {
     fn work(
         &self,
         scenario: &Scenario,
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         clients: &Connected,
     ) -> Result<LoadPlan, ScenarioError> {
         let numbers = clients.threads.clients().iter().copied();
@@ -310,7 +310,11 @@ impl Run {
         let is_spread = targets == Targets::Any && self.entry(targets).is_none();
         Ok(LoadPlan::Open {
             timeline: timeline.of_machine(self.share),
-            targets: if is_spread { site.endpoints.len() } else { 1 },
+            targets: if is_spread {
+                context.endpoints.len()
+            } else {
+                1
+            },
             growth: clients.growth.clone(),
         })
     }
@@ -331,7 +335,7 @@ impl Run {
     pub async fn load(
         &self,
         scenario: &Scenario,
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         clients: Connected,
         start: Instant,
         record: Option<&Path>,
@@ -354,20 +358,20 @@ impl Run {
         };
         let (seconds, collected) = mpsc::channel(SECONDS_CAPACITY);
         let load = Load {
-            work: self.work(scenario, site, &clients)?,
+            work: self.work(scenario, context, &clients)?,
             threads: clients.threads,
             start,
             window,
             drain: self.drain,
-            stop: site.stop.clone(),
+            stop: context.stop.clone(),
             seconds,
             recording: parts,
         };
-        let hlog = site.results.create_interval_hlog(&self.id, began)?;
+        let hlog = context.results.create_interval_hlog(&self.id, began)?;
         let kinds = scenario.kinds().to_vec();
         let collector = Collector::new(&self.id, kinds, threads, window, hlog);
-        let scraper = if site.scraped {
-            Some(Scraper::new(self.id.clone(), &site.urls())?.at_least_once_in(self.duration))
+        let scraper = if context.scraped {
+            Some(Scraper::new(self.id.clone(), &context.urls())?.at_least_once_in(self.duration))
         } else {
             None
         };
@@ -381,7 +385,7 @@ impl Run {
         };
         let scraping = async {
             let ended = async {
-                let stop = site.stop.clone();
+                let stop = context.stop.clone();
                 tokio::select! {
                     () = sleep_until(window.to) => {}
                     () = stop.stopped() => {}
@@ -400,13 +404,13 @@ impl Run {
             loading,
             collecting,
             scraping,
-            processors_in(window, site.stop)
+            processors_in(window, context.stop)
         );
         let (mut loaded, mut collected) = (loaded?, collected?);
         if let Some(backlog) = &loaded.backlog {
             // A load that keeps up completes what it offers. Which answers fall into the window is then a matter of chance.
             for (kind, counts) in Kind::ALL.into_iter().zip(collected.total.iter_mut()) {
-                counts.completed = if backlog.ends_behind(kind, window.until(site.stop)) {
+                counts.completed = if backlog.ends_behind(kind, window.until(context.stop)) {
                     counts.completed.min(counts.due() as f64)
                 } else {
                     counts.ok as f64
@@ -422,7 +426,7 @@ impl Run {
             writes: loaded.writes,
             timing: loaded.timing,
             backlog: loaded.backlog,
-            window: window.until(site.stop),
+            window: window.until(context.stop),
             began,
             generator_cpu_s,
             machine,
@@ -445,7 +449,7 @@ impl Run {
             match finish(recording, loaded.recording, scenario).await {
                 Ok(note) => measured.notes.push(note),
                 // An early stop may leave nothing to record. The measurements are still good.
-                Err(why) if site.stop.is_stopped() => {
+                Err(why) if context.stop.is_stopped() => {
                     measured.notes.push(format!("not recorded: {why}"));
                 }
                 Err(why) => return Err(why.into()),
@@ -466,7 +470,7 @@ impl Run {
     }
 
     /// Compares the replicas' messages with the acknowledged ones.
-    pub async fn audit(&self, measured: &Measured, site: &Site<'_>) -> audit::Verdict {
+    pub async fn audit(&self, measured: &Measured, context: &RunContext<'_>) -> audit::Verdict {
         if self.checks == Checks::Shape {
             return audit::Verdict::Skipped;
         }
@@ -493,10 +497,10 @@ impl Run {
             ledgers,
             gapless: self.system.promises().has(Promise::Numbers),
         };
-        let (driver, urls) = (driver::of(self.system), site.urls());
+        let (driver, urls) = (driver::of(self.system), context.urls());
         let found = tokio::select! {
             found = audit(driver, expected, &urls, last_index.unwrap_or(0), audit::CATCH_UP * self.added.slowness()) => found,
-            () = interrupted(site.stop) => audit::Verdict::Skipped,
+            () = interrupted(context.stop) => audit::Verdict::Skipped,
         };
         match found {
             audit::Verdict::Violated(findings) => {
@@ -515,16 +519,23 @@ impl Run {
     pub fn write(
         &self,
         scenario: &Scenario,
-        site: &Site<'_>,
+        context: &RunContext<'_>,
         measured: &Measured,
         facts: &ClusterFacts,
     ) -> Result<(Judgement, RunLine), ResultsError> {
-        let judgement = judge(scenario, self, measured, facts, site.stop);
+        let judgement = judge(scenario, self, measured, facts, context.stop);
         let mut scenario = Cow::Borrowed(scenario);
         if measured.outsider().is_some() {
             scenario.to_mut().talk_to(Targets::Any);
         }
-        let line = rows::write(self, &scenario, site.results, measured, facts, &judgement)?;
+        let line = rows::write(
+            self,
+            &scenario,
+            context.results,
+            measured,
+            facts,
+            &judgement,
+        )?;
         Ok((judgement, line))
     }
 }

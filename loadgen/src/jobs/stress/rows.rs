@@ -6,8 +6,9 @@ use std::time::Duration;
 use serde::Serialize;
 use telegraft_cluster::node::Mailbox;
 use telegraft_formats::results::{
-    ArrivalModel, AuditResult, LogStorage, Measure, Measures, Operation, OrOther, ReadConsistency,
-    ReplicaMailbox, ResultDir, ResultsError, RunLine, RunRow, RunVerdict, Word as _, utc,
+    ArrivalModel, AuditResult, LogStorage, MeasuredColumn, Measures, Operation, OrOther,
+    ReadConsistency, ReplicaMailbox, ResultDir, ResultsError, RunLine, RunRow, RunVerdict,
+    Word as _, utc,
 };
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::Promise;
@@ -115,7 +116,10 @@ pub(super) fn write(results: &ResultDir, known: &Known<'_>) -> Result<(), Result
         .map(|kind| known.row(Operation::Kind(kind), &total[kind.index()]))
         .chain([known.row(Operation::All, &all(total))]);
     let mut measures = Measures::default();
-    measures.set(Measure::PausedMs, Some(known.paused.as_millis() as f64));
+    measures.set(
+        MeasuredColumn::PausedMs,
+        Some(known.paused.as_millis() as f64),
+    );
     let line = |row| RunLine::new(row, known.plan.job.added.clone()).with(measures.clone());
     results.append_lines(&Vec::from_iter(rows.map(line)))
 }

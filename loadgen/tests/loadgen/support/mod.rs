@@ -20,7 +20,7 @@ use telegraft_formats::workload::{
     Think, Weight, Workload,
 };
 use telegraft_generator::driver;
-use telegraft_generator::driver::Scene;
+use telegraft_generator::driver::SetUpParams;
 use telegraft_generator::driver::telegraft::call::{Caller, Keys};
 use telegraft_generator::driver::telegraft::connections::Connections;
 use telegraft_generator::driver::telegraft::routes::Routes;
@@ -276,7 +276,7 @@ pub fn client(urls: &[&str], workload: &Workload, set: impl FnOnce(&mut Caller))
 /// Sets the scenario up on the null system at `url`, and returns its clients.
 pub async fn set_up_clients(scenario: &Scenario, url: &str) -> Vec<Client> {
     let workload = scenario.workload();
-    let scene = Scene {
+    let params = SetUpParams {
         transport: Default::default(),
         nonce: NONCE.to_owned(),
         people: Arc::clone(scenario.people()),
@@ -290,7 +290,7 @@ pub async fn set_up_clients(scenario: &Scenario, url: &str) -> Vec<Client> {
         deadline: Instant::now(),
     };
     let endpoints = [url.to_owned().into()];
-    let clients = set_up(driver::of(System::Null), scene, &endpoints, Checks::Shape);
+    let clients = set_up(driver::of(System::Null), params, &endpoints, Checks::Shape);
     clients.await.unwrap()
 }
 

@@ -1,6 +1,6 @@
 //! A leader drops no entry that a follower still needs, as long as the follower makes progress: it stores more entries, or
 //! shows that it has all of them. Otherwise it would need one checkpoint after another. A leader need not wait if its own disk
-//! or the follower's is short of room.
+//! or the follower's is short of space.
 //!
 //! Source: faults.md, rows 17 and 33.
 
@@ -19,7 +19,7 @@ const RULE: Rule = Rule::EntriesAreKept;
 
 /// An answer is received some time before the core handles it.
 const SLACK: Duration = Duration::from_millis(20);
-/// How long a node may take to notice that its disk has room again.
+/// How long a node may take to notice that its disk has space again.
 const ROOM_NOTICED_WITHIN: Duration = Duration::from_secs(1);
 
 /// What a follower has told its leader.
@@ -51,7 +51,7 @@ pub(super) struct EntriesAreKept {
 /// When each small disk was last so full that it may excuse a drop.
 #[derive(Debug, Default)]
 struct CrowdedDisks {
-    /// The entries for followers may take more room than is left. That needs 3/8 of the disk: the ballast takes at most a
+    /// The entries for followers may take more space than is left. That needs 3/8 of the disk: the ballast takes at most a
     /// quarter, and the next segment less than the kept messages.
     cannot_hold_at: HashMap<NodeId, Duration>,
     /// The ballast and the next segment may not fit. That needs 5/8 of the disk.
@@ -162,17 +162,17 @@ impl Leadership {
     ) -> Result<(), Broken> {
         let first = dropped.end;
         let is_lately = |at: &Duration| facts.now.saturating_sub(*at) < ROOM_NOTICED_WITHIN;
-        let lacks_room = |id| {
+        let lacks_space = |id| {
             is_lately(&facts.nodes[&id].limited_until)
                 || crowded.full_at.get(&id).is_some_and(is_lately)
         };
-        if lacks_room(node) || crowded.cannot_hold_at.get(&node).is_some_and(is_lately) {
+        if lacks_space(node) || crowded.cannot_hold_at.get(&node).is_some_and(is_lately) {
             return Ok(());
         }
-        let is_recent = |at| now.since(at) < facts.follower_patience.saturating_sub(SLACK);
+        let is_recent = |at| now.since(at) < facts.follower_timeout.saturating_sub(SLACK);
         for (id, follower) in &self.followers {
             // The judge does not follow the disk that has replaced a lost one.
-            if facts.nodes[id].directory_lost || lacks_room(*id) {
+            if facts.nodes[id].directory_lost || lacks_space(*id) {
                 continue;
             }
             let has = stored(facts, *id);

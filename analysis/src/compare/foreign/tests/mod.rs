@@ -6,10 +6,10 @@ mod ycsb;
 use super::file::parse;
 use super::run::ToolRun;
 use super::tool::Tool;
-use crate::compare::trial::{Measure, Reading};
+use crate::compare::trial::{Reading, Statistic};
 
 /// Each value with its operation; `None` for unknown percentiles.
-type Values = Vec<(String, Measure, Option<f64>)>;
+type Values = Vec<(String, Statistic, Option<f64>)>;
 
 /// Returns the tool and the values of a file with one run.
 fn read(text: &str) -> (Tool, Values) {
@@ -44,7 +44,11 @@ fn warnings(text: &str) -> String {
     all.map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
-fn of(op: &str, measure: Measure, value: impl Into<Option<f64>>) -> (String, Measure, Option<f64>) {
+fn of(
+    op: &str,
+    measure: Statistic,
+    value: impl Into<Option<f64>>,
+) -> (String, Statistic, Option<f64>) {
     (op.to_owned(), measure, value.into())
 }
 
@@ -67,7 +71,7 @@ fn cut_off_output_is_never_misread() {
             }
             let found = read(cut).1;
             for (op, measure, value) in &found {
-                let same = |other: &(String, Measure, Option<f64>)| {
+                let same = |other: &(String, Statistic, Option<f64>)| {
                     let near = match (*value, other.2) {
                         (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
                         (value, other) => value == other,
@@ -76,7 +80,7 @@ fn cut_off_output_is_never_misread() {
                 };
                 assert!(whole.iter().any(same), "{op} {measure:?} {value:?}: {cut}");
             }
-            let lacks_p99 = |value| !found.contains(value) && value.1 == Measure::P99;
+            let lacks_p99 = |value| !found.contains(value) && value.1 == Statistic::P99;
             assert!(
                 !whole.iter().any(lacks_p99) || !warnings(cut).is_empty(),
                 "{cut}"

@@ -22,9 +22,9 @@ Latency distribution:
 #[test]
 fn parses_etcd_benchmark() {
     let expected = [
-        of("all", Measure::OkPerS, 8100.45),
-        of("all", Measure::P50, 4_400.0),
-        of("all", Measure::P99, 25_100.0),
+        of("all", Statistic::OkPerS, 8100.45),
+        of("all", Statistic::P50, 4_400.0),
+        of("all", Statistic::P99, 25_100.0),
     ];
     assert_eq!(read(ETCD), (Tool::EtcdBenchmark, expected.to_vec()));
     let in_ms = ETCD
@@ -33,7 +33,7 @@ fn parses_etcd_benchmark() {
     assert_eq!(read(&in_ms).1, expected);
     // 16,201 operations succeeded and 200 failed.
     let failed = format!("{ETCD}\nError distribution:\n  [150]\ttimed out\n  [50]\tno leader\n");
-    assert_eq!(read(&failed).1[2], of("all", Measure::P99, None));
+    assert_eq!(read(&failed).1[2], of("all", Statistic::P99, None));
     assert_eq!(read(&failed).1[1], expected[1]);
 }
 
@@ -49,12 +49,12 @@ fn each_summary_of_a_run_is_an_operation() {
     assert_eq!(
         read(&text).1,
         [
-            of("read", Measure::OkPerS, 8100.45),
-            of("read", Measure::P50, 4_400.0),
-            of("read", Measure::P99, 25_100.0),
-            of("write", Measure::OkPerS, 4_000.0),
-            of("write", Measure::P50, 4_400.0),
-            of("write", Measure::P99, 79_000.0),
+            of("read", Statistic::OkPerS, 8100.45),
+            of("read", Statistic::P50, 4_400.0),
+            of("read", Statistic::P99, 25_100.0),
+            of("write", Statistic::OkPerS, 4_000.0),
+            of("write", Statistic::P50, 4_400.0),
+            of("write", Statistic::P99, 79_000.0),
         ]
     );
     // There is no summary if no operation succeeded.
@@ -63,8 +63,8 @@ fn each_summary_of_a_run_is_an_operation() {
         "{failed}\nTotal Write Ops: 8000\nDetails:{write}\n"
     ))
     .1;
-    assert_eq!(found[0], of("read", Measure::OkPerS, 0.0));
-    assert_eq!(found[1], of("write", Measure::OkPerS, 4_000.0));
+    assert_eq!(found[0], of("read", Statistic::OkPerS, 0.0));
+    assert_eq!(found[1], of("write", Statistic::OkPerS, 4_000.0));
     for text in [&text, ETCD] {
         assert_eq!(trials(&text.repeat(2)), [read(text).1, read(text).1]);
     }
@@ -100,9 +100,9 @@ Error distribution:
 #[test]
 fn parses_hey() {
     let expected = [
-        of("all", Measure::OkPerS, 400.0),
-        of("all", Measure::P50, 4_400.0),
-        of("all", Measure::P99, None),
+        of("all", Statistic::OkPerS, 400.0),
+        of("all", Statistic::P50, 4_400.0),
+        of("all", Statistic::P99, None),
     ];
     // Early versions leave errors out of the rate, and end times with a full stop.
     let early = HEY
@@ -140,7 +140,7 @@ fn hey_lists_only_its_first_million_responses() {
         (text(40_000, all_ok), 40_000.0),
         (text(40_000, some_fail), 27_000.0),
     ] {
-        assert_eq!(read(&text).1[0], of("all", Measure::OkPerS, ok_per_s));
+        assert_eq!(read(&text).1[0], of("all", Statistic::OkPerS, ok_per_s));
         assert!(warnings(&text).contains("only the first million"));
     }
     assert_eq!(warnings(&text(10_000, all_ok)), "");
@@ -173,9 +173,9 @@ Error distribution:
 #[test]
 fn parses_oha() {
     let expected = [
-        of("all", Measure::OkPerS, 500.0),
-        of("all", Measure::P50, 4_400.0),
-        of("all", Measure::P99, 25_100.0),
+        of("all", Statistic::OkPerS, 500.0),
+        of("all", Statistic::P50, 4_400.0),
+        of("all", Statistic::P99, 25_100.0),
     ];
     let breakdown = OHA.replace(
         "Status",
@@ -202,7 +202,7 @@ fn parses_oha() {
         ("2.5000 hr", 9_000e6),
     ] {
         let found = read(&OHA.replace("25.1000 ms", printed)).1;
-        assert_eq!(found[2], of("all", Measure::P99, us), "{printed}");
+        assert_eq!(found[2], of("all", Statistic::P99, us), "{printed}");
     }
 }
 
@@ -211,13 +211,13 @@ fn errors_of_oha_are_failures() {
     let errors = OHA.replace("aborted due to deadline", "timeout");
     assert!(refused(&errors).1.contains("success rate"));
     let found = read(&errors.replace("100.00%", "95.24%")).1;
-    assert_eq!(found[0], of("all", Measure::OkPerS, 500.0));
-    assert_eq!(found[2], of("all", Measure::P99, None));
+    assert_eq!(found[0], of("all", Statistic::OkPerS, 500.0));
+    assert_eq!(found[2], of("all", Statistic::P99, None));
     let all_failed = errors
         .replace("100.00%", "0.00%")
         .replace("  [200] 1000 responses\n", "")
         .replace("[50]", "[1050]")
         .replace("4.4000", "NaN")
         .replace("25.1000", "NaN");
-    assert_eq!(read(&all_failed).1, [of("all", Measure::OkPerS, 0.0)]);
+    assert_eq!(read(&all_failed).1, [of("all", Statistic::OkPerS, 0.0)]);
 }

@@ -21,9 +21,9 @@ pub(super) const YCSB: &str = "\
 #[test]
 fn parses_ycsb() {
     let expected = [
-        of("read", Measure::P99, 2500.0),
-        of("update", Measure::P50, 812.0),
-        of("all", Measure::OkPerS, 98.91),
+        of("read", Statistic::P99, 2500.0),
+        of("update", Statistic::P50, 812.0),
+        of("all", Statistic::OkPerS, 98.91),
     ];
     assert_eq!(read(YCSB), (Tool::Ycsb, expected.to_vec()));
     // The output may follow a shell prompt, and lack the last line break.
@@ -44,8 +44,8 @@ fn ycsb_failures_do_not_count_as_successes() {
     assert_eq!(
         read(text).1,
         [
-            of("read", Measure::P99, None),
-            of("all", Measure::OkPerS, 0.0)
+            of("read", Statistic::P99, None),
+            of("all", Statistic::OkPerS, 0.0)
         ]
     );
     // In early versions, statuses are numbers, and latencies include failures. One percent of the
@@ -61,16 +61,16 @@ fn ycsb_failures_do_not_count_as_successes() {
     assert_eq!(
         read(&text(10)).1,
         [
-            of("read", Measure::P99, 90.0),
-            of("all", Measure::OkPerS, 990.0)
+            of("read", Statistic::P99, 90.0),
+            of("all", Statistic::OkPerS, 990.0)
         ]
     );
-    assert_eq!(read(&text(11)).1[0], of("read", Measure::P99, None));
+    assert_eq!(read(&text(11)).1[0], of("read", Statistic::P99, None));
     // With latencies by status.
     let text = "[OVERALL], Throughput(ops/sec), 100\n\
                 [READ], Operations, 75\n[READ], Return=OK, 75\n[READ], Return=NOT_FOUND, 25\n\
                 [READ-NOT_FOUND], Operations, 25\n[READ-NOT_FOUND], 99thPercentileLatency(us), 9\n";
-    assert_eq!(read(text).1, [of("all", Measure::OkPerS, 75.0)]);
+    assert_eq!(read(text).1, [of("all", Statistic::OkPerS, 75.0)]);
 }
 
 /// In early versions, percentiles are in milliseconds. With the old histogram they still are, even
@@ -78,7 +78,7 @@ fn ycsb_failures_do_not_count_as_successes() {
 #[test]
 fn parses_the_units_of_ycsb() {
     let text = "[READ], 95thPercentileLatency(ms), 4\n[READ], 99thPercentileLatency(ms), 7\n";
-    assert_eq!(read(text).1, [of("read", Measure::P99, 7_000.0)]);
+    assert_eq!(read(text).1, [of("read", Statistic::P99, 7_000.0)]);
     let step = |text: &str| parse(text).unwrap().runs[0].operations[0].readings(true)[0].step;
     let in_us = "[READ], 99thPercentileLatency(us), 7000\n";
     let in_buckets = format!("[READ], LatencyVariance(us), 1.2E10\n{in_us}");
@@ -95,11 +95,11 @@ fn load_and_run_phases_in_one_file_are_separate() {
     let load = "[OVERALL], RunTime(ms), 900\n[OVERALL], Throughput(ops/sec), 5000\n\
                 [INSERT], Operations, 4500\n[INSERT], 99thPercentileLatency(us), 300\n";
     let expected = [
-        of("load insert", Measure::P99, 300.0),
-        of("load all", Measure::OkPerS, 5000.0),
-        of("read", Measure::P99, 2500.0),
-        of("update", Measure::P50, 812.0),
-        of("all", Measure::OkPerS, 98.91),
+        of("load insert", Statistic::P99, 300.0),
+        of("load all", Statistic::OkPerS, 5000.0),
+        of("read", Statistic::P99, 2500.0),
+        of("update", Statistic::P50, 812.0),
+        of("all", Statistic::OkPerS, 98.91),
     ];
     assert_eq!(read(&format!("{load}{YCSB}")).1, expected);
     assert_eq!(
@@ -112,7 +112,7 @@ fn load_and_run_phases_in_one_file_are_separate() {
     assert!(warnings(&text).contains("so they are left out"));
     assert_eq!(
         trials(&load.repeat(2))[1][0],
-        of("insert", Measure::P99, 300.0)
+        of("insert", Statistic::P99, 300.0)
     );
 }
 
@@ -170,8 +170,8 @@ fn a_read_modify_write_is_one_operation_and_fails_with_its_parts() {
         (run(1000, 400), None, 0.0),
     ] {
         let expected = [
-            of("read-modify-write", Measure::P99, p99),
-            of("all", Measure::OkPerS, ok_per_s),
+            of("read-modify-write", Statistic::P99, p99),
+            of("all", Statistic::OkPerS, ok_per_s),
         ];
         assert_eq!(read(&text).1[2..], expected, "{text}");
         assert_eq!(warnings(&text), "");
@@ -188,10 +188,10 @@ fn sections_that_repeat_operations_do_not_count_again() {
         + &timed("Intended-CLEANUP", 4, 1)
         + &timed("USED_MEM_MB", 10, 300);
     let expected = [
-        of("scan", Measure::P99, None),
-        of("scan-latency-per-record", Measure::P99, None),
-        of("intended-scan", Measure::P99, None),
-        of("all", Measure::OkPerS, 500.0),
+        of("scan", Statistic::P99, None),
+        of("scan-latency-per-record", Statistic::P99, None),
+        of("intended-scan", Statistic::P99, None),
+        of("all", Statistic::OkPerS, 500.0),
     ];
     assert_eq!(read(&text).1, expected);
     assert_eq!(warnings(&text), "");
@@ -205,8 +205,8 @@ fn reads_with_wrong_values_have_failed() {
         + "[VERIFY], Return=OK, 700\n[VERIFY], Return=ERROR, 100\n\
            [VERIFY], Return=UNEXPECTED_STATE, 200\n";
     let expected = [
-        of("read", Measure::P99, None),
-        of("all", Measure::OkPerS, 700.0),
+        of("read", Statistic::P99, None),
+        of("all", Statistic::OkPerS, 700.0),
     ];
     assert_eq!(read(&text).1, expected);
 }
@@ -214,7 +214,7 @@ fn reads_with_wrong_values_have_failed() {
 #[test]
 fn the_throughput_of_a_load_has_no_retries() {
     let text = overall(1000) + &request("INSERT", 1000, 500, 90);
-    assert_eq!(read(&text).1[1], of("all", Measure::OkPerS, 1000.0));
+    assert_eq!(read(&text).1[1], of("all", Statistic::OkPerS, 1000.0));
     assert_eq!(warnings(&text), "");
 }
 
@@ -229,15 +229,15 @@ fn every_measurement_type_is_read_or_has_a_warning() {
     };
     let text = overall(1000) + &raw("READ") + "[READ], Return=OK, 1000\n";
     let expected = [
-        of("read", Measure::P50, 40.0),
-        of("read", Measure::P99, 95.0),
+        of("read", Statistic::P50, 40.0),
+        of("read", Statistic::P99, 95.0),
     ];
     assert_eq!(read(&text).1[..2], expected);
 
     let hdr = overall(1000) + &request("HdrREAD", 995, 5, 90);
     let expected = [
-        of("read", Measure::P99, 90.0),
-        of("all", Measure::OkPerS, 995.0),
+        of("read", Statistic::P99, 90.0),
+        of("all", Statistic::OkPerS, 995.0),
     ];
     for second in [raw("RawREAD"), timed("BucketREAD", 995, 0)] {
         let text = hdr.clone() + &second + &timed("HdrCLEANUP", 1, 9);

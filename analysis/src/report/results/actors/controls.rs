@@ -4,7 +4,7 @@ use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 
 use super::{
-    DEPTH, HEARTBEAT, Measure, REFUSALS, SYNCS, conditions, differ_only_in, elections, has_lanes,
+    DEPTH, HEARTBEAT, REFUSALS, RunMetric, SYNCS, conditions, differ_only_in, elections, has_lanes,
     overall, overloaded, shown,
 };
 use crate::groups::group::Group;
@@ -23,14 +23,14 @@ use crate::report::{english, sweep_figures, trials};
 use crate::stats::{self, NOISE};
 
 /// A measure, with the words before and after its figure.
-type Observation = (&'static str, Measure, &'static str);
+type Observation = (&'static str, RunMetric, &'static str);
 
 const RATE: Observation = (
     "the cluster handles",
-    Measure::Throughput,
+    RunMetric::Throughput,
     "operations a second",
 );
-const TAIL: Observation = ("the p99 is", Measure::P99, "ms");
+const TAIL: Observation = ("the p99 is", RunMetric::P99, "ms");
 const SYNCING: Observation = ("the leader syncs", SYNCS, "times a second");
 const REFUSING: Observation = ("the leader refuses", REFUSALS, "requests a second");
 const DELAY: Observation = ("the delay of heartbeats is", HEARTBEAT, "ms");
@@ -127,7 +127,7 @@ impl<'c, 'a> Control<'c, 'a> {
         })
     }
 
-    fn difference(&self, measure: Measure) -> Option<Difference> {
+    fn difference(&self, measure: RunMetric) -> Option<Difference> {
         let of_clients = |metric| difference(self.with, self.without, whole(self.with), metric);
         // A mean is a rate of trials with equal weights. A percentile's resolution is in microseconds.
         let means = |group: &Group<'_>| {
@@ -139,9 +139,9 @@ impl<'c, 'a> Control<'c, 'a> {
             })
         };
         match measure {
-            Measure::Throughput => of_clients(Metric::OkPerS),
-            Measure::P99 => of_clients(Metric::P99),
-            Measure::OfActor(_) => {
+            RunMetric::Throughput => of_clients(Metric::OkPerS),
+            RunMetric::P99 => of_clients(Metric::P99),
+            RunMetric::OfActor(_) => {
                 let sides = [self.with, self.without].map(means);
                 Shared::of([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
             }
@@ -159,7 +159,7 @@ impl<'c, 'a> Control<'c, 'a> {
 
     /// Names the bet on batches, and divides their gain between the batches themselves and the sync that they share.
     fn batches(&self, context: &'c Context<'a>) -> (&'static str, String) {
-        let gain = |it: &Self| Some(it.difference(Measure::Throughput)?.ratio.value);
+        let gain = |it: &Self| Some(it.difference(RunMetric::Throughput)?.ratio.value);
         let parts = self.unsynced(context).and_then(|unsynced| {
             let own = gain(&unsynced)?;
             Some((unsynced.clause(RATE)?, own, gain(self)? / own))
@@ -193,9 +193,9 @@ impl<'c, 'a> Control<'c, 'a> {
     fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict> {
         let outcome = |measure| self.difference(measure).map(|it| it.verdict());
         let mut observations = self.bet.observations();
-        let is_slower = outcome(Measure::Throughput) == Some(stats::Verdict::Slower);
+        let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
         observations.sort_by_key(|(_, measure, _)| {
-            let is_loss = is_slower && matches!(measure, Measure::Throughput);
+            let is_loss = is_slower && matches!(measure, RunMetric::Throughput);
             (!is_loss, outcome(*measure).is_none())
         });
         let [deciding, others @ ..] = observations;
@@ -246,12 +246,12 @@ pub(crate) fn verdicts(context: &Context<'_>) -> Vec<Verdict> {
 pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
     let controls = controls(context);
     controls.first()?;
-    let panel = |control: &Control<'c, 'a>, axis: &str, measure: Measure| {
+    let panel = |control: &Control<'c, 'a>, axis: &str, measure: RunMetric| {
         let point = |(place, group): (usize, &Group<'_>)| Point {
             place,
             trials: measure.by_trial(group),
             ..match measure {
-                Measure::P99 => sweep_figures::percentile(group, Metric::P99),
+                RunMetric::P99 => sweep_figures::percentile(group, Metric::P99),
                 _ => sweep_figures::throughput(group),
             }
         };
@@ -277,8 +277,8 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
         }
     };
     let rows = [
-        ("operations/s", Measure::Throughput),
-        ("p99 (ms)", Measure::P99),
+        ("operations/s", RunMetric::Throughput),
+        ("p99 (ms)", RunMetric::P99),
     ];
     let panels =
         rows.map(|(axis, measure)| controls.iter().map(move |it| panel(it, axis, measure)));

@@ -61,49 +61,49 @@ const COLUMNS: [Column; 14] = [
 
 /// Something that is measured in each run.
 #[derive(Clone, Copy)]
-enum Measure {
+enum RunMetric {
     /// Its figure is the mean of the trials.
     OfActor(fn(&Actor) -> Option<f64>),
     Throughput,
     P99,
 }
 
-const DEPTH: Measure = Measure::OfActor(|actor| actor.depth);
-const BATCH: Measure = Measure::OfActor(|actor| actor.batch.map(Rate::per_s));
-const REFUSALS: Measure = Measure::OfActor(|actor| actor.refusals.map(Rate::per_s));
-const SYNCS: Measure = Measure::OfActor(|actor| actor.syncs.map(Rate::per_s));
-const HEARTBEAT: Measure = Measure::OfActor(|actor| actor.heartbeat_ms);
+const DEPTH: RunMetric = RunMetric::OfActor(|actor| actor.depth);
+const BATCH: RunMetric = RunMetric::OfActor(|actor| actor.batch.map(Rate::per_s));
+const REFUSALS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.map(Rate::per_s));
+const SYNCS: RunMetric = RunMetric::OfActor(|actor| actor.syncs.map(Rate::per_s));
+const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
 
-impl Measure {
+impl RunMetric {
     fn by_trial(self, group: &Group<'_>) -> Vec<f64> {
         group.per_trial(|run| self.of(run, group))
     }
 
     fn of(self, run: &Run, group: &Group<'_>) -> Option<f64> {
         match self {
-            Measure::OfActor(of) => of(&run.cluster.as_ref()?.actor),
-            Measure::Throughput => Some(run.ok_per_s()),
-            Measure::P99 => Some(Metric::P99.of(run, whole(group))?.known()? / 1e3),
+            RunMetric::OfActor(of) => of(&run.cluster.as_ref()?.actor),
+            RunMetric::Throughput => Some(run.ok_per_s()),
+            RunMetric::P99 => Some(Metric::P99.of(run, whole(group))?.known()? / 1e3),
         }
     }
 }
 
 /// Returns the figure of all trials together.
-fn overall(group: &Group<'_>, measure: Measure) -> Option<f64> {
+fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
-        Measure::OfActor(_) => Some(stats::rate(&equally_weighted(group, measure))?.value),
-        Measure::Throughput => group.ok_per_s(whole(group)),
-        Measure::P99 => Some(group.figure(whole(group), Metric::P99).known()?.value / 1e3),
+        RunMetric::OfActor(_) => Some(stats::rate(&equally_weighted(group, measure))?.value),
+        RunMetric::Throughput => group.ok_per_s(whole(group)),
+        RunMetric::P99 => Some(group.figure(whole(group), Metric::P99).known()?.value / 1e3),
     }
 }
 
 /// Returns that figure as readers see it.
-fn shown(group: &Group<'_>, measure: Measure) -> Option<Number> {
+fn shown(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
     overall(group, measure).map(Number::sig3)
 }
 
 /// Returns the trials' values in the form whose rate is their mean.
-fn equally_weighted(group: &Group<'_>, measure: Measure) -> Vec<(f64, f64)> {
+fn equally_weighted(group: &Group<'_>, measure: RunMetric) -> Vec<(f64, f64)> {
     let trials = measure.by_trial(group).into_iter();
     trials.map(|value| (value, 1.0)).collect()
 }
@@ -205,12 +205,12 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
             },
         ];
         cells.extend(
-            [Measure::Throughput, DEPTH, BATCH, REFUSALS, HEARTBEAT]
+            [RunMetric::Throughput, DEPTH, BATCH, REFUSALS, HEARTBEAT]
                 .map(|it| shown(group, it).map_or(Cell::Unknown, Cell::Number)),
         );
         cells.push(Cell::count(elections(group)));
         cells.push(
-            overall(group, Measure::P99).map_or(Cell::BeyondTimeout, |ms| Cell::number(Some(ms))),
+            overall(group, RunMetric::P99).map_or(Cell::BeyondTimeout, |ms| Cell::number(Some(ms))),
         );
         let lags = group.per_trial(lag).into_iter();
         cells.push(lags.max().map_or(Cell::Unknown, Cell::count));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use telegraft_formats::settings::Setting;
 
-use super::{BATCH, DEPTH, Measure, REFUSALS, conditions, differ_only_in, lag, overall};
+use super::{BATCH, DEPTH, REFUSALS, RunMetric, conditions, differ_only_in, lag, overall};
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::number::{count, sig3};
@@ -54,7 +54,7 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
             trials - refusing
         );
         // A p99 beyond the timeout is the highest.
-        let p99 = |run: &Run| Measure::P99.of(run, group).unwrap_or(f64::INFINITY);
+        let p99 = |run: &Run| RunMetric::P99.of(run, group).unwrap_or(f64::INFINITY);
         let worst = group
             .counted
             .iter()

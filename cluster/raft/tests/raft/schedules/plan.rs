@@ -276,8 +276,8 @@ impl Plan {
 /// Draws a change of members, or a moment to forget old entries.
 fn change(rng: &mut StdRng, members: u64, timeout: Nanos) -> Fault {
     if rng.random_bool(0.4) {
-        let patience = timeout * rng.random_range(0..=3);
-        return Fault::Forget(Duration::from_nanos(patience));
+        let follower_timeout = timeout * rng.random_range(0..=3);
+        return Fault::Forget(Duration::from_nanos(follower_timeout));
     }
     let mut next = Configuration::default();
     let first = rng.random_range(1..=members);

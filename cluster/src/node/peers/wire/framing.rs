@@ -53,11 +53,11 @@ pub(super) const KIND_CHECKPOINT_OFFER: u8 = 14;
 pub(super) const KIND_CHECKPOINT_ASK: u8 = 15;
 pub(super) const KIND_CHECKPOINT_PIECE: u8 = 16;
 pub(super) const KIND_DIRECTORIES: u8 = 17;
-/// A [`Standing`](super::Standing), followed by the kind and body of a hello.
-pub(super) const KIND_STANDING_HELLO: u8 = 18;
-/// A [`Standing`](super::Standing), followed by the kind and body of a welcome or a refusal.
-pub(super) const KIND_STANDING_ANSWER: u8 = 19;
-pub(super) const KIND_REFILL: u8 = 20;
+/// A [`MemberStatus`](super::MemberStatus), followed by the kind and body of a hello.
+pub(super) const KIND_STATUS_HELLO: u8 = 18;
+/// A [`MemberStatus`](super::MemberStatus), followed by the kind and body of a welcome or a refusal.
+pub(super) const KIND_STATUS_ANSWER: u8 = 19;
+pub(super) const KIND_STALE_COPY: u8 = 20;
 pub(super) const KIND_DISK: u8 = 21;
 pub(super) const KIND_TIMEOUT: u8 = 22;
 pub(super) const KIND_READ_HANGS: u8 = 23;

@@ -3,7 +3,7 @@
 use bytes::BytesMut;
 
 use super::framing::{
-    KIND_HELLO, KIND_REFUSED, KIND_STANDING_ANSWER, KIND_STANDING_HELLO, KIND_WELCOME,
+    KIND_HELLO, KIND_REFUSED, KIND_STATUS_ANSWER, KIND_STATUS_HELLO, KIND_WELCOME,
     MAX_HANDSHAKE_BYTES, PROTOCOL_VERSION, WireError, put_frame, take_frame,
 };
 use crate::codec::{self, DecodeError, Reader};
@@ -24,38 +24,38 @@ pub(crate) struct Hello {
     /// The sender's address for peers, for a receiver that does not know it.
     pub peer: Option<String>,
     /// None in the plain hello, which all versions understand.
-    pub standing: Option<Standing>,
+    pub status: Option<MemberStatus>,
 }
 
-/// The answer to a [`Hello`]. It has a standing only if the hello had one.
+/// The answer to a [`Hello`]. It has a status only if the hello had one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Welcome {
     /// The sender may send frames.
     Accepted {
         directory_id: String,
         url: String,
-        standing: Option<Standing>,
+        status: Option<MemberStatus>,
     },
     /// The connection will be closed.
     Refused {
         reason: String,
-        standing: Option<Standing>,
+        status: Option<MemberStatus>,
     },
 }
 
 /// What a replica says about itself and about the receiver. Later versions may append fields, which this one ignores.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Standing {
+pub(crate) struct MemberStatus {
     /// The newest kind of frame that the sender understands.
     pub newest_kind: u8,
     pub cluster_id: String,
     pub sender: NodeId,
     pub sender_directory: String,
-    pub sender_seat: Seat,
+    pub sender_role: MemberRole,
     /// The index of the sender's members if it knows that they are committed. Otherwise 0, or for a receiver that is a
     /// member, the index of earlier committed members among which the sender was a voter.
     pub settled_at: LogIndex,
-    pub receiver_seat: Seat,
+    pub receiver_role: MemberRole,
     /// The data directory by which the sender knows the receiver.
     pub receiver_directory: Option<String>,
     /// Where the sender listens for peers, by its log and by its options.
@@ -65,21 +65,21 @@ pub(crate) struct Standing {
 /// What a replica is among the sender's members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::FromRepr)]
 #[repr(u8)]
-pub(crate) enum Seat {
+pub(crate) enum MemberRole {
     NoMember = 0,
     Learner = 1,
     Voter = 2,
 }
 
-impl Standing {
+impl MemberStatus {
     fn encode(&self) -> Vec<u8> {
         let mut out = vec![self.newest_kind];
         codec::put_bytes(&mut out, self.cluster_id.as_bytes());
         codec::put_u64(&mut out, self.sender);
         codec::put_bytes(&mut out, self.sender_directory.as_bytes());
-        out.push(self.sender_seat as u8);
+        out.push(self.sender_role as u8);
         codec::put_u64(&mut out, self.settled_at);
-        out.push(self.receiver_seat as u8);
+        out.push(self.receiver_role as u8);
         let directory = self.receiver_directory.as_deref().unwrap_or_default();
         codec::put_bytes(&mut out, directory.as_bytes());
         out.push(u8::try_from(self.sender_addresses.len()).expect("a replica names at most two"));
@@ -90,9 +90,9 @@ impl Standing {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let seat = |reader: &mut Reader| {
-            let (field, value) = ("seat", reader.u8("seat")?);
-            Seat::from_repr(value).ok_or(DecodeError::Invalid {
+        let role = |reader: &mut Reader| {
+            let (field, value) = ("role", reader.u8("role")?);
+            MemberRole::from_repr(value).ok_or(DecodeError::Invalid {
                 field,
                 value: value.into(),
             })
@@ -102,42 +102,42 @@ impl Standing {
             let count = reader.u8("number of addresses").unwrap_or(0);
             (0..count).map(|_| reader.string("address")).collect()
         };
-        Ok(Standing {
+        Ok(MemberStatus {
             newest_kind: reader.u8("newest kind")?,
             cluster_id: reader.string("cluster id")?,
             sender: reader.u64("sender")?,
             sender_directory: reader.string("directory id")?,
-            sender_seat: seat(reader)?,
+            sender_role: role(reader)?,
             settled_at: reader.u64("index of the members")?,
-            receiver_seat: seat(reader)?,
+            receiver_role: role(reader)?,
             receiver_directory: Some(reader.string("directory id")?).filter(|id| !id.is_empty()),
             sender_addresses: addresses(reader)?,
         })
     }
 }
 
-/// Appends a frame of `kind`. With a standing, it goes into a frame of the kind `outer`, after the standing.
+/// Appends a frame of `kind`. With a status, it goes into a frame of the kind `outer`, after the status.
 fn put_greeting(
     out: &mut Vec<u8>,
     (outer, kind): (u8, u8),
-    standing: Option<&Standing>,
+    status: Option<&MemberStatus>,
     body: impl FnOnce(&mut Vec<u8>),
 ) {
-    match standing {
+    match status {
         None => put_frame(out, kind, body),
-        Some(standing) => put_frame(out, outer, |out| {
-            codec::put_bytes(out, &standing.encode());
+        Some(status) => put_frame(out, outer, |out| {
+            codec::put_bytes(out, &status.encode());
             out.push(kind);
             body(out);
         }),
     }
 }
 
-/// Takes what [`put_greeting`] has written: the inner kind, the standing and the body.
+/// Takes what [`put_greeting`] has written: the inner kind, the status and the body.
 fn take_greeting(
     input: &mut BytesMut,
     outer: u8,
-) -> Result<Option<(u8, Option<Standing>, Reader)>, WireError> {
+) -> Result<Option<(u8, Option<MemberStatus>, Reader)>, WireError> {
     let Some((kind, body)) = take_frame(input, MAX_HANDSHAKE_BYTES)? else {
         return Ok(None);
     };
@@ -145,15 +145,15 @@ fn take_greeting(
     if kind != outer {
         return Ok(Some((kind, None, reader)));
     }
-    let standing = Standing::decode(&mut Reader::new(reader.bytes("standing")?))?;
-    Ok(Some((reader.u8("kind")?, Some(standing), reader)))
+    let status = MemberStatus::decode(&mut Reader::new(reader.bytes("status")?))?;
+    Ok(Some((reader.u8("kind")?, Some(status), reader)))
 }
 
 impl Hello {
     /// Appends the encoded message to `out`.
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
-        let kinds = (KIND_STANDING_HELLO, KIND_HELLO);
-        put_greeting(out, kinds, self.standing.as_ref(), |out| {
+        let kinds = (KIND_STATUS_HELLO, KIND_HELLO);
+        put_greeting(out, kinds, self.status.as_ref(), |out| {
             codec::put_u32(out, MAGIC);
             codec::put_u32(out, PROTOCOL_VERSION);
             codec::put_bytes(out, self.cluster_id.as_bytes());
@@ -170,7 +170,7 @@ impl Hello {
 
     /// Takes the message from the front of `input`, or returns none if it is not complete yet.
     pub(crate) fn decode(input: &mut BytesMut) -> Result<Option<Hello>, WireError> {
-        let Some((kind, standing, mut reader)) = take_greeting(input, KIND_STANDING_HELLO)? else {
+        let Some((kind, status, mut reader)) = take_greeting(input, KIND_STATUS_HELLO)? else {
             return Ok(None);
         };
         if kind != KIND_HELLO {
@@ -190,7 +190,7 @@ impl Hello {
             directory_id: reader.string("directory id")?,
             url: reader.string("HTTP address")?,
             peer: None,
-            standing,
+            status,
         };
         if reader.remaining() > 0 {
             hello.peer = Some(reader.string("address for peers")?);
@@ -202,9 +202,9 @@ impl Hello {
 
 impl Welcome {
     /// What the answering replica says about itself and the receiver.
-    pub(crate) fn standing(&self) -> Option<&Standing> {
-        let (Welcome::Accepted { standing, .. } | Welcome::Refused { standing, .. }) = self;
-        standing.as_ref()
+    pub(crate) fn status(&self) -> Option<&MemberStatus> {
+        let (Welcome::Accepted { status, .. } | Welcome::Refused { status, .. }) = self;
+        status.as_ref()
     }
 
     /// Appends the encoded message to `out`.
@@ -215,7 +215,7 @@ impl Welcome {
             } => (KIND_WELCOME, &[directory_id, url]),
             Welcome::Refused { reason, .. } => (KIND_REFUSED, &[reason]),
         };
-        put_greeting(out, (KIND_STANDING_ANSWER, kind), self.standing(), |out| {
+        put_greeting(out, (KIND_STATUS_ANSWER, kind), self.status(), |out| {
             for field in fields {
                 codec::put_bytes(out, field.as_bytes());
             }
@@ -224,18 +224,18 @@ impl Welcome {
 
     /// Takes the message from the front of `input`, or returns none if it is not complete yet.
     pub(crate) fn decode(input: &mut BytesMut) -> Result<Option<Welcome>, WireError> {
-        let Some((kind, standing, mut reader)) = take_greeting(input, KIND_STANDING_ANSWER)? else {
+        let Some((kind, status, mut reader)) = take_greeting(input, KIND_STATUS_ANSWER)? else {
             return Ok(None);
         };
         let welcome = match kind {
             KIND_WELCOME => Welcome::Accepted {
                 directory_id: reader.string("directory id")?,
                 url: reader.string("HTTP address")?,
-                standing,
+                status,
             },
             KIND_REFUSED => Welcome::Refused {
                 reason: reader.string("reason")?,
-                standing,
+                status,
             },
             other => return Err(WireError::Kind(other)),
         };

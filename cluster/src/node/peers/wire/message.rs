@@ -8,14 +8,14 @@ use bytes::BytesMut;
 use super::framing::{
     COMMON_KINDS, KIND_APPEND_CONFLICT, KIND_APPEND_ENTRIES, KIND_APPEND_MATCHED, KIND_APPLIED,
     KIND_CHECKPOINT_ASK, KIND_CHECKPOINT_OFFER, KIND_CHECKPOINT_PIECE, KIND_DIRECTORIES, KIND_DISK,
-    KIND_DIVERGED, KIND_READ_HANGS, KIND_READ_INDEX, KIND_READ_INDEX_REPLY, KIND_REFILL,
-    KIND_REQUEST_VOTE, KIND_TIMEOUT, KIND_TIMEOUT_NOW, KIND_VOTE, MAX_FRAME_BYTES, WireError,
+    KIND_DIVERGED, KIND_READ_HANGS, KIND_READ_INDEX, KIND_READ_INDEX_REPLY, KIND_REQUEST_VOTE,
+    KIND_STALE_COPY, KIND_TIMEOUT, KIND_TIMEOUT_NOW, KIND_VOTE, MAX_FRAME_BYTES, WireError,
     put_frame, take_frame,
 };
 use super::transfer::{self, Transfer};
 use crate::chat::Digest;
 use crate::codec::{self, DecodeError, Reader};
-use crate::log::Refill;
+use crate::log::StaleCopy;
 use crate::raft::{AppendResult, Body, Entry, LogIndex, Message, NodeId};
 
 /// A message after the handshake.
@@ -32,8 +32,8 @@ pub(crate) enum Frame {
     /// The ids of the data directories that the sender knows, by replica. This comes first on each connection.
     Directories(BTreeMap<NodeId, String>),
     /// The follower has lost entries that it acknowledged. It must not vote for a log that ends before this entry.
-    Refill(Refill),
-    /// A follower's disk is full, or has room again.
+    StaleCopy(StaleCopy),
+    /// A follower's disk is full, or has free space again.
     Disk { is_full: bool },
     /// The sender's shortest election timeout. Its lease needs no longer promise. This holds for the rest of the connection.
     Timeout(Duration),
@@ -50,7 +50,7 @@ impl Frame {
             | Frame::Diverged { .. }
             | Frame::Transfer(_)
             | Frame::Directories(_) => COMMON_KINDS,
-            Frame::Refill(_) => KIND_REFILL,
+            Frame::StaleCopy(_) => KIND_STALE_COPY,
             Frame::Disk { .. } => KIND_DISK,
             Frame::Timeout(_) => KIND_TIMEOUT,
             Frame::ReadHangs => KIND_READ_HANGS,
@@ -69,7 +69,7 @@ impl Frame {
             Frame::Diverged { index } => put_frame(out, KIND_DIVERGED, |out| {
                 codec::put_u64(out, *index);
             }),
-            Frame::Refill(to) => put_frame(out, KIND_REFILL, |out| {
+            Frame::StaleCopy(to) => put_frame(out, KIND_STALE_COPY, |out| {
                 codec::put_u64(out, to.term);
                 codec::put_u64(out, to.index);
             }),
@@ -108,7 +108,7 @@ impl Frame {
             KIND_CHECKPOINT_OFFER | KIND_CHECKPOINT_ASK | KIND_CHECKPOINT_PIECE => {
                 Frame::Transfer(transfer::decode(kind, &mut reader)?)
             }
-            KIND_REFILL => Frame::Refill(Refill {
+            KIND_STALE_COPY => Frame::StaleCopy(StaleCopy {
                 term: reader.u64("term")?,
                 index: reader.u64("index")?,
             }),

@@ -13,8 +13,8 @@
 //! A cluster is upgraded one replica at a time, so two versions must understand each other.
 //!
 //! - ⚠ A kind of frame never changes. Every replica understands the kinds up to [`COMMON_KINDS`].
-//! - ⚠ A newer kind goes only to a peer that has said in its [`Standing`] that it understands it.
-//! - A replica that knows no `Standing` closes a connection whose hello has one. The sender then uses the plain hello.
+//! - ⚠ A newer kind goes only to a peer that has said in its [`MemberStatus`] that it understands it.
+//! - A replica that knows no `MemberStatus` closes a connection whose hello has one. The sender then uses the plain hello.
 
 mod framing;
 mod handshake;
@@ -27,7 +27,7 @@ mod transfer;
 pub(crate) use framing::{
     COMMON_KINDS, MAX_FRAME_BYTES, MAX_HANDSHAKE_BYTES, NEWEST_KIND, WireError, take_raw_frame,
 };
-pub(crate) use handshake::{Hello, Seat, Standing, Welcome};
+pub(crate) use handshake::{Hello, MemberRole, MemberStatus, Welcome};
 pub(crate) use message::Frame;
 pub(crate) use read::{ReadError, read_frame};
 pub(crate) use transfer::{Piece, Transfer};

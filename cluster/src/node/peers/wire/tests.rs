@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use super::framing::*;
 use super::*;
 use crate::chat::Digest;
-use crate::log::Refill;
+use crate::log::StaleCopy;
 use crate::raft::{AppendResult, Body, Entry, Message, Payload};
 
 fn frames() -> Vec<Frame> {
@@ -69,7 +69,7 @@ fn frames() -> Vec<Frame> {
             digest: Digest(u128::MAX - 5),
         },
         Frame::Diverged { index: 6 },
-        Frame::Refill(Refill { term: 7, index: 6 }),
+        Frame::StaleCopy(StaleCopy { term: 7, index: 6 }),
         Frame::Disk { is_full: true },
         Frame::ReadHangs,
         Frame::Timeout(std::time::Duration::from_millis(150)),
@@ -123,21 +123,21 @@ fn frames_with_a_flipped_bit_are_refused() {
     }
 }
 
-fn standing() -> Standing {
-    Standing {
+fn status() -> MemberStatus {
+    MemberStatus {
         newest_kind: NEWEST_KIND,
         cluster_id: "c".into(),
         sender: 1,
         sender_directory: "d".into(),
-        sender_seat: Seat::Voter,
+        sender_role: MemberRole::Voter,
         settled_at: 9,
-        receiver_seat: Seat::Learner,
+        receiver_role: MemberRole::Learner,
         receiver_directory: Some("e".into()),
         sender_addresses: vec!["a:1".into(), "b:2".into()],
     }
 }
 
-fn hello(peer: Option<&str>, standing: Option<Standing>) -> Hello {
+fn hello(peer: Option<&str>, status: Option<MemberStatus>) -> Hello {
     Hello {
         cluster_id: "c".into(),
         from: 1,
@@ -145,7 +145,7 @@ fn hello(peer: Option<&str>, standing: Option<Standing>) -> Hello {
         directory_id: "d".into(),
         url: "u".into(),
         peer: peer.map(str::to_owned),
-        standing,
+        status,
     }
 }
 
@@ -180,32 +180,32 @@ fn a_frame_is_understood_from_its_own_kind_on() {
 }
 
 #[test]
-fn a_standing_may_have_fields_of_a_later_version() {
+fn a_status_may_have_fields_of_a_later_version() {
     let mut bytes = Vec::new();
-    hello(None, Some(standing())).encode(&mut bytes);
+    hello(None, Some(status())).encode(&mut bytes);
     let mut body = crate::codec::Reader::new(Bytes::from(bytes).split_off(FRAME_HEADER_BYTES + 1));
-    let longer = [&body.bytes("standing").unwrap()[..], b"later"].concat();
+    let longer = [&body.bytes("status").unwrap()[..], b"later"].concat();
     let mut plain = Vec::new();
     hello(None, None).encode(&mut plain);
     let mut later = Vec::new();
-    put_frame(&mut later, KIND_STANDING_HELLO, |out| {
+    put_frame(&mut later, KIND_STATUS_HELLO, |out| {
         crate::codec::put_bytes(out, &longer);
         out.extend_from_slice(&plain[FRAME_HEADER_BYTES..]);
     });
     let decoded = Hello::decode(&mut BytesMut::from(&later[..]));
-    assert_eq!(decoded, Ok(Some(hello(None, Some(standing())))));
+    assert_eq!(decoded, Ok(Some(hello(None, Some(status())))));
 }
 
-fn welcomes(standing: Option<Standing>) -> [Welcome; 2] {
+fn welcomes(status: Option<MemberStatus>) -> [Welcome; 2] {
     [
         Welcome::Accepted {
             directory_id: "d".into(),
             url: "u".into(),
-            standing: standing.clone(),
+            status: status.clone(),
         },
         Welcome::Refused {
             reason: "another cluster".into(),
-            standing,
+            status,
         },
     ]
 }
@@ -214,7 +214,7 @@ fn welcomes(standing: Option<Standing>) -> [Welcome; 2] {
 fn handshakes_are_decoded_and_checked() {
     let mut bytes = Vec::new();
     for hello in [
-        hello(Some("p:1"), Some(standing())),
+        hello(Some("p:1"), Some(status())),
         hello(Some("p:1"), None),
         hello(None, None),
     ] {
@@ -240,7 +240,7 @@ fn handshakes_are_decoded_and_checked() {
         Hello::decode(&mut http),
         Err(WireError::TooLong(_))
     ));
-    for welcome in [None, Some(standing())].into_iter().flat_map(welcomes) {
+    for welcome in [None, Some(status())].into_iter().flat_map(welcomes) {
         let mut bytes = Vec::new();
         welcome.encode(&mut bytes);
         assert_eq!(

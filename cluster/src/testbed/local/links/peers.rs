@@ -172,7 +172,7 @@ pub(super) fn hello() -> Hello {
         directory_id: "one".to_owned(),
         url: "http://one".to_owned(),
         peer: None,
-        standing: None,
+        status: None,
     }
 }
 
@@ -180,7 +180,7 @@ pub(super) fn welcome() -> Welcome {
     Welcome::Accepted {
         directory_id: "two".to_owned(),
         url: "http://two".to_owned(),
-        standing: None,
+        status: None,
     }
 }
 

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::results::ceiling::{Ceiling, MANY_CORES};
 use crate::results::keywords::{OrOther, ReplicaRole};
+use crate::results::sanity::{MANY_CORES, SanityCheck};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 
 /// One row of `cluster.csv`: one replica in one second of a run.
@@ -85,7 +85,7 @@ impl Row for ClusterRow {
         finite("fdatasyncs_per_s", self.fdatasyncs_per_s)
     }
 
-    fn ceilings(&self) -> Vec<Ceiling> {
-        vec![Ceiling::Likely("cpu_cores", MANY_CORES)]
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
+        vec![SanityCheck::Likely("cpu_cores", MANY_CORES)]
     }
 }

@@ -1,13 +1,13 @@
 //! The columns of `runs.csv` that follow those of [`RunRow`](super::RunRow).
 
-use super::Measure;
+use super::MeasuredColumn;
 use crate::settings::Setting;
 
 /// What a column holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Column {
     Setting(Setting),
-    Measure(Measure),
+    Measured(MeasuredColumn),
 }
 
 /// The columns in the order of the file. ⚠ A new one goes to the end, because other programs may read the columns by position.
@@ -25,20 +25,20 @@ pub(super) const LATER_COLUMNS: &[Column] = &[
     Column::Setting(Setting::ClientSite),
     Column::Setting(Setting::SlowSyncTime),
     Column::Setting(Setting::SlowReplica),
-    Column::Measure(Measure::ConnectionsUsed),
-    Column::Measure(Measure::ConnectionsLacking),
-    Column::Measure(Measure::MachineOthers),
-    Column::Measure(Measure::PausedMs),
-    Column::Measure(Measure::ListenOverflows),
-    Column::Measure(Measure::ConnectionsAllowed),
-    Column::Measure(Measure::Overloaded),
+    Column::Measured(MeasuredColumn::ConnectionsUsed),
+    Column::Measured(MeasuredColumn::ConnectionsLacking),
+    Column::Measured(MeasuredColumn::MachineOthers),
+    Column::Measured(MeasuredColumn::PausedMs),
+    Column::Measured(MeasuredColumn::ListenOverflows),
+    Column::Measured(MeasuredColumn::ConnectionsAllowed),
+    Column::Measured(MeasuredColumn::Overloaded),
 ];
 
 impl Column {
     pub(super) fn name(&self) -> &'static str {
         match self {
             Column::Setting(setting) => setting.key(),
-            Column::Measure(measure) => measure.column(),
+            Column::Measured(measure) => measure.column(),
         }
     }
 }
@@ -52,7 +52,10 @@ mod tests {
 
     #[test]
     fn each_added_setting_and_each_measure_has_one_column() {
-        let measures = Measure::VARIANTS.iter().copied().map(Column::Measure);
+        let measures = MeasuredColumn::VARIANTS
+            .iter()
+            .copied()
+            .map(Column::Measured);
         for column in Added::settings().map(Column::Setting).chain(measures) {
             let count = LATER_COLUMNS.iter().filter(|it| **it == column).count();
             assert_eq!(count, 1, "{column:?}");

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::results::ceiling::{Ceiling, THREE_DIGITS, WIDE_SLACK};
+use crate::results::sanity::{SanityCheck, THREE_DIGITS, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 
 /// The operation in `runs.csv` that has the times of [`ElectionRow::elected_ms`].
@@ -44,13 +44,13 @@ impl Row for ElectionRow {
         finite("limit_ms", Some(self.limit_ms))
     }
 
-    fn ceilings(&self) -> Vec<Ceiling> {
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
         let [elected, written] =
             [self.elected_ms, self.first_write_ms].map(|ms| ms.unwrap_or(f64::INFINITY));
         vec![
-            Ceiling::Likely("elected_ms", self.limit_ms.min(written)),
-            Ceiling::Likely("uncertainty_ms", THREE_DIGITS),
-            Ceiling::Likely("first_write_ms", WIDE_SLACK * elected),
+            SanityCheck::Likely("elected_ms", self.limit_ms.min(written)),
+            SanityCheck::Likely("uncertainty_ms", THREE_DIGITS),
+            SanityCheck::Likely("first_write_ms", WIDE_SLACK * elected),
         ]
     }
 }

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::results::ceiling::{Ceiling, THREE_DIGITS};
 use crate::results::keywords::{EventKind, OrOther};
+use crate::results::sanity::{SanityCheck, THREE_DIGITS};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 
 /// The event after which no write of the run succeeded, although clients tried. `failover_ms` is then a lower bound.
@@ -42,7 +42,7 @@ impl Row for EventRow {
         finite("at_s", Some(self.at_s))
     }
 
-    fn ceilings(&self) -> Vec<Ceiling> {
-        vec![Ceiling::Likely("at_s", THREE_DIGITS)]
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
+        vec![SanityCheck::Likely("at_s", THREE_DIGITS)]
     }
 }

@@ -1,4 +1,4 @@
-//! A whole line of `runs.csv`: a [`RunRow`], and the added settings and [`Measure`]s that `column.rs` lists.
+//! A whole line of `runs.csv`: a [`RunRow`], and the added settings and [`MeasuredColumn`]s that `column.rs` lists.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -9,10 +9,10 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::column::{Column, LATER_COLUMNS};
-use super::{Measure, Measures, RunRow};
+use super::{MeasuredColumn, Measures, RunRow};
 use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
-use crate::results::ceiling::{Ceiling, SLACK};
+use crate::results::sanity::{SLACK, SanityCheck};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 use crate::settings::{Added, Setting};
 
@@ -110,9 +110,12 @@ impl Row for RunLine {
         self.row.check()
     }
 
-    fn ceilings(&self) -> Vec<Ceiling> {
-        let mut all = self.row.ceilings();
-        all.push(Ceiling::Certain(Measure::MachineOthers.column(), SLACK));
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
+        let mut all = self.row.sanity_checks();
+        all.push(SanityCheck::Certain(
+            MeasuredColumn::MachineOthers.column(),
+            SLACK,
+        ));
         all
     }
 }
@@ -122,7 +125,7 @@ impl Serialize for RunLine {
         let cells = LATER_COLUMNS.iter().map(|column| match *column {
             Column::Setting(setting) => self.added.text(setting).map(str::to_owned),
             // As text, a count has no decimals.
-            Column::Measure(measure) => self.measures.get(measure).map(|it| it.to_string()),
+            Column::Measured(measure) => self.measures.get(measure).map(|it| it.to_string()),
         });
         (&self.row, Vec::from_iter(cells)).serialize(serializer)
     }
@@ -148,7 +151,7 @@ impl<'de> Visitor<'de> for Cells {
         let mut line = RunLine::from(RunRow::deserialize(SeqAccessDeserializer::new(&mut cells))?);
         for column in LATER_COLUMNS {
             match *column {
-                Column::Measure(measure) => {
+                Column::Measured(measure) => {
                     line.measures.set(measure, cells.next_element()?.flatten())
                 }
                 Column::Setting(setting) => {

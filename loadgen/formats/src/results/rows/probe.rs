@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::latency::LatencyUs;
-use crate::results::ceiling::{Ceiling, WIDE_SLACK};
+use crate::results::sanity::{SanityCheck, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, finite};
 
 /// One row of `find-max.csv`: one probe of a search for the highest rate.
@@ -39,8 +39,8 @@ impl Row for ProbeRow {
         finite("achieved_per_s", Some(self.achieved_per_s))
     }
 
-    fn ceilings(&self) -> Vec<Ceiling> {
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
         let most = WIDE_SLACK * (self.rate_per_s + 1.0);
-        vec![Ceiling::Likely("achieved_per_s", most)]
+        vec![SanityCheck::Likely("achieved_per_s", most)]
     }
 }

@@ -4,11 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use super::latency::LatencyUs;
 use super::shard::Shard;
-use crate::results::ceiling::{Ceiling, MANY_CORES, SLACK, THREE_DIGITS, WIDE_SLACK};
 use crate::results::keywords::{
     ArrivalModel, AuditResult, DelayBy, LogStorage, Operation, OrOther, ReadConsistency,
     ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
 };
+use crate::results::sanity::{MANY_CORES, SLACK, SanityCheck, THREE_DIGITS, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 use crate::systems::{Promise, Promises, System};
 use crate::workload::{SEEN, Targets, Tls, Transport};
@@ -244,8 +244,8 @@ impl Row for RunRow {
         finite("flushes_per_write", self.flushes_per_write)
     }
 
-    fn ceilings(&self) -> Vec<Ceiling> {
-        use Ceiling::{Certain, Likely};
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
+        use SanityCheck::{Certain, Likely};
         let ok = self.ok as f64;
         let rate_of = |operations: f64| operations / self.duration_s;
         let mut all = vec![

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::results::ceiling::{Ceiling, THREE_DIGITS, WIDE_SLACK};
+use crate::results::sanity::{SanityCheck, THREE_DIGITS, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, finite, plain_name};
 
 /// One row of `stages.csv`: one stage of one replica over the measured time of a run.
@@ -59,8 +59,8 @@ impl Row for StageRow {
         Ok(())
     }
 
-    fn ceilings(&self) -> Vec<Ceiling> {
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
         let most = WIDE_SLACK * self.p50_us.unwrap_or(0) as f64;
-        vec![Ceiling::Likely("mean_us", most.max(THREE_DIGITS))]
+        vec![SanityCheck::Likely("mean_us", most.max(THREE_DIGITS))]
     }
 }

@@ -34,7 +34,9 @@ use telegraft_cluster::raft::NodeId;
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::System;
 
-use super::{Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, Scene, SetUpError};
+use super::{
+    Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, SetUpError, SetUpParams,
+};
 
 /// What is behind Telegraft's HTTP server.
 #[derive(Debug, PartialEq)]
@@ -72,11 +74,11 @@ impl Driver for Telegraft {
 
     fn populate<'a>(
         &self,
-        scene: &'a Scene,
+        params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
         Box::pin(populate::populate(
-            scene,
+            params,
             endpoints,
             System::Telegraft.promises(),
         ))

@@ -15,43 +15,43 @@ use super::connections::Connections;
 use super::routes::Routes;
 use super::session::HttpSession;
 use crate::driver::set_up::{MAX_OPENED_TOGETHER, distribute, paced, to_u32};
-use crate::driver::{Endpoint, Populated, Scene, Session, SetUpError};
+use crate::driver::{Endpoint, Populated, Session, SetUpError, SetUpParams};
 
 pub(in crate::driver) async fn populate(
-    scene: &Scene,
+    params: &SetUpParams,
     endpoints: &[Endpoint],
     promises: Promises,
 ) -> Result<Populated, SetUpError> {
-    let routes = Arc::new(Routes::to(endpoints, scene.targets)?);
+    let routes = Arc::new(Routes::to(endpoints, params.targets)?);
     let connections = Connections::default();
-    let scene = Arc::new(scene.clone());
+    let params = Arc::new(params.clone());
     let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
     // A session is opened over HTTP, but clients that share sockets must not need a file each.
-    let most = match scene.transport {
+    let most = match params.transport {
         Transport::WebSocket => MAX_OPENED_TOGETHER,
         _ => usize::MAX,
     };
-    let callers = scene.clients().map(caller).collect();
+    let callers = params.clients().map(caller).collect();
     let (mut builders, together) = paced(callers, most, |it| Builder::open(it, promises)).await?;
     // The cluster takes the population no faster than it took the sessions.
     let idle = builders.split_off(together.min(builders.len()));
 
     let (users, rooms, unused_room);
     if promises.has(Promise::Accounts) {
-        users = create_users(&scene, &mut builders).await?;
-        rooms = create_rooms(&scene, &mut builders, &users).await?;
-        join_rooms(&scene, &mut builders, &users, &rooms).await?;
+        users = create_users(&params, &mut builders).await?;
+        rooms = create_rooms(&params, &mut builders, &users).await?;
+        join_rooms(&params, &mut builders, &users, &rooms).await?;
         unused_room = None;
     } else {
-        users = (1..=scene.people.users() as u64).collect();
-        rooms = (1..=scene.people.rooms() as u64).collect();
-        unused_room = Some(scene.people.rooms() as u64 + 1);
+        users = (1..=params.people.users() as u64).collect();
+        rooms = (1..=params.people.rooms() as u64).collect();
+        unused_room = Some(params.people.rooms() as u64 + 1);
     }
 
     builders.extend(idle);
     let sessions = builders.into_iter().map(|Builder { mut caller, keys }| {
-        caller.transport = scene.transport;
-        let mut session = HttpSession::new(caller, keys, scene.consistency);
+        caller.transport = params.transport;
+        let mut session = HttpSession::new(caller, keys, params.consistency);
         session.unused_room = unused_room;
         Box::new(session) as Box<dyn Session>
     });
@@ -65,23 +65,23 @@ pub(in crate::driver) async fn populate(
 /// Creates this machine's users, and looks up the others if its clients act for them. Returns the
 /// ids by user number, 0 for users that were not looked up.
 async fn create_users(
-    scene: &Arc<Scene>,
+    params: &Arc<SetUpParams>,
     builders: &mut Vec<Builder>,
 ) -> Result<Vec<u64>, SetUpError> {
-    let count = scene.people.users();
-    let scene = Arc::clone(scene);
+    let count = params.people.users();
+    let params = Arc::clone(params);
     distribute(builders, count, move |builder, user| {
-        let scene = Arc::clone(&scene);
+        let params = Arc::clone(&params);
         Box::pin(async move {
-            let name = scene.name("user", user);
-            if scene.has_user(user) {
+            let name = params.name("user", user);
+            if params.has_user(user) {
                 return builder.create_user(name).await;
             }
-            if !scene.all_users {
+            if !params.all_users {
                 return Ok(0);
             }
             let path = format!("/v1/users?name={name}");
-            let found: UserFound = builder.look_up(&path, scene.deadline).await?;
+            let found: UserFound = builder.look_up(&path, params.deadline).await?;
             Ok(found.user_id)
         })
     })
@@ -90,23 +90,23 @@ async fn create_users(
 
 /// Creates this machine's rooms and looks up the others. Returns the ids by room number.
 async fn create_rooms(
-    scene: &Arc<Scene>,
+    params: &Arc<SetUpParams>,
     builders: &mut Vec<Builder>,
     users: &[u64],
 ) -> Result<Vec<u64>, SetUpError> {
-    let (count, users) = (scene.people.rooms(), users.to_vec());
-    let scene = Arc::clone(scene);
+    let (count, users) = (params.people.rooms(), users.to_vec());
+    let params = Arc::clone(params);
     distribute(builders, count, move |builder, room| {
-        let scene = Arc::clone(&scene);
+        let params = Arc::clone(&params);
         // This id is 0 only if another machine creates the room.
-        let creator = users[scene.people.creator(to_u32(room)) as usize];
+        let creator = users[params.people.creator(to_u32(room)) as usize];
         Box::pin(async move {
-            let name = scene.name("room", room);
-            if scene.creates_room(room) {
+            let name = params.name("room", room);
+            if params.creates_room(room) {
                 return builder.create_room(name, creator).await;
             }
             let path = format!("/v1/rooms?name={name}");
-            let found: RoomFound = builder.look_up(&path, scene.deadline).await?;
+            let found: RoomFound = builder.look_up(&path, params.deadline).await?;
             Ok(found.room_id)
         })
     })
@@ -115,18 +115,18 @@ async fn create_rooms(
 
 /// Makes this machine's users members of their rooms.
 async fn join_rooms(
-    scene: &Arc<Scene>,
+    params: &Arc<SetUpParams>,
     builders: &mut Vec<Builder>,
     users: &[u64],
     rooms: &[u64],
 ) -> Result<(), SetUpError> {
-    let (count, user_ids, room_ids) = (scene.people.users(), users.to_vec(), rooms.to_vec());
-    let scene = Arc::clone(scene);
+    let (count, user_ids, room_ids) = (params.people.users(), users.to_vec(), rooms.to_vec());
+    let params = Arc::clone(params);
     let joined = distribute(builders, count, move |builder, user| {
-        let people = &scene.people;
+        let people = &params.people;
         // A room's creator is a member already.
         let must_join = |room: &&u32| people.creator(**room) as usize != user;
-        let to_join: Vec<u64> = if scene.has_user(user) {
+        let to_join: Vec<u64> = if params.has_user(user) {
             let rooms = people.rooms_of(to_u32(user)).iter().filter(must_join);
             rooms.map(|room| room_ids[*room as usize]).collect()
         } else {

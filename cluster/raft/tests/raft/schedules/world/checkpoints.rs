@@ -20,8 +20,8 @@ pub(super) struct Checkpoint {
 }
 
 impl World<'_> {
-    /// Lets a node forget the entries that no follower needs which answered within `patience`.
-    pub(super) fn forget(&mut self, id: NodeId, patience: Duration) -> Verdict {
+    /// Lets a node forget the entries that no follower needs which answered within `timeout`.
+    pub(super) fn forget(&mut self, id: NodeId, timeout: Duration) -> Verdict {
         let now = self.now;
         let (base, _) = self.disks[&id].base();
         let node = self.node(id);
@@ -29,7 +29,7 @@ impl World<'_> {
         let Some(core) = &mut node.core else {
             return Ok(());
         };
-        let index = core.forgettable(local, patience);
+        let index = core.forgettable(local, timeout);
         if index <= base {
             return Ok(());
         }

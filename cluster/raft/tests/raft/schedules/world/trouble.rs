@@ -164,10 +164,10 @@ impl World<'_> {
                     self.schedule(self.now + number * lasts / 4, ask);
                 }
             }
-            Fault::Forget(patience) => {
-                let patience = *patience;
+            Fault::Forget(timeout) => {
+                let timeout = *timeout;
                 for id in self.ids() {
-                    self.forget(id, patience)?;
+                    self.forget(id, timeout)?;
                 }
             }
             Fault::Transfer(to) => {

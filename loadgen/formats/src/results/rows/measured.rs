@@ -1,6 +1,6 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
-//! A new column needs a variant of [`Measure`], its place in `column.rs`, the code that sets it, and a line in `docs/files.md`.
+//! A new column needs a variant of [`MeasuredColumn`], its place in `column.rs`, the code that sets it, and a line in `docs/files.md`.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use strum::{IntoStaticStr, VariantArray};
 /// A measured column. Its name is that of the variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "snake_case")]
-pub enum Measure {
+pub enum MeasuredColumn {
     /// The most connections of an open loop that were busy at a time.
     ConnectionsUsed,
     /// How many more it needed than a fixed number or the bound allowed.
@@ -27,7 +27,7 @@ pub enum Measure {
     Overloaded,
 }
 
-impl Measure {
+impl MeasuredColumn {
     pub(super) fn column(self) -> &'static str {
         self.into()
     }
@@ -35,29 +35,29 @@ impl Measure {
     /// Combines the values of two generators that shared a load.
     fn of_both(self, one: f64, other: f64) -> f64 {
         match self {
-            Measure::ConnectionsUsed
-            | Measure::ConnectionsLacking
-            | Measure::ConnectionsAllowed => one + other,
-            Measure::MachineOthers
-            | Measure::PausedMs
-            | Measure::ListenOverflows
-            | Measure::Overloaded => one.max(other),
+            MeasuredColumn::ConnectionsUsed
+            | MeasuredColumn::ConnectionsLacking
+            | MeasuredColumn::ConnectionsAllowed => one + other,
+            MeasuredColumn::MachineOthers
+            | MeasuredColumn::PausedMs
+            | MeasuredColumn::ListenOverflows
+            | MeasuredColumn::Overloaded => one.max(other),
         }
     }
 }
 
 /// The values of a run. One that is missing was not measured.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Measures(BTreeMap<Measure, f64>);
+pub struct Measures(BTreeMap<MeasuredColumn, f64>);
 
 impl Measures {
     /// Returns a value.
-    pub fn get(&self, measure: Measure) -> Option<f64> {
+    pub fn get(&self, measure: MeasuredColumn) -> Option<f64> {
         self.0.get(&measure).copied()
     }
 
     /// Sets a value, if it was measured.
-    pub fn set(&mut self, measure: Measure, value: Option<f64>) {
+    pub fn set(&mut self, measure: MeasuredColumn, value: Option<f64>) {
         self.0.extend(value.map(|value| (measure, value)));
     }
 
@@ -74,7 +74,7 @@ impl Measures {
 
     /// Returns all columns with their values.
     pub fn cells(&self) -> impl Iterator<Item = (&'static str, Option<f64>)> {
-        Measure::VARIANTS
+        MeasuredColumn::VARIANTS
             .iter()
             .map(|it| (it.column(), self.get(*it)))
     }

@@ -7,8 +7,8 @@
 use super::addresses;
 use super::directories::{self, Record};
 use super::local::Local;
-use super::wire::{NEWEST_KIND, Seat, Standing};
-use crate::log::{Identity, Lost, Notice, Refill, descends_from};
+use super::wire::{MemberRole, MemberStatus, NEWEST_KIND};
+use crate::log::{Identity, Lost, Notice, StaleCopy, descends_from};
 use crate::node::mailboxes::consensus::Input;
 use crate::node::shared::state::Roster;
 use crate::raft::{LogIndex, Members, NodeId};
@@ -43,16 +43,16 @@ struct Contact {
 }
 
 /// What this replica says about itself and about `peer`.
-pub(super) fn towards(local: &Local, peer: NodeId) -> Standing {
+pub(super) fn towards(local: &Local, peer: NodeId) -> MemberStatus {
     let roster = local.context.shared.roster();
-    Standing {
+    MemberStatus {
         newest_kind: NEWEST_KIND,
         cluster_id: local.identity.cluster_id.clone(),
         sender: local.context.id,
         sender_directory: local.identity.directory_id.clone(),
-        sender_seat: seat(&roster.members, local.context.id),
+        sender_role: role(&roster.members, local.context.id),
         settled_at: settled_at(&roster, peer),
-        receiver_seat: seat(&roster.members, peer),
+        receiver_role: role(&roster.members, peer),
         receiver_directory: directories::of_peer(local, peer),
         sender_addresses: addresses::own(local),
     }
@@ -71,18 +71,18 @@ fn settled_at(roster: &Roster, peer: NodeId) -> LogIndex {
         .unwrap_or(0)
 }
 
-fn seat(members: &Members, id: NodeId) -> Seat {
+fn role(members: &Members, id: NodeId) -> MemberRole {
     if members.is_voter(id) {
-        Seat::Voter
+        MemberRole::Voter
     } else if members.contains(id) {
-        Seat::Learner
+        MemberRole::Learner
     } else {
-        Seat::NoMember
+        MemberRole::NoMember
     }
 }
 
 /// Acts on what a peer says. Returns false if this replica ends because of it.
-pub(super) fn heed(local: &Local, theirs: &Standing, dialler: Dialler) -> bool {
+pub(super) fn heed(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> bool {
     let context = &local.context;
     let (id, peer, roster) = (context.id, theirs.sender, context.shared.roster());
     let contact = Contact {
@@ -103,9 +103,9 @@ pub(super) fn heed(local: &Local, theirs: &Standing, dialler: Dialler) -> bool {
             "this one is an older copy from the time when it was the only voter, and replica {peer} knows later members"
         ),
     };
-    let command = match theirs.receiver_seat {
-        Seat::NoMember => "telegraft admin add".to_owned(),
-        Seat::Learner | Seat::Voter => format!("telegraft admin replace {id}"),
+    let command = match theirs.receiver_role {
+        MemberRole::NoMember => "telegraft admin add".to_owned(),
+        MemberRole::Learner | MemberRole::Voter => format!("telegraft admin replace {id}"),
     };
     let mut reason = format!(
         "replica {id} has lost its data directory: {cause}. It does not serve, and has deleted nothing. Start a new replica \
@@ -127,17 +127,22 @@ pub(super) fn heed(local: &Local, theirs: &Standing, dialler: Dialler) -> bool {
 }
 
 /// Decides what a peer's words mean for this replica.
-fn find(own: &Identity, roster: &Roster, contact: Contact, theirs: &Standing) -> Option<Finding> {
+fn find(
+    own: &Identity,
+    roster: &Roster,
+    contact: Contact,
+    theirs: &MemberStatus,
+) -> Option<Finding> {
     let record = contact.record;
     // An emptied replica of a recovered cluster starts with the cluster's first id.
     let is_ours = descends_from(&theirs.cluster_id, &own.cluster_id);
-    if !is_ours || theirs.sender_seat != Seat::Voter || record == Record::Differs {
+    if !is_ours || theirs.sender_role != MemberRole::Voter || record == Record::Differs {
         return None;
     }
     if *theirs.receiver_directory.as_ref()? != own.directory_id {
         // A peer's record of a voter is reliable. Other records may be of another replica that has used the same id, so
         // only a replica that has never heard of this peer believes them.
-        let is_sure = theirs.receiver_seat == Seat::Voter || record == Record::Missing;
+        let is_sure = theirs.receiver_role == MemberRole::Voter || record == Record::Missing;
         let is_believed = is_sure && is_witness(roster, contact, theirs);
         return is_believed.then_some(Finding::OtherDirectory);
     }
@@ -148,7 +153,7 @@ fn find(own: &Identity, roster: &Roster, contact: Contact, theirs: &Standing) ->
     if roster.members.has_only_voter(own.node_id) {
         return (theirs.settled_at > roster.at).then_some(Finding::OutgrownCopy);
     }
-    let is_removed = theirs.receiver_seat == Seat::NoMember && theirs.settled_at >= roster.at;
+    let is_removed = theirs.receiver_role == MemberRole::NoMember && theirs.settled_at >= roster.at;
     is_removed.then_some(Finding::Removed)
 }
 
@@ -156,15 +161,18 @@ fn find(own: &Identity, roster: &Roster, contact: Contact, theirs: &Standing) ->
 ///
 /// The log of an emptied replica may list none of the present voters, and only they can stop it from acknowledging writes.
 /// So a replica that knows no other voter also believes a peer that has dialled it as one of its voters.
-fn is_witness(roster: &Roster, contact: Contact, theirs: &Standing) -> bool {
-    let is_claimed = contact.dialler == Dialler::Peer && theirs.receiver_seat == Seat::Voter;
+fn is_witness(roster: &Roster, contact: Contact, theirs: &MemberStatus) -> bool {
+    let is_claimed = contact.dialler == Dialler::Peer && theirs.receiver_role == MemberRole::Voter;
     roster.members.is_voter(theirs.sender) || (is_claimed && !contact.knows_a_voter)
 }
 
 /// Records durably that this replica may have forgotten entries up to `to`. The leader repeats its frame meanwhile,
 /// so a failed write is tried again.
-pub(super) fn note_refill(local: &Local, leader: NodeId, to: Refill) {
-    let mut noted = local.refill.lock().expect("no holder of this lock panics");
+pub(super) fn mark_stale_copy(local: &Local, leader: NodeId, to: StaleCopy) {
+    let mut noted = local
+        .stale_copy
+        .lock()
+        .expect("no holder of this lock panics");
     if *noted >= Some(to) {
         return;
     }
@@ -203,7 +211,7 @@ mod tests {
     fn found(
         voters: &[NodeId],
         record: Record,
-        change: impl FnOnce(&mut Standing),
+        change: impl FnOnce(&mut MemberStatus),
     ) -> Option<Finding> {
         let contact = Contact {
             dialler: Dialler::ThisReplica,
@@ -216,21 +224,21 @@ mod tests {
     fn found_in(
         contact: Contact,
         voters: &[NodeId],
-        change: impl FnOnce(&mut Standing),
+        change: impl FnOnce(&mut MemberStatus),
     ) -> Option<Finding> {
         let own = Identity {
             cluster_id: "c.recovered-1".to_owned(),
             node_id: 1,
             directory_id: "own".to_owned(),
         };
-        let mut theirs = Standing {
+        let mut theirs = MemberStatus {
             newest_kind: NEWEST_KIND,
             cluster_id: own.cluster_id.clone(),
             sender: 2,
             sender_directory: "two".to_owned(),
-            sender_seat: Seat::Voter,
+            sender_role: MemberRole::Voter,
             settled_at: 10,
-            receiver_seat: Seat::Voter,
+            receiver_role: MemberRole::Voter,
             receiver_directory: Some("own".to_owned()),
             sender_addresses: Vec::new(),
         };
@@ -239,7 +247,7 @@ mod tests {
     }
 
     /// The same, if the peer knows replica 1 by another directory.
-    fn accused(record: Record, change: impl FnOnce(&mut Standing)) -> Option<Finding> {
+    fn accused(record: Record, change: impl FnOnce(&mut MemberStatus)) -> Option<Finding> {
         found(&[1, 2, 3], record, |theirs| {
             theirs.receiver_directory = Some("other".to_owned());
             change(theirs);
@@ -251,9 +259,9 @@ mod tests {
         let lost = Some(Finding::OtherDirectory);
         assert_eq!(accused(Record::Missing, |_| {}), lost);
         assert_eq!(accused(Record::Agrees, |_| {}), lost);
-        let removed = |theirs: &mut Standing| theirs.receiver_seat = Seat::NoMember;
+        let removed = |theirs: &mut MemberStatus| theirs.receiver_role = MemberRole::NoMember;
         assert_eq!(accused(Record::Missing, removed), lost);
-        let recovered = |theirs: &mut Standing| theirs.cluster_id.push_str(".recovered-2");
+        let recovered = |theirs: &mut MemberStatus| theirs.cluster_id.push_str(".recovered-2");
         assert_eq!(accused(Record::Missing, recovered), lost);
     }
 
@@ -262,18 +270,18 @@ mod tests {
         assert_eq!(found(&[1, 2, 3], Record::Agrees, |_| {}), None);
         // The peer was emptied itself.
         assert_eq!(accused(Record::Differs, |_| {}), None);
-        let learner = |theirs: &mut Standing| theirs.sender_seat = Seat::Learner;
+        let learner = |theirs: &mut MemberStatus| theirs.sender_role = MemberRole::Learner;
         assert_eq!(accused(Record::Agrees, learner), None);
-        let old_side = |theirs: &mut Standing| theirs.cluster_id = "c".to_owned();
+        let old_side = |theirs: &mut MemberStatus| theirs.cluster_id = "c".to_owned();
         assert_eq!(accused(Record::Agrees, old_side), None);
         // The peer lacks the entry that lets this replica vote.
-        let lagging = |theirs: &mut Standing| theirs.receiver_seat = Seat::Learner;
+        let lagging = |theirs: &mut MemberStatus| theirs.receiver_role = MemberRole::Learner;
         assert_eq!(accused(Record::Agrees, lagging), None);
     }
 
     #[test]
     fn an_unlisted_peer_stops_only_a_replica_that_knows_no_voter_and_that_it_dials_as_one() {
-        let stops = |dialler, knows_a_voter, receiver_seat| {
+        let stops = |dialler, knows_a_voter, receiver_role| {
             let contact = Contact {
                 dialler,
                 record: Record::Missing,
@@ -281,14 +289,14 @@ mod tests {
             };
             let finding = found_in(contact, &[1, 3], |theirs| {
                 theirs.receiver_directory = Some("other".to_owned());
-                theirs.receiver_seat = receiver_seat;
+                theirs.receiver_role = receiver_role;
             });
             finding.is_some()
         };
-        assert!(stops(Dialler::Peer, false, Seat::Voter));
-        assert!(!stops(Dialler::ThisReplica, false, Seat::Voter));
-        assert!(!stops(Dialler::Peer, true, Seat::Voter));
-        assert!(!stops(Dialler::Peer, false, Seat::Learner));
+        assert!(stops(Dialler::Peer, false, MemberRole::Voter));
+        assert!(!stops(Dialler::ThisReplica, false, MemberRole::Voter));
+        assert!(!stops(Dialler::Peer, true, MemberRole::Voter));
+        assert!(!stops(Dialler::Peer, false, MemberRole::Learner));
     }
 
     #[test]
@@ -304,8 +312,8 @@ mod tests {
     #[test]
     fn only_later_committed_members_count() {
         let without_it = |settled_at| {
-            move |theirs: &mut Standing| {
-                (theirs.receiver_seat, theirs.settled_at) = (Seat::NoMember, settled_at);
+            move |theirs: &mut MemberStatus| {
+                (theirs.receiver_role, theirs.settled_at) = (MemberRole::NoMember, settled_at);
             }
         };
         let of_three = |settled_at| found(&[1, 2, 3], Record::Agrees, without_it(settled_at));

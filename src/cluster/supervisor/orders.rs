@@ -7,7 +7,7 @@ use telegraft_cluster::http::MAX_MEMBERS;
 use telegraft_cluster::local::{LinkCut, LinkFault, LocalError};
 use tokio::sync::oneshot;
 
-use super::Keeper;
+use super::Supervisor;
 use super::events::EventKind;
 use super::view::Process;
 use crate::cluster::print;
@@ -66,7 +66,7 @@ pub(in crate::cluster) enum Refused {
     OneGroup,
 }
 
-impl Keeper<'_> {
+impl Supervisor<'_> {
     pub(super) async fn carry_out(&mut self, action: Action) -> Result<(), Refused> {
         if self.is_done(&action) {
             return Ok(());

@@ -1,4 +1,4 @@
-//! Decisions that depend on the room on the disks: what a leader keeps for its followers, and whether its majority has room.
+//! Decisions that depend on the space on the disks: what a leader keeps for its followers, and whether its majority has space.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -22,7 +22,7 @@ const REPORT_LIFETIME: Duration = HOUSEKEEPING.saturating_mul(6);
 pub(super) struct FullDisks {
     /// When each follower last reported. It repeats its report while its disk is full, so an old one no longer counts.
     received: BTreeMap<NodeId, Time>,
-    /// When this replica last reported; none if it has reported room since.
+    /// When this replica last reported; none if it has reported space since.
     sent: Option<Time>,
 }
 
@@ -51,28 +51,28 @@ impl Consensus {
     }
 
     /// The first entry that the log must keep. ⚠ A leader waits for its followers only while the entries that it holds for them
-    /// take less room than its disk has left. A majority has these entries, and a checkpoint can replace them. It never
+    /// take less space than its disk has left. A majority has these entries, and a checkpoint can replace them. It never
     /// waits for a follower whose disk is full: that one cannot store the entries, and the checkpoint frees its disk.
     fn first_to_keep(&self, now: Time) -> LogIndex {
         let full: Vec<NodeId> = self.full_disks.received.keys().copied().collect();
-        let first = |patience| {
-            let forgettable = self.core.forgettable_without(now, patience, &full);
+        let first = |timeout| {
+            let forgettable = self.core.forgettable_without(now, timeout, &full);
             self.dropped_before.clamp(1, forgettable + 1)
         };
         let (for_followers, for_itself) = (
-            first(self.admission.follower_patience),
+            first(self.admission.follower_timeout),
             first(Duration::ZERO),
         );
         let held_bytes = self.reader.bytes_between(for_followers, for_itself);
-        if held_bytes > self.context.shared.room_bytes().min(MAX_HELD_BYTES) {
+        if held_bytes > self.context.shared.free_bytes().min(MAX_HELD_BYTES) {
             for_itself
         } else {
             for_followers
         }
     }
 
-    /// Tells the leader while this replica's disk is full, and when it has room again. ⚠ The report must leave before the
-    /// acknowledgement of entries in the ballast's room, or the leader would take further writes.
+    /// Tells the leader while this replica's disk is full, and when it has space again. ⚠ The report must leave before the
+    /// acknowledgement of entries in the ballast's space, or the leader would take further writes.
     pub(super) fn report_disk(&mut self, now: Time) {
         let is_full = self.context.shared.health.is_full();
         let is_due = match self.full_disks.sent {
@@ -94,19 +94,19 @@ impl Consensus {
         } else {
             self.full_disks.received.remove(&peer);
         }
-        self.publish_room_of_majority(now);
+        self.publish_majority_space(now);
     }
 
     /// Publishes whether each majority of this leader needs a follower whose disk is full. Clients' writes would then spend the
     /// ballast that this follower needs to free its disk.
-    pub(super) fn publish_room_of_majority(&mut self, now: Time) {
+    pub(super) fn publish_majority_space(&mut self, now: Time) {
         let full = &mut self.full_disks.received;
         full.retain(|_, at| now.since(*at) < REPORT_LIFETIME);
         let (full, followers) = (&self.full_disks.received, self.judge_followers(now));
-        let has_room = |id| followers.get(&id).is_none_or(Judgement::can_store);
-        let lacks_room = !full.is_empty() && !self.core.members().1.agree(has_room);
-        let published = &self.context.shared.majority_lacks_room;
-        if published.swap(lacks_room, Ordering::Relaxed) != lacks_room && lacks_room {
+        let has_space = |id| followers.get(&id).is_none_or(Judgement::can_store);
+        let lacks_space = !full.is_empty() && !self.core.members().1.agree(has_space);
+        let published = &self.context.shared.majority_lacks_space;
+        if published.swap(lacks_space, Ordering::Relaxed) != lacks_space && lacks_space {
             let replicas: Vec<_> = full.keys().collect();
             tracing::warn!(
                 "writes are refused, because the disks of replicas {replicas:?} are full"

@@ -18,9 +18,9 @@ pub(super) const THREE_DIGITS: f64 = 999.0;
 /// A whole number of cores above this has probably lost its point.
 pub(super) const MANY_CORES: f64 = 99.0;
 
-/// A column, and the largest value that it can have in a row.
+/// An upper bound for one column, derived from the rest of the row.
 #[derive(Clone, Copy, Debug)]
-pub enum Ceiling {
+pub enum SanityCheck {
     /// No true row has more.
     Certain(&'static str, f64),
     /// Few true rows have more. So this applies only to a number without decimals, which this program never writes into a
@@ -28,15 +28,15 @@ pub enum Ceiling {
     Likely(&'static str, f64),
 }
 
-/// Checks the cells of a row against the ceilings that follow from its values.
+/// Checks the cells of a row against the upper bounds that follow from its values.
 pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), Wrong> {
-    for ceiling in row.ceilings() {
-        let (Ceiling::Certain(column, most) | Ceiling::Likely(column, most)) = ceiling;
+    for bound in row.sanity_checks() {
+        let (SanityCheck::Certain(column, most) | SanityCheck::Likely(column, most)) = bound;
         let text = cells.column(column);
         let is_excess = |value: f64| {
             let lacks_decimals =
                 value.fract() == 0.0 && !text.trim_end_matches('0').ends_with(['.', ',']);
-            value.abs() > most && (lacks_decimals || matches!(ceiling, Ceiling::Certain(..)))
+            value.abs() > most && (lacks_decimals || matches!(bound, SanityCheck::Certain(..)))
         };
         if cells.real_in(text).is_ok_and(is_excess) {
             return Err(Wrong {

@@ -33,7 +33,7 @@ const INTERVAL: Duration = Duration::from_millis(200);
 /// The time limit for a replica's answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
 
-pub(super) struct Keeper<'a> {
+pub(super) struct Supervisor<'a> {
     cluster: &'a mut LocalCluster,
     args: &'a Args,
     client: ReplicaClient,
@@ -50,7 +50,7 @@ pub(super) struct Keeper<'a> {
     last_error: String,
 }
 
-impl<'a> Keeper<'a> {
+impl<'a> Supervisor<'a> {
     /// The replicas were started with the further `arguments`.
     pub(super) fn new(
         cluster: &'a mut LocalCluster,
@@ -58,7 +58,7 @@ impl<'a> Keeper<'a> {
         arguments: Vec<String>,
         certs: Option<ClientCerts>,
     ) -> Self {
-        Keeper {
+        Supervisor {
             cluster,
             args,
             client: ReplicaClient::alone(ANSWER_TIMEOUT, certs),
