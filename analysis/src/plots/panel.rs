@@ -56,8 +56,8 @@ pub(super) fn widest<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
 pub(super) enum End {
     Left,
     Right,
-    /// Below the line, because another line is close above it.
-    RightBelow,
+    /// Below the line and at its other end, because another line with its label is close above it.
+    LeftBelow,
 }
 
 /// Returns the style of a tick's grid line.
@@ -242,11 +242,11 @@ impl<'a> Panel<'a> {
         let y = self.at(0.0, value).1;
         self.canvas.path(&[(left, y), (right, y)], line(paint, 1.6));
         let label = fit(label, SIZE, right - left - 8.0);
-        let below = end == End::RightBelow || y - top < 16.0;
+        let below = end == End::LeftBelow || y - top < 16.0;
         let y = if below { y + 11.0 } else { y - 10.0 };
         match end {
-            End::Left => self.canvas.text((left + 6.0, y), &label, Anchor::Right),
-            End::Right | End::RightBelow => {
+            End::Left | End::LeftBelow => self.canvas.text((left + 6.0, y), &label, Anchor::Right),
+            End::Right => {
                 self.canvas.text((right - 4.0, y), &label, Anchor::Left);
             }
         }

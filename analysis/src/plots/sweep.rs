@@ -344,7 +344,7 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     for (label, DrawnEstimate { value, .. }) in ceilings {
         let y = panel.at(0.0, value).1;
         let end = if y - above < 24.0 {
-            End::RightBelow
+            End::LeftBelow
         } else {
             End::Right
         };

@@ -9,8 +9,8 @@ use super::lists::distinct;
 use super::phrases::whole;
 use super::table::{Column, MARK, Table};
 use super::text::Text;
-use super::trials;
 use super::varied::{Varied, varied};
+use super::{caveats, trials};
 use crate::groups::group::{Group, groups};
 use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
@@ -152,6 +152,7 @@ impl<'a> Context<'a> {
         Table {
             conditions: conditions(self.data, &runs),
             notes: not_counted(groups),
+            caveats: caveats::of(self, groups),
             ..Table::new(
                 name,
                 Text::parse(caption).then(trials::in_caption(groups)),

@@ -18,6 +18,7 @@
 //! | `paper/` | a LaTeX project with a part of the report |
 
 mod audit;
+mod caveats;
 mod cells;
 mod colours;
 mod compose;

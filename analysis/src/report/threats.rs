@@ -7,6 +7,7 @@ use telegraft_formats::systems::Promise;
 use super::context::Context;
 use super::lists::{distinct, listed};
 use super::phrases::counted;
+use super::results::latency::generator_delay;
 use super::results::stress::effective_faults;
 use super::site::{self, is_local};
 use super::text::Text;
@@ -55,6 +56,7 @@ fn machines(context: &Context<'_>) -> Threat {
         found.push("So the numbers do not predict a cluster on several machines.".to_owned());
     }
     found.extend(generator(runs));
+    found.extend(generator_delay(&context.all()));
     found.extend(stalling_disk(context));
     found.extend(hosts::limits(data));
     found.extend(directories(runs).map(str::to_owned));

@@ -1,10 +1,11 @@
-//! The conclusions of the paper. Each is a lesson that the data select, with its conditions, and the figures behind it.
+//! The conclusions of the paper. Each is a lesson that the data select, with its conditions, its reason and its caveats.
 
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
-use super::latency::loads;
-use super::speed::clients;
+use super::latency::{loads, sentence};
+use super::speed::{clients, usual};
+use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
@@ -14,10 +15,10 @@ use crate::report::context::Context;
 use crate::report::document::Document;
 use crate::report::phrases::{self, number, whole};
 use crate::report::results::speed::share_of_ceiling;
-use crate::report::results::{actors, failover, floor, latency, replicas, stress, transports};
-use crate::report::site;
+use crate::report::results::{actors, failover, floor, replicas, sharing, stress, transports};
 use crate::report::summary::Summary;
 use crate::report::table::{Cell, Table};
+use crate::report::{caveats, site};
 
 /// People do not notice a shorter wait.
 const IMMEDIATE_MS: f64 = 100.0;
@@ -28,8 +29,26 @@ const MUCH: f64 = 1.5;
 /// What the results teach on a topic.
 pub(super) struct Conclusion {
     pub(super) lesson: String,
-    /// The measurements that support it.
-    pub(super) evidence: String,
+    /// Why it is so, with the measurements that show it.
+    pub(super) reasons: Vec<String>,
+    /// What limits the worth of these measurements.
+    pub(super) caveats: Vec<String>,
+}
+
+impl Conclusion {
+    /// Returns a lesson from these configurations. Reasons that the data do not support are `None`.
+    fn new(
+        context: &Context<'_>,
+        groups: &[&Group<'_>],
+        lesson: String,
+        reasons: impl IntoIterator<Item = Option<String>>,
+    ) -> Option<Conclusion> {
+        Some(Conclusion {
+            lesson,
+            reasons: reasons.into_iter().flatten().collect(),
+            caveats: caveats::of(context, groups),
+        })
+    }
 }
 
 /// Returns the conclusions that the results allow, in the order of the questions.
@@ -40,7 +59,7 @@ pub(super) fn conclusions(
 ) -> Vec<Conclusion> {
     let all = [
         on_bets(context),
-        Some(on_consistency(context, summary)),
+        on_consistency(context, summary),
         on_consensus(context),
         on_latency(context, document),
         on_outage(context),
@@ -53,14 +72,16 @@ pub(super) fn conclusions(
 pub(super) fn on_bets(context: &Context<'_>) -> Option<Conclusion> {
     let verdicts = actors::verdicts(context);
     let judgements = Vec::from_iter(verdicts.iter().map(|it| it.judgement.to_lowercase()));
-    let evidence = verdicts.iter().map(|it| phrases::sentence(&it.evidence));
-    Some(Conclusion {
-        lesson: format!("Under overload, {}.", judgements.join("; ")),
-        evidence: evidence.reduce(|all, next| all + " " + &next)?,
-    })
+    let groups = Vec::from_iter(verdicts.iter().flat_map(|it| it.groups));
+    groups.first()?;
+    let lesson = format!("Under overload, {}.", judgements.join("; "));
+    let reasons = verdicts
+        .into_iter()
+        .map(|it| it.reason.or(Some(phrases::sentence(&it.evidence))));
+    Conclusion::new(context, &groups, lesson, reasons)
 }
 
-fn on_consistency(context: &Context<'_>, summary: &Summary) -> Conclusion {
+fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
     let lesson = match (summary.consistent, context.data.stress.is_empty()) {
         (None, _) => "These runs do not show whether the replicas are consistent.",
         (Some(false), _) => "The cluster does not keep its promises.",
@@ -69,10 +90,14 @@ fn on_consistency(context: &Context<'_>, summary: &Summary) -> Conclusion {
         }
         (Some(true), false) => "Under the faults that were tried, the replicas agree on one order.",
     };
-    Conclusion {
-        lesson: lesson.to_owned(),
-        evidence: summary.verdict.clone(),
-    }
+    let is_shown = summary.consistent == Some(true) && !context.data.stress.is_empty();
+    let why = "Any two majorities share a replica, so a new leader has every acknowledged message. But a follower learns of \
+               a commit later than its leader, and not at all while it is cut off. So only a read that asks a majority is sure to be fresh.";
+    let reasons = [
+        is_shown.then(|| why.to_owned()),
+        Some(summary.verdict.clone()),
+    ];
+    Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 
 /// Says where, under which load and by how much a change moves the throughput of `group`.
@@ -100,17 +125,29 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
     )
 }
 
-/// Compares the usual cluster with its ceiling.
-fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
-    let group = *transports::with_ceilings(context).first()?;
+/// Compares the usual cluster with its ceiling, and divides the loss between the log and the replication.
+pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
+    let group = usual(context)?;
     let found = share_of_ceiling(group, whole(group), context)?;
     let [with, without] = found.figures.map(sig3);
-    Some(Conclusion {
-        lesson: effect(context, group, "consensus", found),
-        evidence: format!(
-            "The cluster handles {with} operations a second, and the same server without consensus and log {without}."
-        ),
-    })
+    let rates = format!(
+        "The cluster handles {with} operations a second, and the same server without consensus and log {without}."
+    );
+    let is_alone = |it: &&Group<'_>| it.any().replicas == 1 && same_but_replicas(it, group);
+    let alone = context.groups.iter().find(is_alone);
+    let alone = alone.and_then(|it| share_of_ceiling(it, whole(it), context));
+    let alone = alone
+        .filter(|it| it.is_seen() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0);
+    let parts = alone.map(|it| {
+        let shared = if sharing::competed(group) { ", and from followers that take the same processors" } else { "" };
+        format!(
+            "A single replica, which stores its log but agrees with no one, already loses {} of these points. The rest comes from \
+             replication{shared}.",
+            percent_off(it.ratio.value)
+        )
+    });
+    let lesson = effect(context, group, "consensus with its log", found);
+    Conclusion::new(context, &[group], lesson, [Some(rates), parts])
 }
 
 /// Judges the wait of the usual load, and then that with the slowest network or disk.
@@ -126,7 +163,7 @@ fn on_latency(context: &Context<'_>, document: &Document) -> Option<Conclusion> 
         _ => "notice the slowest answers",
     };
     let mut lesson = format!("{place}, users would {notice}.");
-    let mut evidence = latency::answer(context)?;
+    let mut reasons = vec![sentence(context, group)];
     let floors = floor::short_table(context);
     if let Some([floor, p50]) = slowest([&floors].into_iter().chain(document.table("places"))) {
         lesson += if p50.value < floor.value * MUCH {
@@ -134,11 +171,12 @@ fn on_latency(context: &Context<'_>, document: &Document) -> Option<Conclusion> 
         } else {
             " Network and disk alone do not explain the wait."
         };
-        evidence += &format!(
-            " In the slowest case, network and disk need {floor} ms, and the median is {p50} ms."
-        );
+        reasons.push(Some(format!(
+            "A send must wait for one round trip to a majority and for one sync. In the slowest case, these need {floor} ms, \
+             and the median is {p50} ms."
+        )));
     }
-    Some(Conclusion { lesson, evidence })
+    Conclusion::new(context, &[group], lesson, reasons)
 }
 
 /// Returns the highest floor in these tables, with the median beside it.
@@ -159,25 +197,28 @@ fn slowest<'t>(tables: impl Iterator<Item = &'t Table>) -> Option<[Number; 2]> {
 /// Compares the outage after the measured fault with the election timeout. The faults of a stress run may cost more.
 fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let group = failover::usual(context)?[0];
-    let [least, most] = failover::election_ms(group.any())?;
-    let outage = cells::rounded(failover::outage_ms(group)?);
-    let (effect, bound) = if failover::unended(group) > 0 {
-        ("did not always resume before the trial ended", "more than ")
-    } else if outage.value > most.value * MUCH {
-        ("stop for much longer than an election timeout", "")
+    let [_, most] = failover::election_ms(group.any())?;
+    let (effect, why) = if failover::unended(group) > 0 {
+        ("did not always resume before the trial ended", None)
+    } else if failover::outage_ms(group)?.value > most.value * MUCH {
+        ("stop for much longer than an election timeout", None)
     } else {
-        ("resume within about one election timeout", "")
+        let why = "The followers notice a lost leader only when their timeout expires, so a shorter timeout shortens the gap.";
+        (
+            "resume within about one election timeout",
+            Some(why.to_owned()),
+        )
     };
-    let cluster = phrases::replicas(context, group);
-    let text = format!("They stop for {bound}{outage} ms ({cluster}, timeout {least}–{most} ms)");
-    let mut evidence = phrases::ended(context, &text, group, &[Setting::ElectionTimeout]);
-    if let Some(longest) = stress::longest_outage(&context.data.stress) {
-        evidence += &format!(
-            " Under the mixed faults of the stress test, writes stopped for up to {longest}."
-        );
-    }
+    let stressed = stress::longest_outage(&context.data.stress).map(|longest| {
+        format!("The faults of the stress test can stop a majority, and there writes stopped for up to {longest}.")
+    });
     let lesson = format!("After {}, writes {effect}.", failover::faults(group));
-    Some(Conclusion { lesson, evidence })
+    Conclusion::new(
+        context,
+        &[group],
+        lesson,
+        [why, failover::answer(context), stressed],
+    )
 }
 
 /// Compares the largest cluster with the smallest.
@@ -188,15 +229,18 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let found = difference(large, small, whole(large), Metric::OkPerS)?;
     let more = number(large.any().replicas);
     let change = format!("going from {} to {more}", phrases::replicas(context, small));
-    let mut evidence = replicas::answer(context)?;
-    if let spare @ 1.. = (large.any().replicas - 1) / 2 {
-        evidence += &format!(
-            " A cluster of {more} survives the loss of {}.",
-            number(spare)
-        );
-    }
+    let times = [small, large].map(|it| sharing::leader_us(it).map(sig3));
+    let why = (found.is_seen() && found.ratio.value < 1.0).then(|| match times {
+        [Some(from), Some(to)] => format!(
+            "The leader sends each entry to every follower, and its own time for an operation goes from {from} to {to} µs."
+        ),
+        _ => "The leader sends each entry to every follower, and handles each answer.".to_owned(),
+    });
+    let spare = Some((large.any().replicas - 1) / 2).filter(|it| *it > 0);
+    let spare = spare.map(|it| format!("A cluster of {more} survives the loss of {}.", number(it)));
     let lesson = effect(context, large, &change, found);
-    Some(Conclusion { lesson, evidence })
+    let reasons = [why, replicas::on_sharing(context), spare];
+    Conclusion::new(context, &[small, large], lesson, reasons)
 }
 
 #[cfg(test)]

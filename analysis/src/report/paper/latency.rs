@@ -1,10 +1,11 @@
 //! The response times that users of a chat would see.
 
+use super::workloads::chat_first;
 use crate::groups::group::Group;
-use crate::number::sig3;
 use crate::report::cells;
 use crate::report::context::{Context, of_first_directory};
-use crate::report::phrases::whole;
+use crate::report::phrases::mix;
+use crate::report::results::latency::of_group;
 use crate::report::table::{Cell, Column, Table};
 
 const CAPTION: &str = "Percentiles of the response time, over all trials together.";
@@ -19,7 +20,7 @@ const COLUMNS: [Column; 7] = [
     Column::number("p99_ms", "p99", "ms"),
 ];
 
-/// Returns the usual open loops without faults, or else the first usual configuration. The report's answer is on the first.
+/// Returns the usual open loops without faults, or else the first usual configuration. The first is most like a chat.
 pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut usual = of_first_directory(context.usual_groups(), |it| it.directory());
     let is_calm = |it: &&Group<'_>| it.is_open() && !it.runs.iter().any(|run| run.has_faults());
@@ -28,24 +29,16 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     } else {
         usual.truncate(1);
     }
-    usual
+    chat_first(context, usual)
 }
 
-/// Returns a sentence on each load after the first.
-pub(super) fn further(context: &Context<'_>) -> Vec<String> {
-    let sentence = |group: &Group<'_>| {
-        let at = |per_mille| cells::response_ms(group, whole(group), per_mille).map(sig3);
-        let (half, most) = (at(500)?, at(990)?);
-        Some(format!(
-            "In the workload {}, half of all operations take at most {half} ms, and 99 % at most {most} ms.",
-            group.any().workload
-        ))
-    };
-    loads(context)
-        .into_iter()
-        .skip(1)
-        .filter_map(sentence)
-        .collect()
+/// Gives the response times of a load.
+pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let (name, mix) = (&group.any().workload, mix(context, group));
+    Some(format!(
+        "{} (workload {name}, {mix}).",
+        of_group(context, group)?.strip_suffix('.')?
+    ))
 }
 
 /// Has a row for each operation of each load.

@@ -18,13 +18,14 @@ use questions::{Part, present};
 
 use super::context::Context;
 use super::document::{Block, Document, Figure};
-use super::lists::listed;
+use super::lists::{distinct, listed};
 use super::summary::{Question, Summary};
 use super::table::Table;
 use super::table::latex::escape;
 use super::text::Text;
-use super::{own_files, site, threats, values, warnings};
+use super::{caveats, own_files, site, threats, values, warnings};
 use crate::input::data::{Data, Source};
+use crate::input::system::has_system_file;
 use crate::{AnalysisError, io_failure};
 
 const MAIN: &str = include_str!("main.tex");
@@ -64,7 +65,9 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
     let mut texts = vec![
         (
             "values".to_owned(),
-            values::values(&context, &summary, &document) + &switches.collect::<String>(),
+            values::values(&context, &summary, &document)
+                + &credit(&context)
+                + &switches.collect::<String>(),
         ),
         ("abstract".to_owned(), in_short(&context, &summary)),
         ("method".to_owned(), method(&context, &document)),
@@ -90,9 +93,10 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
         texts.map(|(name, text)| (format!("{name}.tex"), format!("{MARK}{text}").into_bytes())),
     );
     replace(&out.join(GENERATED), &files)?;
-    let unanswered = parts
-        .iter()
-        .filter(|part| part.answer.is_empty() && part.switch.is_none());
+    let unanswered = parts.iter().filter(|part| {
+        let is_open = part.answer.is_empty() || part.name == "consistency" && part.lack.is_some();
+        is_open && part.switch.is_none()
+    });
     Ok(Paper {
         is_new: create_main(&out.join("main.tex"))?,
         origin: origin(&data),
@@ -149,8 +153,9 @@ fn list(items: &[Text]) -> String {
 
 fn lessons(conclusions: &[Conclusion]) -> String {
     let item = |it: &Conclusion| {
+        let evidence = [&it.reasons[..], &it.caveats].concat().join(" ");
         let [lesson, evidence] =
-            [&it.lesson, &it.evidence].map(|it| escape::text(Text::plain(it).spans()));
+            [&it.lesson, &evidence].map(|it| escape::text(Text::plain(it).spans()));
         format!("\\item \\textbf{{{lesson}}} {evidence}\n")
     };
     let items: String = conclusions.iter().map(item).collect();
@@ -184,19 +189,58 @@ fn origin(data: &Data) -> String {
     }
 }
 
+/// Whether the paper is about the author's own program behind a system file, and not about Telegraft's cluster.
+fn is_own(context: &Context<'_>) -> bool {
+    context
+        .data
+        .runs
+        .iter()
+        .any(|run| has_system_file(run.any()))
+}
+
+/// Returns the macros with which `main.tex` credits Telegraft.
+fn credit(context: &Context<'_>) -> String {
+    let built = context
+        .data
+        .sources
+        .iter()
+        .find_map(|it| it.environment.as_ref());
+    let version = built.map_or("unknown".to_owned(), |it| {
+        let revision = it.git_revision.as_deref().unwrap_or("unknown");
+        format!("{}, revision {revision:.12}", it.version)
+    });
+    let own = if is_own(context) {
+        "\\newcommand{\\IsOwnProgram}{}\n"
+    } else {
+        ""
+    };
+    format!(
+        "\\newcommand{{\\TelegraftVersion}}{{{}}}\n{own}",
+        escape::escape(&version)
+    )
+}
+
+/// Returns the abstract. It answers the title's question first, for the load of a chat.
 fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     let answer = |question| summary.answers_to(question).next().map(str::to_owned);
-    let lesson = |it: Conclusion| it.lesson;
-    let speed = present([
-        speed::answer(context),
-        answer(Question::Latency),
-        answer(Question::Failover),
+    let lessons = [
+        conclusions::on_consensus(context),
+        conclusions::on_replicas(context),
+        conclusions::on_bets(context),
+    ];
+    let quoted = present([
+        speed::usual(context),
+        latency::loads(context).first().copied(),
     ]);
-    let design = present([
-        conclusions::on_replicas(context)
-            .map(lesson)
-            .or_else(|| answer(Question::Replicas)),
-        conclusions::on_bets(context).map(lesson),
+    let has_caveats = lessons.iter().flatten().any(|it| !it.caveats.is_empty())
+        || !caveats::of(context, &quoted).is_empty();
+    let [consensus, replicas, bets] = lessons.map(|it| Some(it?.lesson));
+    let load = latency::loads(context).first().copied();
+    let cost = present([
+        consensus,
+        speed::answer(context),
+        load.and_then(|it| latency::sentence(context, it)),
+        replicas.or_else(|| answer(Question::Replicas)),
     ]);
     let first = context.data.runs.first();
     let site = first.map_or(String::new(), |run| site::sentence(context.data, run));
@@ -206,14 +250,26 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     } else {
         "Are all replicas really consistent at any time?"
     };
+    let subject = if is_own(context) {
+        "the author's own replicated chat, with the load generator of Telegraft"
+    } else {
+        "Telegraft, an existing chat that is replicated with Raft and built from actors"
+    };
+    let rest = present([
+        Some(format!("{consistency} {}", summary.verdict)),
+        answer(Question::Failover),
+        bets,
+    ]);
+    let caveats = if has_caveats {
+        " Some of these figures have caveats, which stand beside the results."
+    } else {
+        ""
+    };
     let paragraphs = [
-        format!(
-            "This report measures a chat that is replicated with Raft and built from actors. {site} {consistency} {}",
-            summary.verdict
-        ),
-        speed.join(" "),
-        design.join(" "),
-        origin(context.data),
+        format!("What does consensus cost a chat? This report measures {subject}. {site}"),
+        cost.join(" "),
+        rest.join(" "),
+        origin(context.data) + caveats,
     ];
     let text: String = paragraphs.map(|it| paragraph(&Text::plain(it))).concat();
     format!(
@@ -277,7 +333,19 @@ fn answer(part: &Part) -> String {
         _ => format!(" {floats} show the measurements."),
     };
     let text: String = part.answer.iter().map(paragraph).collect();
-    format!("{}{shown}\n{}", text.trim_end(), list(&part.details))
+    let lack = part
+        .lack
+        .map_or(String::new(), |it| paragraph(&Text::parse(it)));
+    let caveats = distinct(part.tables.iter().flat_map(|it| it.caveats.clone()));
+    let caveats = match caveats.join(" ").as_str() {
+        "" => String::new(),
+        all => "\n".to_owned() + &paragraph(&Text::parse("*Caveats.* ").then(Text::plain(all))),
+    };
+    format!(
+        "{lack}{}{shown}\n{}{caveats}",
+        text.trim_end(),
+        list(&part.details)
+    )
 }
 
 /// Returns the figures of a part, with the names of their files and labels.

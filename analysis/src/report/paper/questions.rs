@@ -11,12 +11,20 @@ use crate::report::table::{Cell, Table};
 use crate::report::text::Text;
 use crate::report::{english, sweep_figures};
 
+const NO_STRESS: &str = "These results do not answer this question, because an audit after the load says nothing about the time \
+    before it. `telegraft bench exam` has a stress run with faults.";
+
+const NO_CONDITIONS: &str =
+    "These results have no slower network or disk. `telegraft bench exam` measures them.";
+
 /// What the paper says on a question.
 pub(super) struct Part {
     /// The beginning of the names of its files.
     pub(super) name: &'static str,
     /// The paragraphs of the answer; none if the results have no answer.
     pub(super) answer: Vec<Text>,
+    /// Says what the results lack for a whole answer, and which command measures it.
+    pub(super) lack: Option<&'static str>,
     /// The findings that follow the answer as a list.
     pub(super) details: Vec<Text>,
     pub(super) figures: Vec<Figure>,
@@ -79,6 +87,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     let of_section = |name, switch| Part {
         name,
         answer: answers_of(document, name),
+        lack: None,
         details: Vec::new(),
         figures: figure(&[name]),
         tables: table(&[name]).into_iter().collect(),
@@ -99,6 +108,18 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     let mut elections = of_section("elections", Some("HasElections"));
     elections.answer =
         joined(plain(Vec::from_iter(results::elections::extent(context))).chain(elections.answer));
+    let loads = latency::loads(context);
+    let workload = loads.first().map_or("", |it| &it.any().workload);
+    let percentiles = format!("percentiles-{workload}");
+    let mut times = Vec::from_iter(loads.iter().filter_map(|it| latency::sentence(context, it)));
+    // The summary has more if deliveries or a large log were measured.
+    let is_news = |text: &&str| {
+        !times
+            .iter()
+            .any(|it| it.starts_with(text.trim_end_matches('.')))
+    };
+    let more = summary.answers_to(Question::Latency).find(is_news);
+    times.extend(more.map(str::to_owned));
     let parts = [
         actors,
         Part {
@@ -108,6 +129,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
                 joined(stressed.chain(outage).chain(consistency::findings(context))),
             ]
             .concat(),
+            lack: context.data.stress.is_empty().then_some(NO_STRESS),
             details: Vec::new(),
             figures: figure(&["stress-", "lag-"]),
             tables: Vec::from_iter(
@@ -117,6 +139,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         },
         Part {
             name: "speed",
+            lack: None,
             answer: [
                 joined(plain(present([
                     speed::answer(context),
@@ -143,12 +166,11 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         },
         Part {
             name: "latency",
+            lack: floor::short_table(context)
+                .is_empty()
+                .then_some(NO_CONDITIONS),
             answer: [
-                joined(
-                    answers(&[Question::Latency])
-                        .into_iter()
-                        .chain(plain(latency::further(context))),
-                ),
+                joined(plain(times)),
                 joined(
                     conditions(context, summary)
                         .map(Text::plain)
@@ -157,7 +179,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
             ]
             .concat(),
             details: Vec::new(),
-            figures: figure(&["floor", "percentiles-"]),
+            figures: figure(&["floor", &percentiles]),
             tables: present([
                 own(latency::table(context)),
                 own(floor::short_table(context)).or_else(|| table(&["latency-typical"])),
@@ -169,6 +191,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         elections,
         Part {
             name: "replicas",
+            lack: None,
             answer: answers(&[Question::Replicas]),
             details: Vec::new(),
             figures: figure(&["cost-replicas", "throughput-replicas", "latency-replicas"]),

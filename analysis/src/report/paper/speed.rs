@@ -2,6 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::workloads::chat_first;
 use crate::groups::group::{Group, ceiling};
 use crate::number::sig3;
 use crate::plots::Colour;
@@ -56,9 +57,9 @@ pub(super) fn transport(group: &Group<'_>) -> &'static str {
     }
 }
 
-/// Returns the first usual configuration with a closed loop.
-fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
-    context.usual_closed().first().copied()
+/// Returns the usual configuration with a closed loop that is most like a chat.
+pub(super) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
+    chat_first(context, context.usual_closed()).first().copied()
 }
 
 /// Returns the load under which the cluster of `usual` was fastest. More clients may need a larger mailbox.
@@ -81,7 +82,7 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<
     })
 }
 
-/// Gives the rate of the usual cluster under the first workload.
+/// Gives the rate of the usual cluster under that load.
 pub(super) fn answer(context: &Context<'_>) -> Option<String> {
     handles(context, usual(context)?, "")
 }

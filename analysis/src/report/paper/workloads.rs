@@ -9,7 +9,7 @@ use crate::input::op::ALL;
 use crate::number::plain;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
-use crate::report::phrases::several;
+use crate::report::phrases::{several, share_of_sends};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 
@@ -17,6 +17,9 @@ const CAPTION: &str = "\
 A number of clients means a *closed loop*: each client waits for an answer before it goes on. A rate means an *open loop*: \
 operations are due at their own times. A *read* asks for the messages of a room, and an *inbox read* for those of all rooms of \
 a user. A size with “about” is a median.";
+
+/// A load with a smaller share of sends has many more reads than writes.
+const MOSTLY_READS: f64 = 0.25;
 
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
@@ -27,6 +30,17 @@ const COLUMNS: [Column; 7] = [
     Column::number("rooms", "rooms", ""),
     Column::text("message", "message"),
 ];
+
+/// Puts the loads of a chat first: those with writes, and with many more reads.
+pub(super) fn chat_first<'c, 'a>(
+    context: &Context<'_>,
+    mut groups: Vec<&'c Group<'a>>,
+) -> Vec<&'c Group<'a>> {
+    groups.sort_by_key(|it| {
+        !(f64::MIN_POSITIVE..MOSTLY_READS).contains(&share_of_sends(context, it))
+    });
+    groups
+}
 
 /// Has a row for each workload.
 pub(super) fn table(context: &Context<'_>) -> Table {

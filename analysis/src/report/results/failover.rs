@@ -11,7 +11,7 @@ use crate::report::cells::{self, estimate, heading, rounded};
 use crate::report::context::{Context, USUAL_REPLICAS, of_first_directory};
 use crate::report::document::Figure;
 use crate::report::facets::Facets;
-use crate::report::lists::{distinct, listed};
+use crate::report::lists::{distinct, listed, span};
 use crate::report::phrases::{self, ended, replicas, verb_ending};
 use crate::report::results::systems::side_by_side;
 use crate::report::sweep_figures;
@@ -202,8 +202,14 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         let election = election_ms(row).map_or(String::new(), |[least, most]| {
             format!(" ({name}{least}–{most} ms)")
         });
+        let range =
+            span(by_trial(group), sig3).filter(|it| it.contains(" to ") && unended(group) == 0);
         Some(match set.len() {
-            1 => format!("{ms} ms{election}"),
+            1 => {
+                range.map_or(format!("{ms} ms"), |it| {
+                    format!("{it} ms, {ms} ms on average")
+                }) + &election
+            }
             _ => format!("{ms} ms with {}{election}", row.system),
         })
     };

@@ -3,6 +3,7 @@
 use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::AS_NEEDED;
 
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
@@ -135,7 +136,10 @@ fn table_of(
         table.row(vec![
             Cell::text(&group.any().workload),
             system(group),
-            Cell::text(group.any().clients.to_string()),
+            match group.any().clients {
+                AS_NEEDED => Cell::Unknown,
+                clients => Cell::text(clients.to_string()),
+            },
             Cell::number(Some(floor_ms)),
             Cell::number(p50_ms),
             Cell::number(p50_ms.map(|p50_ms| p50_ms / floor_ms)),

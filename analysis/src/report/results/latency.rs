@@ -229,11 +229,16 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let Some(seen) = delivery::answer(context, group.directory()) {
         return Some(seen);
     }
-    let text = within(context, group)?;
-    let text = phrases::ended(context, &text, group, &said(context, group));
+    let text = of_group(context, group)?;
     let mut causes = group.counted.iter().flat_map(|run| run.causes());
     let has_waited = causes.any(|it| matches!(it, Cause::Connections(..) | Cause::Opening(_)));
     Some(text + if has_waited { WAITED } else { "" })
+}
+
+/// Gives the load of a group, and its response times.
+pub(crate) fn of_group(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let text = within(context, group)?;
+    Some(phrases::ended(context, &text, group, &said(context, group)))
 }
 
 /// Returns the settings that a sentence need not name once it has given the rate of an open loop, or the clients of a closed one.

@@ -149,7 +149,6 @@ pub(crate) fn shared_machine(context: &Context<'_>) -> Option<String> {
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let first = curves.first()?;
-    let is_shared = |sizes: &[&Group<'_>]| sharing::competed(sizes[sizes.len() - 1]);
     let mut common = phrases::load(context, first[0], &[Setting::Cpus]);
     let (mut text, trials) = effect(context, first, true)?;
     if first[0].any().cpus().is_some() {
@@ -166,26 +165,29 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     };
     common.insert(0, load);
     let text = ended_comparison(&text, &common, trials);
-    let further = match curves
-        .get(1)
-        .and_then(|it| Some((it, effect(context, it, false)?)))
-    {
-        Some((sizes, (effect, trials))) => {
-            let how = if is_shared(sizes) {
-                "When they compete for the processors of"
-            } else {
-                "With all processors of"
-            };
-            format!(" {how} one machine, {effect}{}.", phrases::untested(trials))
-        }
-        None if !is_shared(first) => String::new(),
-        None if first[0].any().cpus().is_some() => {
-            " The machine was busy all the same: take a smaller --cpus.".to_owned()
-        }
-        None => " They shared this machine's busy processors; --cpus 0.1 gives each its own share."
-            .to_owned(),
-    };
-    Some(text + &further)
+    Some(on_sharing(context).map_or(text.clone(), |more| format!("{text} {more}")))
+}
+
+/// Gives the cost on the whole machine after that with a share each, or says that the replicas competed for processors.
+pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
+    let curves = curves(context);
+    let largest = *curves.last()?.last()?;
+    let is_shared = sharing::competed(largest);
+    if let Some((effect, trials)) = curves.get(1).and_then(|it| effect(context, it, false)) {
+        let how = if is_shared {
+            "When they compete for the"
+        } else {
+            "With all"
+        };
+        let untested = phrases::untested(trials);
+        return Some(format!(
+            "{how} processors of one machine, {effect}{untested}."
+        ));
+    }
+    is_shared.then(|| match largest.any().cpus() {
+        Some(_) => "The machine was busy all the same: take a smaller --cpus.".to_owned(),
+        None => "The replicas shared the machine's busy processors; --cpus 0.1 gives each its own share.".to_owned(),
+    })
 }
 
 /// Says what each step changes, and in how many trials. For open loops, it compares the p99 of the largest and the smallest

@@ -1,8 +1,9 @@
 //! The stages of a write in the leader, and how long they take.
 
-use telegraft_formats::results::StageRow;
+use telegraft_formats::results::{LatencyUs, StageRow};
 
 use crate::groups::group::Group;
+use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::plots::stages::StageMeans;
 use crate::report::cells::{self, ms};
@@ -13,7 +14,7 @@ const CAPTION: &str = "\
 Mean times over all writes of the trials. *Queue*: from the arrival in the leader's \
 mailbox to the proposal. *Commit*: until a majority has the entry. *Apply*: until the leader has \
 applied it. *Own log write*: one append to the leader's own log, which may carry many writes; it \
-is part of the commit time. *Commit p99*: the 99th percentile in the best and the worst trial. \
+is part of the commit time. *Commit p99*: the 99th percentile in the best and the worst trial, estimated from coarse buckets. \
 The rest of the response time is spent in HTTP and waiting for a processor.";
 
 const COLUMNS: [Column; 7] = [
@@ -70,7 +71,12 @@ fn commit_p99_ms(run: &Run) -> Option<f64> {
     let leader = leader(&run.stages)?;
     let mut rows = run.stages.iter();
     let commit = rows.find(|row| row.replica == leader && row.stage == "commit")?;
-    commit.p99_us.map(ms)
+    // The estimate may lie anywhere in its bucket, and no commit takes longer than its send.
+    let slowest_us = match run.row(ALL).map(|it| it.response_max_us) {
+        Some(LatencyUs::Known(us)) => us,
+        _ => u64::MAX,
+    };
+    commit.p99_us.map(|us| ms(us.min(slowest_us)))
 }
 
 /// The groups whose stages are known.

@@ -28,7 +28,7 @@ const ROWS: usize = 12;
 /// The answers that mostly repeat the table. If room is short, they go first, the last of them before the others.
 const REPEATING: [Question; 3] = [Question::Latency, Question::Workload, Question::Speed];
 
-/// The lines that a cut table needs for its head, one curve and its last line.
+/// The lines that a cut table needs for its head, one curve and its last line. It always gets them.
 const CUT_TABLE: usize = 5;
 
 /// The usual width of the column with the questions.
@@ -55,7 +55,11 @@ impl Summary {
         let free = LINES.saturating_sub(head.len() + end.len() + 2);
         let mut notes = self.notes.clone();
         let table_height = 1 + self.rows.len().min(ROWS);
-        let answers = self.answer_lines(free.saturating_sub(lines(&notes).len() + table_height));
+        let caveats = Vec::from_iter(notes.iter().filter(|it| is_caveat(it)).cloned());
+        let answers = self.answer_lines(
+            free.saturating_sub(lines(&notes).len() + table_height),
+            free.saturating_sub(lines(&caveats).len() + table_height.min(CUT_TABLE)),
+        );
         let free = free.saturating_sub(answers.len());
         // The first notes explain the columns, so they stay longest. Caveats always stay.
         while lines(&notes).len() + table_height.min(CUT_TABLE) > free
@@ -63,7 +67,7 @@ impl Summary {
         {
             notes.remove(last);
         }
-        let room = free.saturating_sub(lines(&notes).len());
+        let room = free.saturating_sub(lines(&notes).len()).max(CUT_TABLE);
         let table = self.table_lines(room);
         if table.first().is_some_and(|head| !head.contains("ceiling")) {
             notes.retain(|note| note != CEILING);
@@ -91,8 +95,8 @@ impl Summary {
         needed.into_iter().flatten().collect()
     }
 
-    /// Returns the needed answers, and as many others as fit into `room` lines.
-    fn answer_lines(&self, mut room: usize) -> Vec<String> {
+    /// Returns as many answers as fit into `room` lines. The needed ones may take up to `most` lines.
+    fn answer_lines(&self, mut room: usize, mut most: usize) -> Vec<String> {
         let questions = self.answers.iter().map(|it| label(it.question).len() + 1);
         let width = questions.fold(QUESTION, usize::max);
         let wrapped = |question, text: &str| {
@@ -108,11 +112,13 @@ impl Summary {
         let mut shown = vec![Vec::new(); self.answers.len()];
         for (at, answer) in by_need {
             let whole = wrapped(answer.question, &answer.text);
-            if at == 0 || whole.len() <= room {
+            let short = wrapped(answer.question, first_sentence(&answer.text));
+            if whole.len() <= if at == 0 { most } else { room } {
                 shown[at] = whole;
-            } else if needed.contains(&at) {
-                shown[at] = wrapped(answer.question, first_sentence(&answer.text));
+            } else if needed.contains(&at) && short.len() <= most {
+                shown[at] = short;
             }
+            most = most.saturating_sub(shown[at].len());
             room = room.saturating_sub(shown[at].len());
         }
         shown.concat()

@@ -41,6 +41,8 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<Cell>>,
     /// Explanations of marks in the table.
     pub(crate) notes: Vec<Text>,
+    /// What limits the worth of its figures. A report has this in its findings and warnings, and a paper beside its answers.
+    pub(crate) caveats: Vec<String>,
     /// The indexes of the rows that a write-up means if its key fits several. Otherwise it means the first.
     pub(crate) usual_rows: Vec<usize>,
     /// The indexes of the rows whose rate was set, so that its interval says nothing about the system.
@@ -221,6 +223,7 @@ impl Table {
             columns: columns.to_vec(),
             rows: Vec::new(),
             notes: Vec::new(),
+            caveats: Vec::new(),
             usual_rows: Vec::new(),
             set_rates: Vec::new(),
         }

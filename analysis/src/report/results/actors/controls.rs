@@ -4,8 +4,8 @@ use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 
 use super::{
-    DEPTH, HEARTBEAT, REFUSALS, RunMetric, SYNCS, conditions, differ_only_in, elections, has_lanes,
-    overall, overloaded, shown,
+    BATCH, DEPTH, HEARTBEAT, REFUSALS, RunMetric, SYNCS, conditions, differ_only_in, elections,
+    has_lanes, overall, overloaded, shown,
 };
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue};
@@ -71,13 +71,17 @@ impl Bet {
 }
 
 /// What a control shows about its bet.
-pub(crate) struct Verdict {
+pub(crate) struct Verdict<'c, 'a> {
     /// For example `A small mailbox backfires`.
     pub(crate) judgement: String,
     /// The sentences with the figures that decide. The first begins in lower case.
     pub(crate) evidence: String,
     /// The sentences with the other figures.
     pub(super) details: String,
+    /// Why the bet ended so, if the measurements show it.
+    pub(crate) reason: Option<String>,
+    /// The two configurations of the control.
+    pub(crate) groups: [&'c Group<'a>; 2],
 }
 
 /// A configuration that follows a bet, and one that does not but is equal otherwise.
@@ -190,7 +194,7 @@ impl<'c, 'a> Control<'c, 'a> {
     }
 
     /// Judges the bet by what it should improve. A bet that costs throughput is lost in any case.
-    fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict> {
+    fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict<'c, 'a>> {
         let outcome = |measure| self.difference(measure).map(|it| it.verdict());
         let mut observations = self.bet.observations();
         let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
@@ -224,6 +228,31 @@ impl<'c, 'a> Control<'c, 'a> {
             judgement: format!("{name} {outcome}"),
             evidence: format!("{change} ({load}), {}{parts}", self.clause(deciding)?),
             details: Vec::from_iter(details.iter().map(|it| phrases::sentence(it))).join(" "),
+            reason: self.reason(is_slower),
+            groups: [self.with, self.without],
+        })
+    }
+
+    /// Explains the outcome by what the leader did.
+    fn reason(&self, is_slower: bool) -> Option<String> {
+        let of = |measure| shown(self.with, measure).filter(|it| it.value > 0.0);
+        Some(match self.bet {
+            Bet::Batches if !is_slower && self.is_synced() => format!(
+                "Sends that wait share one sync: a batch has {} messages on average, and the leader needs only {} syncs a \
+                 second for {} operations.",
+                of(BATCH)?,
+                of(SYNCS)?,
+                of(RunMetric::Throughput)?
+            ),
+            Bet::SmallMailbox if is_slower => format!(
+                "A small mailbox sheds no load here, because refused clients try again: the leader spends time on {} refusals a second.",
+                of(REFUSALS)?
+            ),
+            Bet::Lanes if [self.with, self.without].map(elections) == [0, 0] => format!(
+                "Even in one queue, heartbeats are only {} ms late, which causes no election.",
+                shown(self.without, HEARTBEAT)?
+            ),
+            _ => return None,
         })
     }
 
@@ -237,7 +266,7 @@ impl<'c, 'a> Control<'c, 'a> {
 }
 
 /// Returns the verdict on each bet that has a control.
-pub(crate) fn verdicts(context: &Context<'_>) -> Vec<Verdict> {
+pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<Verdict<'c, 'a>> {
     let controls = controls(context).into_iter();
     controls.filter_map(|it| it.verdict(context)).collect()
 }

@@ -14,6 +14,7 @@ use crate::groups::settings::Aspect;
 use crate::input::cluster::{Actor, Rate};
 use crate::input::run::{Run, sum};
 use crate::number::{Number, count};
+use crate::report::caveats::{far_behind, lag};
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::lists::listed;
@@ -159,12 +160,6 @@ fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
     listed(&named, "and")
 }
 
-/// The most entries that a replica lacked at the end of a second.
-fn lag(run: &Run) -> Option<u64> {
-    let replicas = run.cluster.as_ref()?.replicas.values();
-    replicas.filter_map(|it| Some(it.lag_entries?.max)).max()
-}
-
 fn has_lanes(group: &Group<'_>) -> bool {
     group.any().mailbox == ReplicaMailbox::Lanes
 }
@@ -268,6 +263,6 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let batches = strain::batches(&groups).filter(|_| !found.is_empty());
     let refusals = groups.iter().filter_map(|group| strain::refusals(group));
     let strains = batches.into_iter().chain(refusals);
-    found.extend(strains.chain(strain::far_behind(&groups)).map(Text::plain));
+    found.extend(strains.chain(far_behind(context, &groups)).map(Text::plain));
     found
 }

@@ -1,17 +1,15 @@
-//! What an overload does inside the cluster: batches grow, the leader refuses requests, and a replica falls behind.
+//! What an overload does inside the cluster: batches grow, and the leader refuses requests.
 
 use std::collections::BTreeMap;
 
 use telegraft_formats::settings::Setting;
 
-use super::{BATCH, DEPTH, REFUSALS, RunMetric, conditions, differ_only_in, lag, overall};
+use super::{BATCH, DEPTH, REFUSALS, RunMetric, conditions, differ_only_in, overall};
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::number::{count, sig3};
+use crate::number::sig3;
 use crate::report::lists::listed;
 
-/// A replica is far behind if it lacks the writes of so many seconds.
-const FAR_BEHIND_S: f64 = 0.5;
 /// A depth below this share of the mailbox's size seems to leave room.
 const NEARLY_FULL: f64 = 0.9;
 
@@ -101,29 +99,4 @@ fn shares(reasons: &BTreeMap<&str, f64>) -> String {
             format!(" The reasons are {}.", listed(&shares, "and"))
         }
     }
-}
-
-/// Says in how many runs a replica was far behind, if any was.
-pub(super) fn far_behind(groups: &[&Group<'_>]) -> Option<String> {
-    let mut far = Vec::new();
-    for group in groups {
-        for run in &group.counted {
-            // Even a replica that keeps up may lack the entries of all open requests.
-            let entries = lag(run).filter(|entries| *entries > group.any().clients as u64);
-            let behind = entries.map(|entries| (entries, entries as f64 / run.ok_per_s()));
-            let behind = behind.filter(|(_, seconds)| (FAR_BEHIND_S..f64::MAX).contains(seconds));
-            far.extend(behind.map(|(entries, seconds)| (*group, entries, seconds)));
-        }
-    }
-    let (group, entries, seconds) = far.iter().max_by(|one, other| one.2.total_cmp(&other.2))?;
-    let runs: usize = groups.iter().map(|group| group.counted.len()).sum();
-    Some(format!(
-        "In {} of {runs} runs, a replica fell far behind: it lacked the entries of more than {FAR_BEHIND_S} s. \
-         With {}, one lacked {} entries, or {} s. A commit needs only a majority, so such a run does not show a \
-         rate that all replicas can keep.",
-        far.len(),
-        conditions(group, None),
-        count(*entries),
-        sig3(*seconds)
-    ))
 }

@@ -10,7 +10,7 @@ use crate::input::stress::{Stress, StressAnswer};
 use crate::number::{count, plain, sig3};
 use crate::report::conditions;
 use crate::report::context::Context;
-use crate::report::lists::listed;
+use crate::report::lists::{distinct, listed};
 use crate::report::phrases::counted;
 use crate::report::table::{Cell, MARK};
 use crate::report::text::Text;
@@ -49,6 +49,13 @@ pub(crate) fn short(context: &Context<'_>) -> Vec<Text> {
     let mut found = vec![answer(stress)];
     found.extend(exceptions(stress));
     found.push(Text::plain(extent(stress)));
+    let situations = verdicts(stress).flat_map(|it| &it.course);
+    let missed = distinct(situations.filter(|it| !it.1).map(|it| it.0.text()));
+    found.extend(
+        missed
+            .iter()
+            .map(|it| Text::plain(format!("{MARK} Not tested: {it}."))),
+    );
     found.extend(fresh(stress));
     found.extend(local(stress));
     found
