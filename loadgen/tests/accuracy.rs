@@ -133,7 +133,7 @@ fn operations_begin_when_they_are_due() {
 
 #[test]
 #[ignore = "takes 20 s and an idle machine"]
-fn operations_begin_when_they_are_due_for_20_s() {
+fn manual_operations_begin_when_they_are_due_for_20_s() {
     let _alone = alone();
     assert_begun_in_time(20);
 }

@@ -199,6 +199,6 @@ fn some_draws_of_real_trials() {
 
 #[test]
 #[ignore = "it takes minutes"]
-fn many_draws_of_real_trials() {
+fn manual_many_draws_of_real_trials() {
     simulate(2_000, 0.0);
 }

@@ -543,7 +543,7 @@ fn extreme_clients() -> saturation::Series {
 /// `TELEGRAFT_GALLERY=/tmp/gallery cargo test -p telegraft-analysis gallery -- --ignored`.
 #[test]
 #[ignore = "writes files to be looked at"]
-fn gallery() {
+fn manual_gallery() {
     let Some(directory) = std::env::var_os("TELEGRAFT_GALLERY") else {
         panic!("set TELEGRAFT_GALLERY to the directory for the plots");
     };

@@ -60,7 +60,7 @@ pub(super) fn lag(run: &Run) -> Option<u64> {
     replicas.filter_map(|it| Some(it.lag_entries?.max)).max()
 }
 
-/// Says in how many runs without faults a replica was far behind, if any was.
+/// Names the configuration in which a replica was furthest behind without a fault, if any was far behind.
 pub(super) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let mut far = Vec::new();
     for group in groups.iter().filter(|it| !it.is_stress()) {
@@ -73,12 +73,18 @@ pub(super) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
         }
     }
     let (group, entries, seconds) = far.iter().max_by(|one, other| one.2.total_cmp(&other.2))?;
-    let runs: usize = groups.iter().map(|group| group.counted.len()).sum();
+    let hit = far.iter().filter(|it| std::ptr::eq(it.0, *group)).count();
+    let others = match far.len() - hit {
+        0 => String::new(),
+        others => format!(
+            " So did one in {} of other configurations.",
+            phrases::counted(others, "trial")
+        ),
+    };
     Some(format!(
-        "In {} of {runs} runs, a replica fell far behind: it lacked the entries of more than {FAR_BEHIND_S} s. \
-         In {}, one lacked {} entries, or {} s. A commit needs only a majority, so such a run does not show a \
-         rate that all replicas can keep.",
-        far.len(),
+        "In {hit} of {} trials of {}, a replica fell far behind: it lacked up to {} entries, or those of {} s.{others} \
+         A commit needs only a majority, so such a trial does not show a rate that all replicas can keep.",
+        group.counted.len(),
         named(context, group),
         count(*entries),
         sig3(*seconds)

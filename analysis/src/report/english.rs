@@ -58,7 +58,7 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
 pub(crate) fn again(named: Setting, row: &RunLine) -> String {
     let amount = named.amount(row);
     let is_number = amount.starts_with(|c: char| c.is_ascii_digit());
-    if is_number || amount == "none" && named != Setting::Durability {
+    if is_number && named != Setting::Cpus || amount == "none" && named != Setting::Durability {
         amount
     } else {
         setting(named, row)

@@ -9,6 +9,7 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
+use crate::input::system::is_default;
 use crate::number::{Number, percent_off, sig3};
 use crate::report::cells::{self, ms};
 use crate::report::context::Context;
@@ -127,7 +128,8 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
 
 /// Compares the usual cluster with its ceiling, and divides the loss between the log and the replication.
 pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
-    let group = usual(context)?;
+    // The ceiling is Telegraft's server, so another system differs from it in more than consensus.
+    let group = usual(context).filter(|it| is_default(it.any()))?;
     let found = share_of_ceiling(group, whole(group), context)?;
     let [with, without] = found.figures.map(sig3);
     let rates = format!(
@@ -172,7 +174,7 @@ fn on_latency(context: &Context<'_>, document: &Document) -> Option<Conclusion> 
             " Network and disk alone do not explain the wait."
         };
         reasons.push(Some(format!(
-            "A send must wait for one round trip to a majority and for one sync. In the slowest case, these need {floor} ms, \
+            "No software can answer before the round trips and the sync that a request needs. In the slowest case, these take {floor} ms, \
              and the median is {p50} ms."
         )));
     }
@@ -229,13 +231,16 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let found = difference(large, small, whole(large), Metric::OkPerS)?;
     let more = number(large.any().replicas);
     let change = format!("going from {} to {more}", phrases::replicas(context, small));
-    let times = [small, large].map(|it| sharing::leader_us(it).map(sig3));
-    let why = (found.is_seen() && found.ratio.value < 1.0).then(|| match times {
-        [Some(from), Some(to)] => format!(
-            "The leader sends each entry to every follower, and its own time for an operation goes from {from} to {to} µs."
-        ),
-        _ => "The leader sends each entry to every follower, and handles each answer.".to_owned(),
-    });
+    // With a slow network, the loss is mostly the round trip.
+    let is_work = found.is_seen() && found.ratio.value < 1.0 && !site::is_simulated(large.runs[0]);
+    let why = match [small, large].map(sharing::leader_us) {
+        _ if !is_work || phrases::share_of_sends(context, large) == 0.0 => None,
+        [Some(from), Some(to)] => (to > from).then(|| {
+            let [from, to] = [from, to].map(sig3);
+            format!("The leader sends each entry to every follower, so its own time for an operation grows from {from} to {to} µs.")
+        }),
+        _ => Some("The leader sends each entry to every follower, and handles each answer.".to_owned()),
+    };
     let spare = Some((large.any().replicas - 1) / 2).filter(|it| *it > 0);
     let spare = spare.map(|it| format!("A cluster of {more} survives the loss of {}.", number(it)));
     let lesson = effect(context, large, &change, found);

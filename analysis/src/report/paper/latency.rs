@@ -34,11 +34,8 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Gives the response times of a load.
 pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let (name, mix) = (&group.any().workload, mix(context, group));
-    Some(format!(
-        "{} (workload {name}, {mix}).",
-        of_group(context, group)?.strip_suffix('.')?
-    ))
+    let (times, mix) = (of_group(context, group)?, mix(context, group));
+    Some(format!("{times} That load has {mix}."))
 }
 
 /// Has a row for each operation of each load.

@@ -11,6 +11,8 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
+use telegraft_formats::results::RunLine;
+
 use super::cells::numbered;
 use super::compose::compose;
 use conclusions::Conclusion;
@@ -25,7 +27,7 @@ use super::table::latex::escape;
 use super::text::Text;
 use super::{caveats, own_files, site, threats, values, warnings};
 use crate::input::data::{Data, Source};
-use crate::input::system::has_system_file;
+use crate::input::system::{has_system_file, is_default};
 use crate::{AnalysisError, io_failure};
 
 const MAIN: &str = include_str!("main.tex");
@@ -191,11 +193,13 @@ fn origin(data: &Data) -> String {
 
 /// Whether the paper is about the author's own program behind a system file, and not about Telegraft's cluster.
 fn is_own(context: &Context<'_>) -> bool {
-    context
-        .data
-        .runs
-        .iter()
-        .any(|run| has_system_file(run.any()))
+    subject(context).is_some_and(|row| has_system_file(row))
+}
+
+/// Returns a row of the system that the answers are about.
+fn subject<'a>(context: &Context<'a>) -> Option<&'a RunLine> {
+    let usual = context.usual_groups().into_iter();
+    Some(usual.min_by_key(|it| it.directory())?.any())
 }
 
 /// Returns the macros with which `main.tex` credits Telegraft.
@@ -250,10 +254,16 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     } else {
         "Are all replicas really consistent at any time?"
     };
-    let subject = if is_own(context) {
-        "the author's own replicated chat, with the load generator of Telegraft"
-    } else {
-        "Telegraft, an existing chat that is replicated with Raft and built from actors"
+    let subject = match subject(context).filter(|row| !is_default(row)) {
+        Some(row) if has_system_file(row) => {
+            "the author's own replicated chat, with the load generator of Telegraft".to_owned()
+        }
+        Some(row) => format!(
+            "a chat on {}, with the load generator of Telegraft",
+            row.system
+        ),
+        None => "Telegraft, an existing chat that is replicated with Raft and built from actors"
+            .to_owned(),
     };
     let rest = present([
         Some(format!("{consistency} {}", summary.verdict)),

@@ -113,13 +113,15 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     let percentiles = format!("percentiles-{workload}");
     let mut times = Vec::from_iter(loads.iter().filter_map(|it| latency::sentence(context, it)));
     // The summary has more if deliveries or a large log were measured.
-    let is_news = |text: &&str| {
-        !times
+    let more = summary.answers_to(Question::Latency).map(|text| {
+        let said = loads
             .iter()
-            .any(|it| it.starts_with(text.trim_end_matches('.')))
-    };
-    let more = summary.answers_to(Question::Latency).find(is_news);
-    times.extend(more.map(str::to_owned));
+            .filter_map(|it| results::latency::of_group(context, it));
+        said.fold(text, |text, said| {
+            text.strip_prefix(&said).unwrap_or(text).trim_start()
+        })
+    });
+    times.extend(more.filter(|it| !it.is_empty()).map(str::to_owned));
     let parts = [
         actors,
         Part {
@@ -129,7 +131,8 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
                 joined(stressed.chain(outage).chain(consistency::findings(context))),
             ]
             .concat(),
-            lack: context.data.stress.is_empty().then_some(NO_STRESS),
+            lack: (context.data.stress.is_empty() && summary.consistent != Some(false))
+                .then_some(NO_STRESS),
             details: Vec::new(),
             figures: figure(&["stress-", "lag-"]),
             tables: Vec::from_iter(
@@ -166,8 +169,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         },
         Part {
             name: "latency",
-            lack: floor::short_table(context)
-                .is_empty()
+            lack: (floor::short_table(context).is_empty() && placed.answer.is_empty())
                 .then_some(NO_CONDITIONS),
             answer: [
                 joined(plain(times)),

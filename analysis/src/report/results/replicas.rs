@@ -171,23 +171,26 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Gives the cost on the whole machine after that with a share each, or says that the replicas competed for processors.
 pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
-    let largest = *curves.last()?.last()?;
-    let is_shared = sharing::competed(largest);
-    if let Some((effect, trials)) = curves.get(1).and_then(|it| effect(context, it, false)) {
-        let how = if is_shared {
+    let is_shared = |sizes: &[&Group<'_>]| sharing::competed(sizes[sizes.len() - 1]);
+    let first = curves.first()?;
+    let busy = is_shared(first).then(|| match first[0].any().cpus() {
+        Some(_) => "The machine was busy all the same, so the replicas may not have got their shares.",
+        None => "The replicas shared the machine's busy processors; --cpus 0.1 gives each its own share.",
+    });
+    let whole = curves.get(1).and_then(|sizes| {
+        let (effect, trials) = effect(context, sizes, false)?;
+        let how = if is_shared(sizes) {
             "When they compete for the"
         } else {
             "With all"
         };
-        let untested = phrases::untested(trials);
-        return Some(format!(
-            "{how} processors of one machine, {effect}{untested}."
-        ));
-    }
-    is_shared.then(|| match largest.any().cpus() {
-        Some(_) => "The machine was busy all the same: take a smaller --cpus.".to_owned(),
-        None => "The replicas shared the machine's busy processors; --cpus 0.1 gives each its own share.".to_owned(),
-    })
+        Some(format!(
+            "{how} processors of one machine, {effect}{}.",
+            phrases::untested(trials)
+        ))
+    });
+    let sentences = busy.map(str::to_owned).into_iter().chain(whole);
+    sentences.reduce(|first, next| format!("{first} {next}"))
 }
 
 /// Says what each step changes, and in how many trials. For open loops, it compares the p99 of the largest and the smallest

@@ -104,7 +104,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
             ..Quantity::default()
         }],
     });
-    let what = "Each curve is divided by the throughput of its smallest cluster. With a share each, no replica takes a processor from another.";
+    let what = "Each curve is divided by the throughput of its smallest cluster. A share for each replica imitates a slow machine for each.";
     let note = Text::plain(format!(" The workload is {}.", first.any().workload));
     Some(Figure::from_plot(plot, what).noting(note.then(trials::in_caption(&curves.concat()))))
 }

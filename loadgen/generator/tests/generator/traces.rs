@@ -571,7 +571,7 @@ fn a_recording_of_200_000_lines_is_read_and_recorded_again() {
 /// `cargo test --release --test generator traces -- --ignored --nocapture`
 #[test]
 #[ignore = "it measures an optimised build"]
-fn an_hour_of_chat_is_read_in_seconds() {
+fn manual_an_hour_of_chat_is_read_in_seconds() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("chat.csv");
     large(&path, 3_000_000);

@@ -203,6 +203,7 @@ impl<'c, 'a> Control<'c, 'a> {
             (!is_loss, outcome(*measure).is_none())
         });
         let [deciding, others @ ..] = observations;
+        let reason = self.reason(outcome(deciding.1), is_slower);
         let outcome = match outcome(deciding.1) {
             Some(stats::Verdict::Faster) => "pays off",
             Some(stats::Verdict::Slower) => "backfires",
@@ -228,16 +229,18 @@ impl<'c, 'a> Control<'c, 'a> {
             judgement: format!("{name} {outcome}"),
             evidence: format!("{change} ({load}), {}{parts}", self.clause(deciding)?),
             details: Vec::from_iter(details.iter().map(|it| phrases::sentence(it))).join(" "),
-            reason: self.reason(is_slower),
+            reason,
             groups: [self.with, self.without],
         })
     }
 
     /// Explains the outcome by what the leader did.
-    fn reason(&self, is_slower: bool) -> Option<String> {
+    fn reason(&self, outcome: Option<stats::Verdict>, is_slower: bool) -> Option<String> {
         let of = |measure| shown(self.with, measure).filter(|it| it.value > 0.0);
+        let pays = outcome == Some(stats::Verdict::Faster);
+        let is_open = !pays && outcome != Some(stats::Verdict::Slower);
         Some(match self.bet {
-            Bet::Batches if !is_slower && self.is_synced() => format!(
+            Bet::Batches if pays && self.is_synced() => format!(
                 "Sends that wait share one sync: a batch has {} messages on average, and the leader needs only {} syncs a \
                  second for {} operations.",
                 of(BATCH)?,
@@ -248,8 +251,8 @@ impl<'c, 'a> Control<'c, 'a> {
                 "A small mailbox sheds no load here, because refused clients try again: the leader spends time on {} refusals a second.",
                 of(REFUSALS)?
             ),
-            Bet::Lanes if [self.with, self.without].map(elections) == [0, 0] => format!(
-                "Even in one queue, heartbeats are only {} ms late, which causes no election.",
+            Bet::Lanes if is_open && [self.with, self.without].map(elections) == [0, 0] => format!(
+                "Even in one queue, heartbeats are {} ms late, which is too little to cause an election.",
                 shown(self.without, HEARTBEAT)?
             ),
             _ => return None,

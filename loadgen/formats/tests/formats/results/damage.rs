@@ -44,7 +44,7 @@ fn header_bytes(text: &[u8]) -> usize {
 }
 
 /// Replaces a field of the row at `line` in a file without quotes.
-fn set(path: &Path, line: usize, column: &str, value: &str) {
+pub(super) fn set(path: &Path, line: usize, column: &str, value: &str) {
     let text = fs::read_to_string(path).unwrap();
     let at = text.split([',', '\n']).position(|c| c == column).unwrap();
     let lines: Vec<String> = (1..)

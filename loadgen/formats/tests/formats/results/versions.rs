@@ -1,5 +1,6 @@
 //! Files of earlier and later versions.
 
+use super::damage::set;
 use super::*;
 
 #[test]
