@@ -28,6 +28,9 @@ pub enum FaultError {
     /// No replica can be added.
     #[error("cannot add a replica: {0}")]
     Add(#[source] LocalError),
+    /// The system's driver cannot make a new replica a voter.
+    #[error("cannot add a replica: the system cannot change its members")]
+    FixedMembers,
     /// The links cannot be changed or counted.
     #[error("cannot control the links: {0}")]
     Links(#[source] LocalError),

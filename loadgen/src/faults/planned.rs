@@ -257,6 +257,7 @@ impl Steering<'_> {
         let others = self.injector.cluster.urls();
         let replica = self.injector.cluster.add().map_err(FaultError::Add)?;
         let admitted = self.driver.admit(&others, &replica, replaced);
+        let admitted = admitted.ok_or(FaultError::FixedMembers)?;
         self.outsiders.insert(replica.id);
         self.waiting.spawn(async move {
             admitted.await;

@@ -13,7 +13,7 @@ use telegraft_formats::settings::Added;
 use telegraft_formats::workload::{Kind, Share, Step, Targets};
 use telegraft_generator::audit::{CATCH_UP, Expected, Verdict, audit};
 use telegraft_generator::driver::{
-    Applied, Driver, Endpoint, Failed, MessageSink, NewMessage, Page, Pool, Populated,
+    Applied, Driver, Endpoint, Failed, InboxRead, MessageSink, NewMessage, Page, Pool, Populated,
     ReadBackError, Sent, Session, SetUpError, SetUpParams, Tries,
 };
 use telegraft_generator::engine::client::{Client, Ending};
@@ -105,6 +105,33 @@ impl Session for Memory {
     fn move_to(&mut self, _: &Pool) {}
 
     fn set_delay(&mut self, _: Duration) {}
+
+    fn another(
+        &self,
+        _: usize,
+        _: &Pool,
+    ) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
+        panic!("these tests have a fixed number of sessions")
+    }
+
+    fn inbox<'a>(
+        &'a mut self,
+        _: u64,
+        _: Option<&'a str>,
+        _: usize,
+        _: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<InboxRead, Failed>> {
+        panic!("these tests read no inbox")
+    }
+
+    fn join<'a>(
+        &'a mut self,
+        _: u64,
+        _: u64,
+        _: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<(), Failed>> {
+        panic!("these tests join no room")
+    }
 
     fn send<'a>(
         &'a mut self,

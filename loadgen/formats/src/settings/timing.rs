@@ -7,12 +7,9 @@ use telegraft_cluster::node::{ELECTION_TIMEOUT, ElectionTimeout, Timing, TimingE
 use telegraft_cluster::testbed::conditions::{Conditions, MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::{Added, Setting, Value, etcd_timing};
-use crate::systems::System;
+use crate::systems::{ElectionTimer, System};
 use crate::workload::units::duration_text;
 
-/// It is fixed in the server.
-const NATS_ELECTION_TIMEOUT: RangeInclusive<Duration> =
-    Duration::from_secs(4)..=Duration::from_secs(9);
 /// The fewest replicas that can elect a leader while one is down.
 const FEWEST_VOTERS: usize = 3;
 /// Longer timeouts do not lengthen the waits any further, so that no time overflows.
@@ -77,11 +74,11 @@ impl Added {
         let given = self
             .election_timeout()
             .map(|it| it.shortest()..=it.longest());
-        match system {
-            System::Etcd => etcd_timing::real_election_timeout(self),
-            System::Telegraft => given.or(Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)),
-            System::Nats => given.or(Some(NATS_ELECTION_TIMEOUT)),
-            System::Null | System::File(_) => given,
+        match system.election_timer() {
+            ElectionTimer::Ticks => etcd_timing::real_election_timeout(self),
+            ElectionTimer::Range => given.or(Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)),
+            ElectionTimer::Fixed(range) => given.or(Some(range)),
+            ElectionTimer::Unknown => given,
         }
     }
 
@@ -130,13 +127,13 @@ impl Added {
     /// Says why a cluster cannot have this timing or these elections, if it cannot.
     pub fn timing_refusal(&self, system: System, replicas: usize) -> Option<String> {
         match self.elections() {
-            1.. if system != System::Telegraft && system.file().is_none() => Some(format!(
+            1.. if !system.reports_elections() => Some(format!(
                 "the elections of {system} cannot be timed: leave out {system} or --elections"
             )),
             1.. if replicas < FEWEST_VOTERS => Some(format!(
                 "--elections kills the leader: fewer than {FEWEST_VOTERS} replicas could not elect another"
             )),
-            _ if system == System::Etcd => etcd_timing::refusal(self),
+            _ if system.election_timer() == ElectionTimer::Ticks => etcd_timing::refusal(self),
             _ => self.timing().err().map(|why| why.to_string()),
         }
     }

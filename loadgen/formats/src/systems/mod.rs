@@ -5,7 +5,9 @@ mod promises;
 pub mod template;
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::str::FromStr;
+use std::time::Duration;
 
 pub use file::{OPTIONAL_PARTS, SystemFile, in_path};
 pub use promises::{Promise, Promises};
@@ -16,6 +18,22 @@ use crate::workload::UnknownName;
 
 /// The most replicas of a stream of NATS.
 const MAX_NATS_REPLICAS: usize = 5;
+/// The election timeout that is compiled into the server of NATS.
+const NATS_ELECTION_TIMEOUT: RangeInclusive<Duration> =
+    Duration::from_secs(4)..=Duration::from_secs(9);
+
+/// How the replicas of a system choose their election timeout. Unlike a [`Promise`], this is not written to result files.
+#[derive(PartialEq, Eq)]
+pub(crate) enum ElectionTimer {
+    /// They draw it from any range that the user sets.
+    Range,
+    /// They count it in whole heartbeats, up to twice the shortest timeout (`settings/etcd_timing.rs`).
+    Ticks,
+    /// They draw it from this range, which cannot be set.
+    Fixed(RangeInclusive<Duration>),
+    /// The system has no replicas, or does not say.
+    Unknown,
+}
 
 /// A system to measure.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
@@ -87,9 +105,27 @@ impl System {
         (self == System::Nats).then_some(MAX_NATS_REPLICAS)
     }
 
+    /// Returns how its replicas choose their election timeout.
+    pub(crate) fn election_timer(self) -> ElectionTimer {
+        match self {
+            System::Telegraft => ElectionTimer::Range,
+            System::Etcd => ElectionTimer::Ticks,
+            System::Nats => ElectionTimer::Fixed(NATS_ELECTION_TIMEOUT),
+            System::Null | System::File(_) => ElectionTimer::Unknown,
+        }
+    }
+
     /// Whether its election timeout and its heartbeat can be set.
     pub(crate) fn has_timing(self) -> bool {
-        matches!(self, System::Telegraft | System::Etcd)
+        matches!(
+            self.election_timer(),
+            ElectionTimer::Range | ElectionTimer::Ticks
+        )
+    }
+
+    /// Whether its replicas report their role and term over HTTP, which the timing of elections polls.
+    pub(crate) fn reports_elections(self) -> bool {
+        matches!(self, System::Telegraft | System::File(_))
     }
 
     /// Whether its sends can do without the ids that keep [`Promise::Once`].

@@ -94,14 +94,14 @@ pub trait Driver: Debug + Sync {
         sink: &'a mut dyn MessageSink,
     ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>>;
 
-    /// Makes a new replica a voter of the cluster at `urls`, in the place of `replaced` if there is one. Needs
-    /// the promise `Members`.
+    /// Makes a new replica a voter of the cluster at `urls`, in the place of `replaced` if there is one. Returns `None`
+    /// if the system cannot change its members.
     fn admit(
         &self,
         _urls: &[String],
         _replica: &Replica,
         _replaced: Option<NodeId>,
-    ) -> BoxFuture<'static, ()> {
-        unreachable!("{self:?} does not promise to change its members")
+    ) -> Option<BoxFuture<'static, ()>> {
+        None
     }
 }

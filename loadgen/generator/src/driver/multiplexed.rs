@@ -20,8 +20,8 @@ use tokio::time::{sleep, timeout};
 
 use super::retry::{Retry, travel};
 use super::{
-    Endpoint, Failed, Limits, MessageSink, NewMessage, Page, Pool, Populated, Sent, Session,
-    SetUpError, SetUpParams, Tries, Trouble,
+    Endpoint, Failed, InboxRead, Limits, MessageSink, NewMessage, Page, Pool, Populated, Sent,
+    Session, SetUpError, SetUpParams, Tries, Trouble,
 };
 
 /// How long a near server may take to say whether it leads.
@@ -407,6 +407,25 @@ impl<C: Connection> Session for MultiplexedSession<C> {
         _: &'a mut Tries,
     ) -> BoxFuture<'a, Result<u64, Failed>> {
         Box::pin(async move { Ok(self.cluster.rooms.len() as u64) })
+    }
+
+    fn inbox<'a>(
+        &'a mut self,
+        _: u64,
+        _: Option<&'a str>,
+        _: usize,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<InboxRead, Failed>> {
+        Box::pin(async { Err(tries.unsupported()) })
+    }
+
+    fn join<'a>(
+        &'a mut self,
+        _: u64,
+        _: u64,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<(), Failed>> {
+        Box::pin(async { Err(tries.unsupported()) })
     }
 }
 

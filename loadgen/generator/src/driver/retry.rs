@@ -107,6 +107,13 @@ pub struct Tries {
 }
 
 impl Tries {
+    /// Counts an attempt at an operation that the system does not have. It fails like a request for an unknown path.
+    pub(super) fn unsupported(&mut self) -> Failed {
+        self.attempts += 1;
+        self.troubles.push(Trouble::Status(404));
+        Trouble::Status(404).into()
+    }
+
     /// Starts counting anew, for another operation.
     pub fn clear(&mut self) {
         self.attempts = 0;

@@ -100,11 +100,9 @@ pub trait Session: Debug + Send + Sync {
     /// a fixed number of connections needs it.
     fn another(
         &self,
-        _client: usize,
-        _pool: &Pool,
-    ) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
-        unreachable!("this system has a fixed number of sessions")
-    }
+        client: usize,
+        pool: &Pool,
+    ) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>>;
 
     /// Sends a message.
     fn send<'a>(
@@ -128,24 +126,20 @@ pub trait Session: Debug + Send + Sync {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<u64, Failed>>;
 
-    /// Reads a user's inbox after a cursor. Needs [`Inbox`](telegraft_formats::systems::Promise::Inbox).
+    /// Reads a user's inbox after a cursor. Fails without [`Inbox`](telegraft_formats::systems::Promise::Inbox).
     fn inbox<'a>(
         &'a mut self,
-        _user_id: u64,
-        _cursor: Option<&'a str>,
-        _limit: usize,
-        _tries: &'a mut Tries,
-    ) -> BoxFuture<'a, Result<InboxRead, Failed>> {
-        unreachable!("this system does not promise inboxes")
-    }
+        user_id: u64,
+        cursor: Option<&'a str>,
+        limit: usize,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<InboxRead, Failed>>;
 
-    /// Makes a user a member of a room. Needs [`Accounts`](telegraft_formats::systems::Promise::Accounts).
+    /// Makes a user a member of a room. Fails without [`Accounts`](telegraft_formats::systems::Promise::Accounts).
     fn join<'a>(
         &'a mut self,
-        _room_id: u64,
-        _user_id: u64,
-        _tries: &'a mut Tries,
-    ) -> BoxFuture<'a, Result<(), Failed>> {
-        unreachable!("this system does not promise accounts")
-    }
+        room_id: u64,
+        user_id: u64,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<(), Failed>>;
 }

@@ -109,8 +109,8 @@ impl Driver for Telegraft {
         urls: &[String],
         replica: &Replica,
         replaced: Option<NodeId>,
-    ) -> BoxFuture<'static, ()> {
+    ) -> Option<BoxFuture<'static, ()>> {
         let member = Member::new(Inspector::new(urls), replica);
-        Box::pin(async move { member.join(replaced).await })
+        Some(Box::pin(async move { member.join(replaced).await }))
     }
 }
