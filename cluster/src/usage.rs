@@ -11,7 +11,7 @@ use rustix::process::Signal;
 const TICKS_PER_SECOND: f64 = 100.0;
 /// `utime` and `stime` in `/proc/<pid>/stat`. Index 0 is `state`, the third field of the file.
 const OWN_TIMES: [usize; 2] = [11, 12];
-/// The same, with `cutime` and `cstime`.
+/// The same fields, together with those of reaped children: `cutime` and `cstime`.
 const ALL_TIMES: [usize; 4] = [11, 12, 13, 14];
 /// `pgrp`.
 const GROUP: usize = 2;

@@ -26,7 +26,7 @@ use crate::{dropped, inboxes, log_order, mistake, pages, unplaced};
 /// Checks the history in a file.
 pub fn check_file(path: &Path, options: &CheckOptions<'_>) -> Result<Verdict, HistoryError> {
     let mut file = source::open(path, MAX_HISTORY_BYTES, "a history")?;
-    // One thread parses the lines while this one puts them together.
+    // Another thread parses the lines, while this thread assembles the operations.
     let (to, batches) = sync_channel(MAX_BATCHES);
     let loaded = thread::scope(|scope| {
         let mut loading = Loading::new(path, options);

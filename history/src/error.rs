@@ -50,7 +50,7 @@ pub enum HistoryError {
     Compressed {
         /// The file.
         path: PathBuf,
-        /// A tool that unpacks it.
+        /// The name of a tool that unpacks the file.
         tool: &'static str,
     },
     /// The caller stopped the check.

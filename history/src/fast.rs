@@ -51,7 +51,7 @@ struct Fields {
     values: Option<(usize, Option<bool>)>,
     applied_index: Option<u64>,
     cursor: Option<u64>,
-    /// Only explanations need its text.
+    /// This field's text is skipped, because only explanations need it.
     detail: Option<()>,
 }
 

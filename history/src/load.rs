@@ -165,7 +165,7 @@ impl Loader {
         for process in self.processes.values() {
             match process.state {
                 State::Page(request, _) => self.store.outcomes[counter(&request)].unknown += 1,
-                // Its ending has been unknown since it was invoked.
+                // A send is counted as unknown from its invocation until an answer arrives.
                 State::Send(..) => self.store.outcomes[0].unknown += 1,
                 State::Idle | State::Gone => {}
             }

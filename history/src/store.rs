@@ -248,7 +248,7 @@ pub(crate) struct Skip {
     pub(crate) after: u64,
     /// The end of the dropped messages.
     pub(crate) through: u64,
-    /// None for a refusal.
+    /// The applied index that the answer names; none for a refusal.
     pub(crate) applied_index: Option<u64>,
     /// The lines of the invocation and of the answer.
     pub(crate) lines: [u32; 2],

@@ -35,7 +35,7 @@ const STYLE: &str = "
 struct Bar {
     process: Option<u64>,
     from: i64,
-    /// None if the operation is open.
+    /// When the operation ended; none if it is still open.
     to: Option<i64>,
     kind: EventType,
     label: String,

@@ -95,7 +95,7 @@ impl Change {
         }
     }
 
-    /// Whether the cluster is as the change wants it.
+    /// Whether the status shows that the change is complete.
     fn is_made(&self, status: &NodeStatus) -> bool {
         let member = |id| status.members.iter().find(|member| member.id == id);
         match self {

@@ -57,13 +57,13 @@ pub struct Comparison {
     /// The largest change that does not matter, as a fraction.
     pub(super) noise: f64,
     pub(super) pairs: Vec<Pair>,
-    /// The rows of the trials that count.
+    /// The result rows, computed from the valid trials.
     pub(super) rows: Vec<MetricRow>,
     /// The stalls in these trials.
     pub(super) stalls: Vec<Stalls>,
     /// Configurations without a counterpart.
     pub(super) unpaired: Vec<Unpaired>,
-    /// Runs that do not count.
+    /// The invalid runs, which the comparison leaves out.
     pub(super) invalid: Vec<Invalid>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
@@ -87,7 +87,7 @@ pub(super) struct Unpaired {
     pub(super) configuration: String,
 }
 
-/// A run that does not count.
+/// An invalid run, which the comparison leaves out.
 #[derive(Debug, Serialize)]
 pub(super) struct Invalid {
     /// The letter of its side, as in [`Unpaired`].
@@ -128,7 +128,7 @@ impl Comparison {
         }
     }
 
-    /// Says why a side has no trial that counts, if one has none.
+    /// Explains why a side has no valid trial. Returns `None` if both sides have one.
     pub(super) fn nothing_counts(&self) -> Option<String> {
         let is_empty = |side: &usize| {
             self.pairs
@@ -161,7 +161,7 @@ impl Comparison {
         self.short = short;
     }
 
-    /// Compares the trials that count.
+    /// Compares the valid trials of each pair of configurations.
     pub(super) fn take_pairs(&mut self, pairs: Vec<Pair>) {
         self.pairs = pairs;
         // The values of a setting get the same intervals as in a report.
@@ -254,7 +254,7 @@ fn has_failed(run: &Run) -> bool {
     !(run.whole() && run.audit_fine() && run.rows.iter().all(is_excused))
 }
 
-/// Returns why a run does not count.
+/// Returns the reason why a run is invalid.
 fn invalid_reason(run: &Run) -> String {
     let audit = unusual_values(run.rows.iter().map(|row| row.audit.as_str()), "ok");
     if run.audit_fine() {

@@ -13,7 +13,7 @@ use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline, wi
 use crate::lists::{distinct, grouped_by};
 use crate::number::{plain, spread};
 
-/// A configuration and its trials. Without any that count, it remains, so that the comparison can name it.
+/// A configuration and its trials. A configuration without a valid trial is kept too, so that the comparison can name it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     /// A row of `runs.csv` with the configuration's settings; `None` if another tool, such as `hey`,
@@ -65,9 +65,9 @@ const OUTLIER: f64 = 5.0;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Selection {
     Counted,
-    /// Also the trials that do not count.
+    /// All trials, including the invalid ones.
     All,
-    /// The trials that count, did not stall, and are no [`OUTLIER`].
+    /// The valid trials that did not stall and are not an [`OUTLIER`].
     WithoutStalls,
 }
 

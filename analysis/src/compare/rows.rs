@@ -13,7 +13,7 @@ use crate::stats::{Estimate, Verdict};
 /// The fraction by which rounding to three digits may change a figure.
 const LAST_DIGIT: f64 = 0.005;
 
-/// One measure of one operation on both sides.
+/// One statistic of one operation, such as the p99 of sends, on both sides of a comparison.
 #[derive(Debug)]
 pub(super) struct MetricRow {
     /// The index of the row's pair.

@@ -35,7 +35,7 @@ const LETTERS: [&str; MOST_SIDES] = [
     "AK", "AL", "AM", "AN", "AO", "AP", "AQ", "AR", "AS", "AT", "AU", "AV", "AW", "AX", "AY", "AZ",
 ];
 
-/// One side with what the trend needs of it.
+/// One side of a trend, with the data that the trend needs.
 struct MeasuredSide {
     side: Side,
     name: String,

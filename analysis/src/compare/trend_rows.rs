@@ -27,7 +27,7 @@ pub(super) struct TrendSide {
     pub(super) revision: Option<String>,
 }
 
-/// One measure of one operation over time.
+/// One statistic of one operation, such as the p99 of sends, over all sides of a trend.
 #[derive(Debug)]
 pub(super) struct TrendRow {
     pub(super) workload: String,

@@ -21,7 +21,7 @@ pub(super) enum Statistic {
     Arrived,
 }
 
-/// One measure of one operation.
+/// The value of one statistic of one operation in a trial.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Reading {
     pub(super) op: String,
@@ -38,7 +38,7 @@ pub(super) struct Reading {
 pub(super) struct Trial {
     pub(super) readings: Vec<Reading>,
     pub(super) turn: Turn,
-    /// Whether the run does not count.
+    /// Whether the trial's run is invalid.
     pub(super) is_invalid: bool,
     /// `None` if long waits are unknown or intended.
     pub(super) waits: Option<Waits>,

@@ -47,7 +47,7 @@ struct Cache {
 }
 
 impl<'a> Group<'a> {
-    /// Returns the group of these runs, at least one. All valid ones count.
+    /// Creates the group of `runs`, which must not be empty. The group's figures use all valid runs.
     pub(crate) fn of(runs: Vec<&'a Run>) -> Self {
         Group {
             counted: runs.iter().copied().filter(|run| run.valid()).collect(),

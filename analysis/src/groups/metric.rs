@@ -23,7 +23,7 @@ pub(crate) enum Metric {
 /// Latencies below twice this value, in microseconds, have a bucket for each microsecond.
 const FINE_US: f64 = 1_024.0;
 
-/// What one trial adds to a metric.
+/// One trial's contribution to a metric of its group.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum TrialValue {
     /// The operations per second, and the seconds for which they were measured.

@@ -13,19 +13,19 @@ pub(crate) struct Cluster {
     pub(crate) leader_changes: u64,
     /// The cores that the leader of each second used.
     pub(crate) leader_cores: Option<Rate>,
-    /// What the consensus actor of the leader met.
+    /// The figures of the leader's consensus actor.
     pub(crate) actor: Actor,
 }
 
-/// The leader's seconds together. Older results have none of these values.
+/// The figures of the consensus actor, over the leader's seconds. Older results have none of these values.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Actor {
-    /// The highest p99 of a second.
+    /// The highest p99 of the mailbox's depth in any second.
     pub(crate) depth: Option<f64>,
     pub(crate) batch: Option<Rate>,
     pub(crate) refusals: Option<Rate>,
     pub(crate) syncs: Option<Rate>,
-    /// The highest p99 of a second.
+    /// The highest p99 of the heartbeats' delay in any second.
     pub(crate) heartbeat_ms: Option<f64>,
 }
 
@@ -62,9 +62,9 @@ fn add(rate: &mut Option<Rate>, more: Option<f64>) {
 /// Sums over all seconds of one replica.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ReplicaTotals {
-    /// The seconds in which it answered.
+    /// The number of seconds in which the replica answered.
     pub(crate) seconds: u64,
-    /// The seconds in which it was the leader.
+    /// The number of seconds in which the replica was the leader.
     pub(crate) leader_seconds: u64,
     /// Bytes written to its log; none if they were never known.
     pub(crate) log_bytes: Option<Rate>,
@@ -108,7 +108,7 @@ impl OverSeconds {
     }
 }
 
-/// One second of one replica.
+/// The state of one replica in one second of a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct ReplicaSecond {
     pub(crate) second: u32,
@@ -128,7 +128,7 @@ impl ReplicaSecond {
     }
 }
 
-/// The used columns of one row.
+/// The columns of one row of `cluster.csv` that the report uses.
 #[derive(Clone, Copy, Debug)]
 struct SampleColumns {
     line: u64,
@@ -146,7 +146,7 @@ pub(crate) struct RunRows {
     rows: Vec<SampleColumns>,
 }
 
-/// A row for a second that the replica already has.
+/// A duplicate: a second row for the same replica and second.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Twice {
     pub(crate) line: u64,
@@ -178,8 +178,7 @@ impl RunRows {
         self.rows.is_empty()
     }
 
-    /// Removes the rows and adds them up. If a replica has several rows for one second, the first
-    /// one counts.
+    /// Takes the rows and sums them up. If a replica has several rows for one second, only the first is used.
     pub(crate) fn finish(&mut self) -> Finished {
         let mut rows = std::mem::take(&mut self.rows);
         // The sort is stable, so the first of several rows stays first.
@@ -239,13 +238,13 @@ impl RunRows {
     }
 }
 
-/// The result of a run's rows.
+/// The totals of a run's rows.
 #[derive(Debug)]
 pub(crate) struct Finished {
     pub(crate) cluster: Cluster,
     /// The seconds of each replica, in the order of time.
     pub(crate) seconds: BTreeMap<u64, Vec<ReplicaSecond>>,
-    /// The rows that were left out.
+    /// The duplicate rows, which were left out.
     pub(crate) twice: Vec<Twice>,
 }
 

@@ -9,7 +9,8 @@ pub(crate) type Op = OrOther<Operation>;
 /// All operations of a run together.
 pub(crate) const ALL: &Op = &OrOther::Known(Operation::All);
 
-/// Returns the operation from a send until a member has the message. It is no request, so [`ALL`] does not include it.
+/// Returns the pseudo-operation that lasts from a send until a member has the message. It is not a request, so [`ALL`] does not
+/// include it.
 pub(crate) fn seen() -> Op {
     SEEN.into()
 }

@@ -1,4 +1,4 @@
-//! One run with everything that was read of it.
+//! One run, with all data that was read from its result files.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -318,7 +318,7 @@ pub(crate) struct Shares {
     pub(crate) found: Vec<(u32, String)>,
     /// The shares that are missing or could not be used.
     pub(crate) wrong: Vec<String>,
-    /// How far apart the generators began; none if it was short.
+    /// How far apart the generators' start times were; none if the difference was small.
     pub(crate) apart: Option<Apart>,
 }
 

@@ -8,10 +8,10 @@ use super::run::sum;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::Op;
 
-/// The number of seconds whose tenths are kept. A plot of a longer run has no room for them.
+/// Tenths of a second are kept only for this many seconds. A plot of a longer run could not show them.
 const MAX_FINE_S: u32 = 60;
 
-/// The shortest part of a second that has a rate, in seconds.
+/// If a run ends within a second, that second gets a rate only if it lasted at least this long, in seconds.
 const SHORTEST_REST_S: f64 = 0.2;
 
 /// The seconds of a run. They count from the start of the measured time.
@@ -25,24 +25,26 @@ pub(crate) struct Timeline {
     pub(crate) replicas: BTreeMap<u64, Vec<ReplicaSecond>>,
 }
 
-/// One second of one operation.
+/// The measurements of one kind of operation in one second of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OpSecond {
     pub(crate) second: u32,
     /// Operations that succeeded.
     pub(crate) ok: u64,
-    /// The successes that the rate counts: also those from the warm-up, but none after the measured time.
+    /// The successes from which the rate is computed. They include operations that began in the warm-up, but none that ended
+    /// after the measured time.
     answered: u64,
     /// Operations that were due and did not succeed.
     pub(crate) missed: u64,
     /// The 99th percentile of the response times of successful operations; unknown for a merged run.
     p99_us: Option<u64>,
-    /// Their median; unknown for a merged run.
+    /// The median response time of successful operations; unknown for a merged run.
     pub(crate) p50_us: Option<u64>,
 }
 
 impl OpSecond {
-    /// Returns the rate of successes in a run of this length. The run may end within the second; too short a rest has no rate.
+    /// Returns the successes per second, in a run that lasts `duration_s`. Returns `None` if the run ended too early in this
+    /// second.
     pub(crate) fn ok_per_s(&self, duration_s: f64) -> Option<f64> {
         let measured_s = (duration_s - f64::from(self.second)).min(1.0);
         (measured_s >= SHORTEST_REST_S).then(|| self.answered as f64 / measured_s)
@@ -151,7 +153,7 @@ impl Timeline {
             }
         }
         if !all_fine {
-            // The sums would lack the successes of some shares.
+            // Some shards have no tenths, so the sums of the tenths would be too low.
             sum.tenths.clear();
         }
         for (op, seconds) in operations {

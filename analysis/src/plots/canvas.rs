@@ -16,7 +16,7 @@ pub(super) struct Canvas {
     pub(super) height: f64,
 }
 
-/// Converts pixels of the plot to tenths.
+/// Converts pixels to tenths of a pixel, the unit of all stored coordinates.
 pub(super) fn tenths(pixels: f64) -> i32 {
     (pixels.clamp(-1e5, 1e5) * TENTHS).round() as i32
 }
@@ -92,7 +92,7 @@ impl Canvas {
         self.elements.borrow_mut().push(Element::Text(Label {
             text: text.to_owned(),
             x: tenths(at.0),
-            // Half the height of a capital letter below the middle.
+            // This centres the text: the baseline is half a capital letter below `at`.
             baseline: f64::from(tenths(at.1)) / TENTHS + 0.36 * SIZE,
             side,
             size: SIZE,

@@ -15,11 +15,11 @@ const HEIGHT: f64 = 270.0;
 #[derive(Clone, Debug)]
 pub(crate) struct Series {
     pub(crate) label: String,
-    /// The times of those that ended, in ascending order.
+    /// The durations of the elections that ended, in ascending order.
     pub(crate) ended_ms: Vec<f64>,
-    /// The number of all, with those that never ended.
+    /// The number of all elections, including those that never ended.
     pub(crate) count: usize,
-    /// The time at which the others were given up.
+    /// The time after which the run stopped waiting for an election.
     pub(crate) limit_ms: f64,
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
 
     let lines: Vec<Runs> = shown.iter().map(|it| vec![steps(it)]).collect();
     let x = Scale::log(lines.iter().flatten().flatten().map(|point| point.0));
-    // The scale ends at the round number above this one.
+    // The scale ends at the next round number above 95, which is 100 %.
     let y = Scale::linear([95.0].into_iter(), 5);
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, top + HEIGHT), x, y);
     let x_name = "time since the kill (ms), logarithmic";

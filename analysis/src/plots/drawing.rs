@@ -51,7 +51,7 @@ pub(super) struct Label {
     /// The font size, in pixels of the plot.
     pub(super) size: f64,
     pub(super) bold: bool,
-    /// Whether paper behind the text separates it from lines.
+    /// Whether the text has an outline in the background colour, which separates it from lines behind it.
     pub(super) has_rim: bool,
     pub(super) paint: Paint,
 }

@@ -16,7 +16,7 @@ use crate::number::plain;
 /// The height of the lane for one kind of fault, in pixels.
 const LANE: f64 = 22.0;
 
-/// The maximum number of kinds of faults. There are fewer.
+/// The most lanes for kinds of faults. This exceeds the number of kinds that exist.
 const MOST_LANES: usize = 16;
 
 /// The maximum number of faults per kind, and of leader changes.
@@ -25,7 +25,7 @@ const MOST_BANDS: usize = 400;
 /// The maximum width of a lane's name, in pixels.
 const MOST_LABEL: f64 = 110.0;
 
-/// The input.
+/// The data for the plot of a stress run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Faults {
     pub(crate) heading: Heading,
@@ -33,7 +33,7 @@ pub(crate) struct Faults {
     pub(crate) series: Vec<Series>,
     /// One lane per replica. Only the first ten are drawn.
     pub(crate) replicas: Vec<Replica>,
-    /// One lane per kind of fault that is in no lane of a replica.
+    /// One lane for each kind of fault that does not belong to a single replica.
     pub(crate) lanes: Vec<Lane>,
     /// When leader changes were observed, in seconds.
     pub(crate) leaders_s: Vec<f64>,
@@ -48,8 +48,7 @@ pub(crate) struct Series {
     /// The time and the successful operations of each second. The line has a gap where a second is
     /// missing.
     pub(crate) seconds: Vec<(f64, f64)>,
-    /// The same for tenths of a second, as operations per second. If there are any, they are drawn
-    /// instead.
+    /// The time and the rate of successes of each tenth of a second. If there are any, they are drawn instead of `seconds`.
     pub(crate) tenths: Vec<(f64, f64)>,
 }
 

@@ -1,4 +1,4 @@
-//! Plots response time and throughput of writes by the time that network and disk take at least.
+//! Plots the response time and throughput of writes against their lower bound: the time that network and disk alone take.
 
 use super::canvas::{Canvas, WIDTH};
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
@@ -11,11 +11,11 @@ use super::{Colour, Heading, Plot};
 /// The height of the panels, in pixels.
 const HEIGHT: f64 = 270.0;
 
-/// The input.
+/// The data for the plot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Floor {
     pub(crate) heading: Heading,
-    /// Only the first ten are drawn.
+    /// One line per series. Only the first ten are drawn.
     pub(crate) series: Vec<Series>,
 }
 
@@ -27,7 +27,7 @@ pub(crate) struct Series {
     pub(crate) points: Vec<Point>,
 }
 
-/// A configuration.
+/// The measurements of one configuration.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Point {
     /// The time that network and disk take at least for a write, in milliseconds.

@@ -11,7 +11,7 @@ use super::time::{Marks, extent, greatest, in_buckets, mean};
 use super::{Colour, Heading, Mark, Plot};
 use crate::number::plain;
 
-/// The input.
+/// The data for the plot of lag over time.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Lag {
     pub(crate) heading: Heading,

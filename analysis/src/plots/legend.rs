@@ -66,8 +66,7 @@ pub(super) struct Legend {
     pub(super) height: f64,
 }
 
-/// Returns an entry for each series with a look and, if there are others, a last entry with their
-/// number.
+/// Returns a legend entry for each series that is drawn. If some are not drawn, a last entry gives their number.
 pub(super) fn of_series<'a>(
     labels: impl Iterator<Item = &'a str>,
     looks: &[Look],

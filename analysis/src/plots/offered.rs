@@ -9,7 +9,7 @@ use super::style::{DOTTED, Look, Marker, Paint, REFERENCE_DASH, Role, looks};
 use super::text::{SIZE, fit, float, list, not_drawn, sane, three_digits, width};
 use super::{Colour, Heading, Latency, Plot};
 
-/// The input.
+/// The data for the plot of response time by offered load.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Offered {
     pub(crate) heading: Heading,

@@ -146,7 +146,7 @@ impl<'a> Panel<'a> {
             self.canvas.path(&[(x, bottom), (x, bottom + 5.0)], axis);
             let Some(label) = &tick.label else { continue };
             let half = width(label, SIZE) / 2.0;
-            // Places are rounded to tenths of a pixel.
+            // Positions are rounded to tenths of a pixel, so keep a tenth as a margin.
             let least = half + 0.1;
             let x = x.clamp(least, (WIDTH - half - 2.0).max(least));
             if x - half >= free + 6.0 {
@@ -203,8 +203,8 @@ impl<'a> Panel<'a> {
         }
     }
 
-    /// Draws a few markers along a curve. Each series, the `nth` of `of`, has them at different
-    /// places, so that they do not overlap.
+    /// Draws a few markers along a curve. The series is number `nth` of `of`. Each series has its markers at different
+    /// positions, so that they do not overlap.
     pub(super) fn marks_along(
         &self,
         runs: &[Vec<(f64, f64)>],

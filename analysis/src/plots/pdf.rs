@@ -118,7 +118,7 @@ struct Page {
 }
 
 impl Page {
-    /// Returns a place. PDF counts from the lower edge.
+    /// Converts a position to PDF coordinates, whose origin is at the lower edge.
     fn place(&self, (x, y): Position) -> (f32, f32) {
         (
             short(f64::from(x) / TENTHS),
@@ -191,7 +191,8 @@ impl Page {
         let font = Font::of(text);
         let encoded = font::encode(&text.text);
         let wide = font.width(&encoded) * text.size;
-        // The layout has room for the characters of the plot. Those that replace some may need more.
+        // The layout reserved the width of the original text. Substitutes for missing characters may be wider, and are then
+        // squeezed.
         let room = text::width(&text.text, text.size);
         let squeeze = if wide > room { room / wide } else { 1.0 };
         let wide = wide * squeeze;

@@ -36,7 +36,7 @@ pub(crate) struct Second {
     pub(crate) term: u64,
     /// The entries that another replica had applied, and this one had not.
     pub(crate) unapplied: f64,
-    /// Those of them that its log lacked.
+    /// The part of `unapplied` that was also missing from this replica's log.
     pub(crate) lag: f64,
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct Series {
     pub(crate) points: Vec<Point>,
 }
 
-/// A configuration.
+/// The measurements of one configuration.
 #[derive(Clone, Debug)]
 pub(crate) struct Point {
     pub(crate) clients: usize,
@@ -63,7 +63,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
             canvas.marker(panel.at(x, y), look.shape, look.line, false, 4.6);
         }
     }
-    // Of the points with equal clients, the fastest has the label.
+    // If several points have the same number of clients, only the fastest gets a label.
     let is_slower =
         |one: &Point| points().any(|it| it.clients == one.clients && it.ok_per_s > one.ok_per_s);
     for point in points().filter(|it| !is_slower(it)) {

@@ -2,7 +2,7 @@
 
 use super::text::{SIZE, decimal, fit, float, sane};
 
-/// The distribution of values over an axis.
+/// How an axis maps values to positions.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Spacing {
     Linear,

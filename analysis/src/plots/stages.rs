@@ -15,7 +15,7 @@ use super::text::{
 };
 use super::{Colour, Heading, Plot};
 
-/// The input.
+/// The data for the plot of a write's stages.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stages {
     pub(crate) heading: Heading,
@@ -44,7 +44,7 @@ const LANE: f64 = 74.0;
 /// The fills of the stages, which also differ in lightness.
 fn fills() -> [(&'static str, Paint, Paint); 4] {
     let ink = Paint::from(Role::Ink);
-    // The last hues are rarely those of a workload.
+    // These hues are late in the palette, so they rarely clash with the colour of a workload.
     let blue = Paint::from(Role::Data(Colour::Hue(4)));
     let pink = Paint::from(Role::Data(Colour::Hue(3)));
     [

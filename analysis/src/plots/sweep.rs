@@ -28,7 +28,7 @@ const LOGARITHMIC: f64 = 40.0;
 /// A sentence of the caption, if a point has no interval.
 const NO_WHISKER: &str = "Where there is no whisker, there were too few trials for an interval.";
 
-/// The input.
+/// The data for the plot of a sweep.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sweep {
     pub(crate) heading: Heading,
@@ -36,7 +36,7 @@ pub(crate) struct Sweep {
     pub(crate) what: String,
     /// The name of the horizontal axis, with the unit.
     pub(crate) axis: String,
-    /// The values of the setting. They are evenly spaced, so 0, 1 and 80 all have room.
+    /// The values of the setting. They are evenly spaced, so that 0, 1 and 80 do not overlap.
     pub(crate) places: Vec<String>,
     /// Whether the values are names. Names get bars, and numbers get lines.
     pub(crate) bars: bool,
@@ -63,7 +63,7 @@ pub(crate) struct Quantity {
     pub(crate) ceilings: Vec<Ceiling>,
 }
 
-/// A configuration.
+/// The measurement of one configuration.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Point {
     /// An index into [`Sweep::places`].
@@ -73,7 +73,7 @@ pub(crate) struct Point {
     pub(crate) trials: Vec<f64>,
 }
 
-/// What the trials of a configuration tell.
+/// The value that the trials of a configuration give for a point.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) enum PointValue {
     Known(DrawnEstimate),
@@ -94,7 +94,7 @@ pub(crate) struct DrawnEstimate {
     pub(crate) interval: Option<(f64, f64)>,
 }
 
-/// A horizontal line.
+/// A horizontal line at the value that the `null` system reaches.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ceiling {
     /// `null`, or `null` and the workload.
@@ -183,7 +183,8 @@ impl Sweep {
         own.map_or((&self.axis, &self.places), |(name, places)| (name, places))
     }
 
-    /// Returns how many panels are side by side: one for each horizontal axis, or two if the values of the only one have room.
+    /// Returns the number of panels side by side: one for each horizontal axis. With a single axis, it is two if its labels
+    /// fit.
     fn columns(&self) -> usize {
         let own = self.quantities.iter().filter_map(|it| it.across.as_ref());
         let own: BTreeSet<_> = own.collect();
@@ -350,7 +351,7 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
         };
         let paint = Paint::from(Role::Data(Colour::Baseline)).dashed(REFERENCE_DASH);
         panel.level(value, label, paint, end);
-        // At the upper edge, the label is below its line and needs that room.
+        // At the upper edge, the label is below its line, so the next label must keep clear of it.
         above = if y - panel.frame.top < LINE_HEIGHT {
             y + LINE_HEIGHT
         } else {
@@ -412,7 +413,7 @@ impl SeriesLayout<'_> {
             canvas.marker((x, top - 7.0), Marker::Up, solid, true, 6.0);
         }
         let beside = self.bar.map_or(8.0, |bar| (bar / 3.0).min(8.0));
-        // A dot in the colour of its bar would vanish there.
+        // On a bar, a dot in the bar's own colour would be invisible.
         let dot = self.bar.map_or(solid.faint(0.4), |_| Role::Ink.into());
         // A hundred trials show their distribution well enough.
         for trial in point.trials.iter().filter(|it| y.contains(**it)).take(100) {

@@ -60,7 +60,8 @@ pub(super) fn fit(text: &str, size: f64, most: f64) -> String {
             c
         }
     };
-    // No label has room for 400 characters, and each one that is removed below costs a measurement.
+    // No label can show 400 characters. Cut early, because the loop below measures the text again for each character that it
+    // removes.
     let mut short: String = text.chars().take(400).map(clean).collect();
     let whole = short.chars().count() == text.chars().count();
     if whole && width(&short, size) <= most {

@@ -10,7 +10,7 @@ use super::time::{COARSE, FINE, Marks, describe_rates, extent, greatest, in_buck
 use super::{Colour, Heading, Latency, Mark, Plot};
 use crate::number::plain;
 
-/// The input.
+/// The data for the plot of a run over time.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TimelinePlot {
     pub(crate) heading: Heading,

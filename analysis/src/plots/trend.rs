@@ -9,7 +9,7 @@ use super::sweep::DrawnEstimate;
 use super::text::{SIZE, float, list, not_drawn, three_digits, width};
 use super::{Heading, MOST_LINES, Plot};
 
-/// The input.
+/// The data for the plot of a trend.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TrendPlot {
     pub(crate) heading: Heading,
@@ -22,7 +22,7 @@ pub(crate) struct TrendPlot {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Measurement {
     pub(crate) name: String,
-    /// Labels the measurement if there is no room for all names.
+    /// A short label, which is used if the names of the measurements do not fit.
     pub(crate) letter: String,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Series {
 /// Returns the changes that a panel shows.
 type Changes = fn(&Series) -> &[Option<DrawnEstimate>];
 
-/// The panels with the names of their vertical axes: the whole one, and one for a small panel.
+/// The two panels. Each has a long and a short name for its vertical axis, and a function that selects its values.
 const PANELS: [([&str; 2], Changes); 2] = [
     (
         [
@@ -83,7 +83,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
     };
     let scales: Vec<Scale> = panels.iter().map(scale).collect();
 
-    // Each part of the series has its own legend and panels. Small panels stand side by side.
+    // Many series are split into parts, each with its own legend and small panels side by side.
     let is_small = shown.len() > MOST_LINES;
     let (columns, high) = if is_small {
         (panels.len(), SMALL_HEIGHT)

@@ -13,7 +13,7 @@ use crate::number::{Number, spread};
 use crate::plots::{Heading, Latency};
 use crate::stats::Estimate;
 
-/// Whether so many of `all` trials are `lost` that the others may not represent them: more than one in five.
+/// Whether more than one in five trials is `lost`. The remaining trials may then not be representative.
 fn is_many(lost: usize, all: usize) -> bool {
     lost * 5 > all
 }
@@ -52,7 +52,7 @@ pub(super) fn marked(run: &Run) -> String {
     }
 }
 
-/// Returns why a run does not count.
+/// Returns the reason why a run is invalid.
 pub(super) fn why_not(run: &Run) -> String {
     match (run.verdict(), run.audit_fine()) {
         (verdict, false) if verdict == RunVerdict::Valid.name() => "its audit failed".to_owned(),
@@ -60,12 +60,12 @@ pub(super) fn why_not(run: &Run) -> String {
     }
 }
 
-/// Returns a text with a mark before it.
+/// Returns `text` with the warning mark before it.
 pub(super) fn warning(text: impl Into<String>) -> Text {
     Text::plain(format!("{MARK} {}", text.into()))
 }
 
-/// The number of trials that count, out of all trials.
+/// Returns a cell with the number of valid trials, out of all trials.
 pub(super) fn trials(group: &Group<'_>) -> Cell {
     trials_of(group.counted.len(), group)
 }
@@ -107,7 +107,7 @@ pub(super) fn response(group: &Group<'_>, op: &Op, per_mille: u64) -> LatencyUs 
     pooled.map_or(LatencyUs::None, |it| it.at(per_mille))
 }
 
-/// Returns the same in milliseconds, if it is known.
+/// Like [`response`], but in milliseconds. Returns `None` if the percentile is unknown or beyond the timeout.
 pub(super) fn response_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<f64> {
     match response(group, op, per_mille) {
         LatencyUs::Known(us) => Some(ms(us)),
@@ -140,7 +140,7 @@ pub(super) fn estimate(estimate: Option<Estimate>) -> [Cell; 2] {
     with_digits(estimate, Number::sig3)
 }
 
-/// Does the same for a ratio. Its interval reads as including 1 only if it does.
+/// Returns a ratio and its interval as cells. Rounding never makes the interval seem to include 1.
 pub(super) fn ratio(found: Option<Difference>, digits: fn(f64) -> Number) -> [Cell; 2] {
     let ratio = found.map(|it| it.ratio);
     let [_, interval] = with_digits(ratio, |end| digits(end).apart_from(1.0));

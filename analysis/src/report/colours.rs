@@ -31,8 +31,8 @@ pub(super) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
     Colour::Shade(replicas.range(..group.any().replicas).count())
 }
 
-/// Gives the lines of a panel a hue each if some would share a colour, or if the plot `is_split` into panels,
-/// whose shades may be close. The first baseline stays grey.
+/// Gives each line of a panel its own hue if two lines would share a colour. Does so too if the plot `is_split` into panels,
+/// because the shades within a panel may then look alike. The first baseline stays grey.
 pub(super) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_split: bool) {
     let mut colours: Vec<&mut Colour> = colours.collect();
     if !is_split && distinct(&colours).len() == colours.len() {

@@ -21,7 +21,7 @@ use crate::input::system::{has_system_file, is_default};
 /// that survives the loss of a replica.
 pub(super) const USUAL_REPLICAS: usize = 3;
 
-/// The most runs that a note names one by one.
+/// A note lists up to this many invalid runs by name. Above that, it only counts them.
 const MOST_NAMED_RUNS: usize = 4;
 
 /// The data of a report, and its runs grouped by configuration.
@@ -59,7 +59,7 @@ impl<'a> Context<'a> {
         context
     }
 
-    /// Returns a group's label with all settings that need a name, also those of the first of several similar groups.
+    /// Returns a group's label with all settings that must be named. The first of several similar groups gets its settings too.
     fn whole_label(&self, group: &Group<'_>) -> String {
         let (row, parts) = (group.any(), format!("{}, ", group.label));
         let is_missing = |setting: &Setting| {
@@ -80,14 +80,14 @@ impl<'a> Context<'a> {
         Setting::further().filter(is_named).collect()
     }
 
-    /// Returns the settings that a label must name. It stands beside the workload's name, which tells the load.
+    /// Returns the settings that a label must name. A label appears beside the workload's name, which already implies the load.
     pub(crate) fn named_in_label(&self, group: &Group<'_>) -> Vec<Setting> {
         let mut named = self.named(group);
         named.retain(|setting| !setting.is_load() || self.load_varies(group, *setting));
         named
     }
 
-    /// Returns those of `settings` that tell a group from no neighbour. A sentence need not name them.
+    /// Returns the `settings` that have the same value in all groups of this workload. A sentence need not name them.
     pub(crate) fn constant(&self, group: &Group<'_>, settings: &[Setting]) -> Vec<Setting> {
         let settings = settings.iter().copied();
         settings

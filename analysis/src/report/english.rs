@@ -6,7 +6,7 @@ use telegraft_formats::settings::Setting;
 use super::lists::listed;
 use super::phrases::sentence;
 
-/// Shorter names of sites are taken for abbreviations.
+/// A site name with fewer characters is treated as an abbreviation, and is not capitalised.
 const SHORTEST_PLACE: usize = 4;
 
 /// Names a setting with a row's value, so that it can follow "with": `no syncs`, `round trips of 5 ms`.
@@ -52,7 +52,7 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
     }
 }
 
-/// Names another value of a setting that the sentence has named. A number needs no noun again.
+/// Names a second value of a setting that the sentence has named already. A number appears without its noun.
 pub(crate) fn again(named: Setting, row: &RunLine) -> String {
     let amount = named.amount(row);
     let is_number = amount.starts_with(|c: char| c.is_ascii_digit());

@@ -9,7 +9,7 @@ use crate::groups::group::Group;
 use crate::input::system::is_default;
 use crate::plots::{Colour, MOST_LINES};
 
-/// The most lines that differ in several ways. Their legend takes longer to read.
+/// The most lines in a panel if they differ in several settings. Such a legend takes longer to read.
 const MOST_MIXED_LINES: usize = 4;
 
 /// Something in which curves can differ.
@@ -27,7 +27,7 @@ impl Facet {
         }
     }
 
-    /// Whether readers could not assume a group's value.
+    /// Whether a label must name the group's value, because readers would not assume it.
     fn needs_words(self, context: &Context<'_>, group: &Group<'_>) -> bool {
         match self {
             Facet::Workload | Facet::Of(Setting::Replicas) => true,
@@ -37,7 +37,8 @@ impl Facet {
     }
 }
 
-/// What distinguishes panels, what distinguishes lines, and what all curves share.
+/// Sorts the properties of a plot's curves into three sets: those that choose the panel, those that choose the line, and those
+/// that all curves share.
 pub(super) struct Facets<'c, 'a> {
     context: &'c Context<'a>,
     of_panels: Vec<Facet>,
@@ -54,7 +55,7 @@ impl<'c, 'a> Facets<'c, 'a> {
             let texts = |group: &&Group<'_>| facets.iter().map(|it| it.text(group)).collect();
             distinct::<Vec<String>>(curves.iter().map(texts)).len()
         };
-        // A usual value needs no words just because another system lacks the setting.
+        // A default value does not count as varied only because another system lacks the setting.
         let varies = |facet: &Facet| match facet {
             Facet::Of(setting) if !curves.iter().any(|it| facet.needs_words(context, it)) => {
                 setting.varies(curves.iter().map(|group| group.any()))
@@ -62,7 +63,7 @@ impl<'c, 'a> Facets<'c, 'a> {
             _ => kinds(&[*facet]) > 1,
         };
         let (mut of_lines, common): (Vec<Facet>, _) = all.partition(varies);
-        // The workload's name stands for the settings that differ only between workloads.
+        // If a setting of the load differs only between workloads, the workload's name already implies it.
         let workloads = kinds(&[Facet::Workload]);
         of_lines.retain(|facet| {
             let is_load = matches!(facet, Facet::Of(setting) if setting.is_load());
@@ -131,7 +132,7 @@ impl<'c, 'a> Facets<'c, 'a> {
     }
 
     fn distinguishing(&self, facets: &[Facet], group: &Group<'_>) -> String {
-        // The load tells a usual curve from the others, also in a workload that has only this one.
+        // A curve with only default settings is labelled by its load, even if it is the only curve of its workload.
         let is_load = |facet: &&Facet| matches!(facet, Facet::Of(setting) if setting.is_load());
         let labels = [
             self.needed(facets, group),

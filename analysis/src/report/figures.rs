@@ -34,8 +34,7 @@ pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
         let series = groups.iter().filter_map(|group| {
             let pooled = group.latencies(whole(group), "")?;
             let points = pooled.latencies.steps(pooled.missed);
-            // The axis has no place for 100 %, so the slowest operation is drawn at the middle of
-            // its own share.
+            // The axis cannot show 100 %, so the slowest operation is drawn halfway between the previous quantile and 100 %.
             let due = pooled.latencies.count().saturating_add(pooled.missed) as f64;
             let last = 1.0 - 0.5 / due.max(1.0);
             let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));

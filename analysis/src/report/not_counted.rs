@@ -1,4 +1,4 @@
-//! The runs that do not count: what they measured, and how to get a valid run.
+//! The table of invalid runs: what they measured, and how to get a valid run.
 
 use telegraft_formats::results::RunVerdict;
 use telegraft_formats::results::cause::{verdict_advice, why_invalid};
@@ -55,7 +55,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     table
 }
 
-/// Returns what to change so that the next run counts.
+/// Returns advice on what to change so that the next run is valid.
 fn advice(run: &Run) -> String {
     let line = run.line();
     let arrival = line.arrival.known().unwrap_or(CLOSED);

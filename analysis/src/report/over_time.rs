@@ -29,7 +29,7 @@ const SAME_CHECKPOINT_S: f64 = 2.0;
 /// workload.
 fn over_time<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     let happened = |run: &&&Run| run.has_faults();
-    // A run that does not count is marked.
+    // Invalid runs are plotted too, with a warning mark.
     let drawn = |run: &&&Run| {
         run.timeline.is_some() && (run.any().duration_s >= LEAST_DURATION_S || run.has_faults())
     };
@@ -114,7 +114,7 @@ pub(super) fn timelines(context: &Context<'_>) -> Vec<Figure> {
             series: series.collect(),
             marks: marks(run),
         };
-        // Only a system with metrics tells who leads in each second.
+        // Only a system with metrics reports its leader in each second.
         let what = if run.any().promises().has(Promise::Metrics) {
             "Second by second, from when measuring began, with faults and changes of leader \
              (which are seen up to a second late)."

@@ -64,7 +64,7 @@ pub(crate) fn whole<'a>(group: &Group<'a>) -> &'a Op {
 /// Names the settings that a sentence about a group must name, except those in `said`.
 pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
     let named = context.named(group).into_iter();
-    // The elections follow the load, so they say nothing about it.
+    // Elections are timed after the load, so their number does not affect the load's figures.
     let named = named.filter(|it| !said.contains(it) && *it != Setting::Elections);
     named.map(|it| setting(it, group.any())).collect()
 }
@@ -129,12 +129,12 @@ fn few_trials(trials: usize) -> Option<String> {
     }
 }
 
-/// Ends a comparison of so few trials that it only repeats what was measured. Empty for all others.
+/// Returns the remark that a comparison has too few trials for a statistical test. It is empty if there are enough.
 pub(crate) fn untested(trials: usize) -> String {
     few_trials(trials).map_or(String::new(), |few| few + " (too few for a test)")
 }
 
-/// Returns `s` if the configuration is singular: `one replica handle|s`.
+/// Returns the ending of a verb whose subject is the group: `s` for one replica, as in `one replica handles`.
 pub(crate) fn verb_ending(group: &Group<'_>) -> &'static str {
     if group.any().replicas > 1 { "" } else { "s" }
 }
@@ -193,7 +193,7 @@ fn change(difference: Difference, [less, more, much]: [&str; 3]) -> String {
     }
 }
 
-/// Follows two figures whose interval shows no difference, and gives that interval. Returns `None` for all others.
+/// Returns the clause that says that two figures show no difference, with their interval. Returns `None` if they do differ.
 pub(crate) fn unseen(difference: Difference) -> Option<String> {
     let range = difference.unseen_range()?;
     Some(match difference.verdict() {
@@ -202,8 +202,8 @@ pub(crate) fn unseen(difference: Difference) -> Option<String> {
     })
 }
 
-/// Follows a ratio whose figures readers cannot tell from the tables: `, at 7.78 against 11.9 ms in a typical trial`.
-/// Empty for all others.
+/// Returns a clause with the two figures behind a ratio: `, at 7.78 against 11.9 ms in a typical trial`. It is empty if the
+/// tables already show these figures.
 pub(crate) fn basis(difference: Difference) -> String {
     if difference.has_own_figures {
         format!(", at {}", figures(difference, "", ""))
@@ -231,7 +231,7 @@ pub(crate) fn operations(difference: Difference) -> String {
     throughput(difference, PER_SECOND, None)
 }
 
-/// Does the same with another `unit`, and may name the `other` side: `32 % fewer than one`.
+/// Like [`operations`], but with another `unit`. It may name the `other` side: `32 % fewer than one`.
 pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
     let other = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
     if let Some(unseen) = unseen(difference) {

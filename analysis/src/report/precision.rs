@@ -21,8 +21,8 @@ pub fn precision_reached(directory: &Path) -> Option<f64> {
     widest(&Context::new(&data), 0)
 }
 
-/// Looks at the ratios that the report has for one directory: of the total rate in closed loops, and of the total median in open
-/// ones. A configuration without a ratio counts with its own figure.
+/// Returns the half width of the widest interval among the ratios that the report shows for one directory. Closed loops use the
+/// total rate, and open loops the total median. A configuration without a ratio uses the interval of its own figure.
 fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
     let mut pairs = replicas::pairs(context);
     pairs.extend(
@@ -72,7 +72,7 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
 /// A directory whose intervals are wider than its suite asks.
 pub(crate) struct Shortfall {
     pub(crate) text: String,
-    /// Whether `bench` stopped before its bound.
+    /// Whether `bench` stopped before it reached the maximum number of rounds.
     pub(crate) is_unfinished: bool,
 }
 

@@ -35,7 +35,7 @@ pub(super) fn sentence(data: &Data, run: &Run) -> String {
             hosts.as_deref().unwrap_or("other hosts")
         );
     }
-    // Only a virtual machine has a host that takes time from it.
+    // Only a virtual machine can lose processor time to its host (steal time).
     let is_robbed = |it: &Run| it.source == run.source && it.any().machine_stolen > Some(0.0);
     let kind = if data.runs.iter().any(is_robbed) {
         "virtual "

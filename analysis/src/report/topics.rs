@@ -39,7 +39,7 @@ enum Rank {
         follows: bool,
     },
     Usual,
-    /// The answer explains another one.
+    /// The answer only explains another answer.
     Aside,
     /// Only the topic's section has the answer.
     Detail,

@@ -11,7 +11,7 @@ use crate::groups::stalls::Waits;
 use crate::input::run::Run;
 use crate::number::{plain, sig3};
 
-/// The most kinds of trials that a sentence tells apart.
+/// The most combinations of trial count and length that a sentence lists separately.
 const MOST_EXTENTS: usize = 3;
 
 /// For example `20 trials of 0.35 s`; `None` if no trial counts.

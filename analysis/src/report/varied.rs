@@ -9,8 +9,8 @@ use crate::groups::differences::same_but_system;
 use crate::groups::group::Group;
 use crate::input::system::{delays_differ, is_default};
 
-/// A setting counts as swept if it varies among at least one in so many configurations. Below that, it
-/// is a side question of a larger suite.
+/// A setting is treated as swept if it varies in at least one of this many configurations. A rarer one is only a side question
+/// of a larger suite.
 const SWEPT_ONE_IN: usize = 3;
 
 /// A setting with several values.

@@ -79,7 +79,7 @@ fn lost_many(context: &Context<'_>) -> bool {
     context.groups.iter().any(has_many_invalid)
 }
 
-/// Says how many runs are left out although no warning tells of them.
+/// Says how many runs are left out without being named in another warning.
 pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();

@@ -65,7 +65,7 @@ fn distance(outer: f64, inner: f64, df: f64) -> f64 {
     if inner <= 0.0 {
         return 0.0;
     }
-    // The smaller probability is the more exact one.
+    // Use the smaller of the two probabilities, because floating point represents it more exactly.
     let by_outer = outer < inner;
     // Positive if `t` = exp(u) is too large.
     let excess = |tails: &Tails| {

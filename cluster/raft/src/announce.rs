@@ -9,12 +9,12 @@ use super::progress::Progress;
 use super::types::LogIndex;
 use crate::time::Time;
 
-/// What a follower was told about commits.
+/// The commit index that the leader has announced to a follower.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Announced {
     /// The last entry that the follower can commit with the messages that it was sent.
     commit: LogIndex,
-    /// When to tell it of later ones; none if there is nothing to tell.
+    /// When to announce later commits to the follower; none if there are none.
     pub(super) due_at: Option<Time>,
 }
 

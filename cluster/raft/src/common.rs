@@ -447,7 +447,7 @@ impl Common {
     pub(super) fn fingerprint(&self, out: &mut Fingerprint) {
         let Common {
             config,
-            // These matter only with time.
+            // These fields affect only timing, which the fingerprint leaves out.
             options:
                 Options {
                     spare: _,

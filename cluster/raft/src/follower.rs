@@ -185,7 +185,7 @@ impl Follower {
         let Follower {
             leader,
             matched,
-            // No decision of the core depends on it.
+            // The core decides nothing by this field, so it is not part of the fingerprint.
             leader_commit: _,
             acknowledged,
             round,

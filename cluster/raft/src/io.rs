@@ -258,13 +258,13 @@ pub struct PeerProgress {
 pub struct Status {
     /// This replica.
     pub id: NodeId,
-    /// Its role.
+    /// The replica's role.
     pub role: Role,
-    /// Its current term, which may not be durable yet.
+    /// The replica's current term, which may not be durable yet.
     pub term: Term,
     /// The leader of this term, if the replica knows it.
     pub leader: Option<NodeId>,
-    /// Its commit index.
+    /// The replica's commit index.
     pub commit_index: LogIndex,
     /// The index of its last entry.
     pub last_index: LogIndex,

@@ -257,7 +257,7 @@ impl Leader {
             return;
         };
         let Some(peer) = self.peers.get(&transfer.to) else {
-            // It was removed meanwhile.
+            // The target of the transfer has been removed from the cluster in the meantime.
             self.transfer = None;
             return;
         };

@@ -164,8 +164,8 @@ impl Progress {
         }
     }
 
-    /// Records that the follower has got so many bytes of a checkpoint. A transfer that fails at the same place each time is
-    /// no progress.
+    /// Records how many bytes of a checkpoint the follower has received. A transfer that always fails at the same offset does
+    /// not count as progress.
     pub(super) fn got_checkpoint_bytes(&mut self, now: Time, bytes: u64) {
         self.dropped_since_piece = false;
         if bytes > self.checkpoint_bytes {
@@ -255,7 +255,7 @@ impl Progress {
             progressed_at: _,
             checkpoint_bytes: _,
             dropped_since_piece: _,
-            // These matter only if a disk forgets.
+            // These fields matter only if a disk loses acknowledged entries, so they are not part of the fingerprint.
             offered: _,
             history: _,
             fetch_failed,

@@ -1,5 +1,5 @@
-//! How a leader treats the followers that it does not need for a majority. They get their entries in fewer messages, and one
-//! that joins or returns gets what it lacks slowly enough to leave the others undisturbed.
+//! How a leader treats *spare* followers, which it does not need for a majority. They get their entries in fewer messages. A
+//! follower that joins or returns catches up at a limited rate, so that it does not disturb the others.
 
 use std::cmp::Reverse;
 use std::num::NonZeroU32;
@@ -23,17 +23,18 @@ pub struct SparePace {
     pub bytes_per_second: Option<NonZeroU32>,
 }
 
-/// ⚠ Each proposed byte adds this much to an allowance. Below 1, a follower would fall behind a busy leader for good.
+/// ⚠ Each proposed byte adds this many bytes to a follower's allowance. Below 1, a follower could never catch up with a busy
+/// leader.
 const PER_PROPOSED_BYTE: i64 = 2;
-/// A follower waits until it may get this fraction of a second's bytes, because each message costs it a sync.
+/// A limited follower waits until its allowance reaches 1/200 of a second's bytes, because each message costs it a sync.
 const LEAST_PART: u32 = 200;
 
-/// How many bytes of entries a follower may get now: a token bucket. A message takes all that has gathered.
+/// A token bucket for the bytes of entries that a follower may get now. One message may use the whole balance.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Allowance {
-    /// None if nothing limits the follower. It is negative after an entry that was longer than the allowance.
+    /// The balance; none if the follower is not limited. It is negative after an entry that was larger than the balance.
     bytes: Option<i64>,
-    /// When it last grew with the time.
+    /// When the bucket was last refilled.
     at: Time,
 }
 
@@ -45,8 +46,8 @@ impl Allowance {
         }
     }
 
-    /// Adds the bytes for the time since the last call. A follower that was not limited begins with a full allowance, which
-    /// is two messages. A large window does not add to it, because a burst disturbs the others.
+    /// Adds the bytes earned since the last call. A follower that was not limited before begins with a full bucket, which holds
+    /// two messages. A large window does not enlarge the bucket, because a burst would disturb the other followers.
     pub(super) fn refill(&mut self, common: &Common, now: Time) {
         let Some(rate) = common.options.spare.bytes_per_second else {
             return;
@@ -54,7 +55,7 @@ impl Allowance {
         let full = signed(common.config.max_append_bytes * UNHINDERED);
         let earned = (now.since(self.at).as_secs_f64() * f64::from(rate.get())) as i64;
         self.bytes = Some(self.bytes.map_or(full, |bytes| full.min(bytes + earned)));
-        // Keep the time that was too short for a byte.
+        // If less than a byte was earned, let the time accumulate until the next call.
         if earned > 0 {
             self.at = now;
         }
@@ -86,7 +87,7 @@ fn signed(bytes: usize) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }
 
-/// How long a follower takes to store new entries, with the way there and back.
+/// How long a follower takes to store new entries, including the network's round trip.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct StoreTime {
     /// A moving average. None if the follower is behind, or has not been timed yet.
@@ -117,8 +118,8 @@ fn is_clearly_shorter(one: Duration, other: Duration) -> bool {
 }
 
 impl Raft {
-    /// Says that a follower is behind only if it lacks the entry at `index`. [`SparePace::bytes_per_second`] then limits only
-    /// those that are behind because they have been away.
+    /// Sets the index below which a follower counts as behind. [`SparePace::bytes_per_second`] then limits only the followers
+    /// that are behind because they were unreachable.
     #[doc(hidden)]
     #[inline]
     pub fn set_fresh_from(&mut self, index: LogIndex) {
@@ -127,8 +128,8 @@ impl Raft {
 }
 
 impl Progress {
-    /// Updates whether this follower is behind because it has been away. One that stays and stores all the time is never
-    /// limited, however much clients send at once.
+    /// Updates whether this follower is behind because it was unreachable. A follower that keeps storing entries is never
+    /// limited, however much the clients send at once.
     pub(super) fn notice_return(&mut self, common: &Common, now: Time) {
         let is_away = self.is_probing() || now >= self.progressed_at + common.follower_timeout();
         self.is_returning = (self.is_returning || is_away) && self.match_index < common.fresh_from;
@@ -145,7 +146,8 @@ impl Progress {
         }
     }
 
-    /// Whether this follower is far behind and may get a full message. A delay could not make that message longer.
+    /// Whether this follower is far behind and may get a message of the maximum size. Waiting could not make that message any
+    /// larger.
     pub(super) fn has_full_message(&self, common: &Common) -> bool {
         self.next_index < common.log.tail_first()
             && self.allowance.next_message(common) == Some(common.config.max_append_bytes)
@@ -159,7 +161,8 @@ impl Leader {
     /// The log alone cannot decide: a near follower lacks entries as long as it is spare, and in a quiet cluster all are level.
     pub(super) fn spare_followers(&self, common: &Common, now: Time) -> Vec<NodeId> {
         if now >= self.committed.1 + common.config.election_timeout {
-            // Nothing gets committed, so one of the disks that seemed enough is full or hangs.
+            // Nothing has been committed for an election timeout, so a follower in the chosen majority has a full or hanging
+            // disk. Treat none as spare.
             return Vec::new();
         }
         let mut peers: Vec<(&NodeId, &Progress)> = self.peers.iter().collect();

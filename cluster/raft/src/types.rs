@@ -93,11 +93,11 @@ pub enum Payload {
 /// An entry of the replicated log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its position in the log.
+    /// The entry's position in the log.
     pub index: LogIndex,
     /// The term of the leader that appended it.
     pub term: Term,
-    /// Its content.
+    /// The entry's content.
     pub payload: Payload,
 }
 

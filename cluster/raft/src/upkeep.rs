@@ -14,17 +14,17 @@ use crate::time::Time;
 #[derive(Clone, Copy, Debug)]
 #[doc(hidden)]
 pub struct FollowerHealth {
-    /// The newest round that it has answered.
+    /// The newest round of heartbeats that the follower has answered.
     pub round: u64,
-    /// The time since its last answer.
+    /// The time since the follower's last answer.
     pub silent_for: Duration,
-    /// The time since it last stored something, or showed that it has the whole log.
+    /// The time since the follower last stored something, or showed that it has the whole log.
     pub stuck_for: Duration,
     /// The leader's shortest election timeout. A healthy follower may be silent for nearly so long, between two heartbeats.
     pub election_timeout: Duration,
-    /// Set while the leader refills it.
+    /// Set while the leader resends the log, because the follower's directory is an older copy.
     pub older_copy: Option<OlderCopy>,
-    /// The last entry that it has stored.
+    /// The last entry that the follower has stored.
     pub match_index: LogIndex,
 }
 
@@ -47,14 +47,14 @@ impl Raft {
         }
     }
 
-    /// The members that decide now, and the entry with which they came.
+    /// Returns the current members, and the index of the entry that introduced them.
     #[inline]
     pub fn members(&self) -> (LogIndex, &Members) {
         (self.common.changed_at(), &self.common.members)
     }
 
-    /// The entry with the members before the last change, if this replica was a voter among them. That entry is committed,
-    /// because a leader begins a change only after the one before.
+    /// Returns the index of the previous members' entry, if this replica was a voter among them. That entry is committed,
+    /// because a leader begins a change only after the previous one is committed.
     #[doc(hidden)]
     pub fn voted_before_at(&self) -> Option<LogIndex> {
         self.common.voted_before_at()
@@ -119,7 +119,7 @@ impl Raft {
         }
     }
 
-    /// Records that a follower has got so many bytes of a checkpoint.
+    /// Records how many bytes of a checkpoint a follower has received.
     #[doc(hidden)]
     pub fn sent_checkpoint_bytes(&mut self, now: Time, peer: NodeId, bytes: u64) {
         if let RoleState::Leader(leader) = &mut self.role
@@ -174,7 +174,7 @@ impl Raft {
         self.give_up_campaign(now);
     }
 
-    /// Whether this replica waits for its refill.
+    /// Whether this replica's directory is an older copy that still lacks entries (see [`await_refill`](Self::await_refill)).
     #[doc(hidden)]
     #[inline]
     pub fn awaits_refill(&self) -> bool {
@@ -248,7 +248,7 @@ impl Raft {
         self.common.log.terms()
     }
 
-    /// The entries that this core has removed last, to make way for those of a leader.
+    /// The entries that this core removed most recently, because they conflicted with a leader's entries.
     #[doc(hidden)]
     pub fn last_superseded(&self) -> Option<&Superseded> {
         self.common.log.superseded.as_ref()

@@ -11,17 +11,18 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// So many messages never wait for each other. The follower writes one while the next one is on its way.
+/// This many messages may be in flight without any delay between them. The follower writes one while the next one is on its
+/// way.
 pub(super) const UNHINDERED: usize = 2;
-/// Further messages are at least this far apart. Timers are no finer, and a near follower has answered by then.
+/// The minimum time between any further messages. Timers are not more precise than this, and a near follower answers within it.
 const SHORTEST_GAP: Duration = Duration::from_millis(1);
-/// A round trip has at most about so many messages. An operation then waits for 0.4 % of a round trip on average.
+/// The most messages per round trip, roughly. An operation then waits for 0.4 % of a round trip on average.
 const MESSAGES_PER_ROUND_TRIP: u32 = 128;
 /// A window grows to at most this multiple of the bytes that were in flight. One fast answer says little about a link.
 const MAX_GROWTH: f64 = 2.0;
 
-/// When a message may follow the unanswered ones, of which the first and the last left at these times. The gap grows while
-/// no answer comes, so a follower that hangs gets only a few hundred messages.
+/// Returns the earliest time for the next message, given when the oldest and the newest unanswered message were sent. The gap
+/// grows while no answer comes, so a follower that hangs gets only a few hundred messages.
 pub(super) fn gathers_until(oldest: Time, newest: Time) -> Time {
     newest + SHORTEST_GAP.max(newest.since(oldest) / MESSAGES_PER_ROUND_TRIP)
 }
@@ -29,10 +30,10 @@ pub(super) fn gathers_until(oldest: Time, newest: Time) -> Time {
 /// An unanswered message.
 #[derive(Clone, Copy, Debug)]
 struct Sent {
-    /// The position at which it ends.
+    /// The position at which the message ends.
     last: u64,
     bytes: usize,
-    /// The bytes in flight when it left, with its own.
+    /// The bytes in flight right after this message was sent.
     in_flight: usize,
     at: Time,
 }

@@ -74,7 +74,7 @@ impl Chat {
         Chat::with_limits(SessionLimits::REPLICATED)
     }
 
-    /// The same with other session limits. All replicas must use the same ones.
+    /// Creates the empty state with other session limits. All replicas must use the same limits.
     pub fn with_limits(limits: SessionLimits) -> Self {
         Chat {
             users: Users::default(),
@@ -198,7 +198,7 @@ impl Chat {
                 }
             }
             Action::DropBefore { index: first } => {
-                // The entries after this one will not have been dropped.
+                // A command cannot drop entries that come after it, so cap the index at its own.
                 self.kept_from = self.kept_from.max(first.min(index));
                 self.rooms.drop_before(self.kept_from);
                 changes.note(Change::Dropped(self.kept_from));
@@ -274,7 +274,7 @@ impl Chat {
         self.digests.at(index)
     }
 
-    /// The first log index whose message is kept, if it is one; 0 if no messages were dropped.
+    /// Returns the log index below which messages were dropped; 0 if none were.
     pub fn kept_from(&self) -> LogIndex {
         self.kept_from
     }

@@ -119,7 +119,7 @@ const _: () = assert!(
     "the bound on all outcomes assumes 40 bytes each"
 );
 
-/// One session.
+/// The state of one client session, which lets retries be applied only once.
 #[derive(Clone, Debug)]
 pub(super) struct Session {
     /// The highest sequence number used so far.
@@ -138,7 +138,7 @@ pub(super) enum Admission {
     New,
     /// Return this outcome: the write was carried out before.
     Again(Kept),
-    /// Refuse it.
+    /// Refuse the write with this error.
     Refused(WriteError),
 }
 

@@ -17,11 +17,11 @@ pub struct SessionKey {
 /// A write as the log stores it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// Its idempotency key, if the client gave one.
+    /// The write's idempotency key, if the client gave one.
     pub key: Option<SessionKey>,
     /// The leader's wall clock, in milliseconds since the epoch.
     pub sent_at_ms: u64,
-    /// What it does.
+    /// The change that the write makes.
     pub action: Action,
 }
 
@@ -55,7 +55,7 @@ pub enum Action {
     SendMessage {
         /// The room.
         room_id: u64,
-        /// Its author, a member.
+        /// The author, who must be a member of the room.
         author: u64,
         /// The text, UTF-8.
         body: Bytes,
@@ -72,19 +72,19 @@ pub enum Action {
 pub enum Outcome {
     /// A session is open.
     SessionRegistered {
-        /// Its id.
+        /// The id of the new session.
         session_id: u64,
         /// How many of its newest writes are remembered.
         window: u64,
     },
     /// A user exists now.
     UserCreated {
-        /// Its id.
+        /// The id of the new user.
         user_id: u64,
     },
     /// A room exists now.
     RoomCreated {
-        /// Its id.
+        /// The id of the new room.
         room_id: u64,
     },
     /// The user is a member.
@@ -93,16 +93,16 @@ pub enum Outcome {
     Sent {
         /// The room.
         room_id: u64,
-        /// Its number in the room: 1, 2, 3… without gaps.
+        /// The message's number in the room: 1, 2, 3… without gaps.
         seq: u64,
-        /// Its log index.
+        /// The index of the message's log entry.
         index: u64,
-        /// Its term.
+        /// The term of the message's log entry.
         term: u64,
     },
     /// Old messages were dropped.
     Dropped,
-    /// It was refused.
+    /// The state machine refused the write.
     Refused(WriteError),
 }
 
@@ -143,12 +143,12 @@ pub enum WriteError {
 pub enum Query {
     /// The user of a name.
     UserNamed {
-        /// Its name.
+        /// The name that was requested.
         name: String,
     },
     /// The room of a name.
     RoomNamed {
-        /// Its name.
+        /// The name that was requested.
         name: String,
     },
     /// A room's members, in order of their ids.
@@ -191,14 +191,14 @@ pub enum Page {
     Latest,
 }
 
-/// Where a message is: its body is in the log.
+/// A reference to a message, whose body stays in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MessageRef {
-    /// Its room.
+    /// The message's room.
     pub room_id: u64,
-    /// Its number there.
+    /// The message's number in its room.
     pub seq: u64,
-    /// Its log index.
+    /// The index of the message's log entry.
     pub index: LogIndex,
 }
 
@@ -254,11 +254,11 @@ pub enum QueryError {
 /// A message with its body, as an answer carries it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChatMessage {
-    /// Its room.
+    /// The message's room.
     pub room_id: u64,
-    /// Its number there.
+    /// The message's number in its room.
     pub seq: u64,
-    /// Who sent it.
+    /// The id of the message's author.
     pub author: u64,
     /// The leader's clock when it was sent, in milliseconds since the epoch.
     pub sent_at_ms: u64,

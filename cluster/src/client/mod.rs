@@ -34,7 +34,7 @@ const MAX_QUOTED_CHARS: usize = 500;
 /// Asks replicas over HTTP. It sends each request once, follows no redirect and uses no proxy.
 #[derive(Clone, Debug)]
 pub struct ReplicaClient {
-    /// None if each request has a connection of its own.
+    /// The idle connections; none if each request opens a connection of its own.
     pool: Option<Pool>,
     certs: Option<ClientCerts>,
     limit: Duration,

@@ -72,7 +72,7 @@ impl Pool {
                     return Ok((head, body.to_bytes()));
                 }
                 Err(mut error) => match error.take_message() {
-                    // It was closed before the request was sent.
+                    // The server closed the idle connection before the request was sent, so a retry is safe.
                     Some(unsent) if !is_new => request = unsent,
                     _ => return Err(ExchangeError::Broken(error.into_error().into())),
                 },

@@ -23,10 +23,10 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum UrlError {
-    /// It is no URL.
+    /// The text is not a URL.
     #[error(transparent)]
     Invalid(#[from] url::ParseError),
-    /// It has another scheme, or no host.
+    /// The URL has a scheme other than `http` and `https`, or no host.
     #[error("it must look like http://HOST:PORT")]
     NotHttp,
     /// The process has no certificates.
@@ -86,7 +86,7 @@ impl Server {
         })
     }
 
-    /// Its host and port.
+    /// Returns the server's host and port.
     pub fn address(&self) -> &str {
         &self.address
     }

@@ -228,7 +228,7 @@ impl Problem {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MemberWanted {
-    /// Its address for peers.
+    /// The address at which the replica listens for its peers.
     pub peer: String,
     /// Whether it votes.
     pub voter: bool,
@@ -327,7 +327,7 @@ pub struct StatusDetails {
 #[serde(default)]
 #[non_exhaustive]
 pub struct RaftDetails {
-    /// Its vote in its current term.
+    /// The replica's vote in its current term.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vote: Option<Vote>,
     /// Whether it is a candidate that only asks whether it would be elected, and so keeps its term.
@@ -360,9 +360,9 @@ pub struct Vote {
 pub struct LogTerm {
     /// The term.
     pub term: Term,
-    /// Its first entry in the log.
+    /// The index of the first entry in the replica's log.
     pub first_index: LogIndex,
-    /// Its last entry in the log.
+    /// The index of the last entry in the replica's log.
     pub last_index: LogIndex,
 }
 
@@ -386,7 +386,7 @@ pub struct Discarded {
 pub struct PeerError {
     /// The member.
     pub id: NodeId,
-    /// What is wrong, in words.
+    /// A description of the problem.
     pub error: String,
 }
 
@@ -395,11 +395,11 @@ pub struct PeerError {
 pub struct MemberStatus {
     /// The member's id.
     pub id: NodeId,
-    /// Its address for peers.
+    /// The address at which the member listens for its peers.
     pub peer: String,
     /// Whether it votes.
     pub voter: bool,
-    /// Its HTTP address, if the answering replica knows it.
+    /// The member's HTTP address, if the answering replica knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
 }

@@ -56,7 +56,7 @@ pub enum MemberChange {
     Put {
         /// The member.
         id: NodeId,
-        /// Its address for peers.
+        /// The address at which the member listens for its peers.
         peer: String,
         /// Whether it votes. Only a member that has almost the whole log can become a voter.
         voter: bool,
@@ -177,9 +177,9 @@ pub(crate) type WriteResult = Result<Outcome, Refusal>;
 pub struct NewSend {
     /// The room.
     pub room_id: u64,
-    /// The user who sends it.
+    /// The id of the message's author.
     pub author: u64,
-    /// Its text.
+    /// The message's text.
     pub body: Bytes,
     /// Makes a retry safe.
     pub key: Option<SessionKey>,

@@ -295,7 +295,7 @@ fn abort(closed: Vec<AbortHandle>) {
     }
 }
 
-/// One connection. Its requests share it.
+/// The state of one client connection, which all its requests share.
 struct Connection {
     server: Arc<Server>,
     phase: Arc<Phase>,
@@ -369,8 +369,8 @@ impl Connection {
         Ok(reply)
     }
 
-    /// Goes on as a WebSocket, if the last request has asked for one. It stays in this task, so it counts as a connection and
-    /// has the same timeouts.
+    /// Continues the connection as a WebSocket, if its last request asked for the upgrade. The socket stays in this task, so
+    /// the limit on connections and the timeouts still apply to it.
     async fn serve_socket(&self) {
         let upgrade = self
             .upgrade

@@ -68,7 +68,7 @@ impl Listen {
 /// The answer to a [`Listen`].
 #[derive(Debug)]
 pub struct Delivery {
-    /// None if the socket had no room for the page.
+    /// The page; none if the socket's budget of bytes was used up.
     pub(super) page: Option<ChargedPage>,
     /// The query with which the subscription goes on.
     pub(super) next: Query,

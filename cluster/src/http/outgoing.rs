@@ -16,7 +16,7 @@ const FRAME_BYTES: usize = 64 << 10;
 /// Makes the next piece of an answer.
 pub(super) type NextPiece = Pin<Box<dyn Future<Output = Result<Piece, Refusal>> + Send>>;
 
-/// A piece of an answer, with what makes the next one.
+/// One chunk of a streamed answer, with the state that produces the next chunk.
 pub(super) struct Piece {
     pub(super) bytes: Bytes,
     pub(super) next: Option<NextPiece>,

@@ -84,7 +84,7 @@ const MAX_SEGMENTS: usize = 5;
 impl Methods {
     fn of(path: &str) -> Result<Methods, Failure> {
         let not_found = || Failure::new(problem::NOT_FOUND, format!("no path {}", shown(path)));
-        // One more, so that a longer path matches no route.
+        // One extra slot catches a path with too many segments, so that it matches no route.
         let mut segments = [""; MAX_SEGMENTS + 1];
         let mut count = 0;
         let given = path.strip_prefix('/').ok_or_else(not_found)?.split('/');

@@ -52,7 +52,7 @@ impl Check {
         let (disk, dir) = (shared.disk.as_ref(), &shared.dir);
         let segment = match SegmentFile::open(disk, dir, self.next) {
             Err(error) => {
-                // It may have been removed just now.
+                // Retention may have removed the segment during the check.
                 return if self.skip_removed() {
                     Ok(true)
                 } else {

@@ -43,7 +43,7 @@ const HASH_BYTES: usize = 16;
 pub struct Checkpoint {
     /// The last entry in the state.
     pub index: LogIndex,
-    /// Its term.
+    /// The term of the checkpoint's last entry.
     pub term: Term,
     /// Whether another replica has made the checkpoint.
     pub received: bool,
@@ -70,7 +70,7 @@ pub enum CheckpointError {
     Later {
         /// The file.
         path: PathBuf,
-        /// Its version.
+        /// The version of the file's format.
         version: u32,
     },
 }
@@ -300,13 +300,13 @@ impl NewCheckpoint {
     }
 }
 
-/// The checkpoint of this replica, for another one. It stays readable when the next checkpoint replaces it.
+/// This replica's checkpoint file, opened to be sent to another replica. It stays readable when a newer checkpoint replaces it.
 #[derive(Debug)]
 pub struct CheckpointFile {
     file: Box<dyn DiskFile>,
     /// The last entry in the state.
     pub index: LogIndex,
-    /// Its term.
+    /// The term of the checkpoint's last entry.
     pub term: Term,
     /// The length of all pieces together, in bytes.
     pub length: u64,

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 use super::{LogError, USE_LATER};
 use crate::env::{Disk, DiskFile};
 
-/// A piece of a file in memory. It moves when a caller asks for bytes outside of it.
+/// A read buffer over a part of a file. It is refilled when a caller asks for bytes outside of it.
 #[derive(Debug)]
 pub(super) struct Window<'a> {
     file: &'a dyn DiskFile,
@@ -46,7 +46,7 @@ impl<'a> Window<'a> {
         Ok(inside.map(|inside| self.bytes.slice(inside..inside + length)))
     }
 
-    /// The same, without counting a reference to the bytes.
+    /// Like [`get`](Self::get), but borrows the bytes, which avoids updating a reference count.
     pub(super) fn peek(&mut self, offset: u64, length: usize) -> Result<Option<&[u8]>, LogError> {
         let inside = self.fill(offset, length)?;
         Ok(inside.map(|inside| &self.bytes[inside..inside + length]))

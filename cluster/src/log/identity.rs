@@ -156,8 +156,8 @@ impl Identity {
         load_file(disk, dir, IDENTITY)
     }
 
-    /// The identity of this replica once it goes on alone. ⚠ The new cluster id locks out all old replicas, also those that
-    /// this one has never heard of.
+    /// Returns this replica's identity after a recovery, in which it continues as the only member. ⚠ The new cluster id locks
+    /// out all old replicas, including those that this one has never heard of.
     pub(crate) fn recovered(&self, seed: u64) -> Identity {
         let number: u32 = StdRng::seed_from_u64(seed).random();
         Identity {

@@ -168,7 +168,7 @@ pub enum LogError {
         path: PathBuf,
         /// The offset in the file, in bytes.
         offset: u64,
-        /// What is not understood.
+        /// The decoding error.
         source: DecodeError,
     },
     /// This version does not understand the command of an entry, so it can neither store nor apply the
@@ -177,7 +177,7 @@ pub enum LogError {
     LaterEntry {
         /// The entry.
         index: LogIndex,
-        /// What is not understood.
+        /// The decoding error.
         source: DecodeError,
     },
     /// There is no log, and the caller did not ask for a new one.

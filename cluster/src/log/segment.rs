@@ -77,7 +77,7 @@ pub(super) struct Header {
     pub(super) first_batch: u64,
     /// The index of the entry that comes next, unless it supersedes.
     pub(super) first_index: LogIndex,
-    /// The term of the entry before it.
+    /// The term of the last entry before this segment.
     pub(super) previous_term: Term,
     /// The term and vote so far.
     pub(super) hard_state: HardState,

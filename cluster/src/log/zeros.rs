@@ -11,18 +11,18 @@ use std::thread::{Builder, JoinHandle};
 
 use crate::env::Disk;
 
-/// How many bytes one thread fills.
+/// The number of bytes that one thread fills with zeros.
 const STRETCH: u64 = 4 << 20;
-/// The log starts the next thread once there are fewer zeros than this before it.
+/// The log starts the next thread once fewer than this many bytes of zeros lie ahead of its end.
 const LEAST: u64 = 2 << 20;
-/// The thread leaves out this much directly after the log's end, so that the log rarely waits for it.
+/// The thread skips this many bytes directly after the log's end, so that the log rarely has to wait for it.
 const GAP: u64 = 64 << 10;
 /// How much is written and synced at a time. The log's own sync may have to wait for this much.
 const PIECE: usize = 256 << 10;
 /// Zeros begin at a multiple of this, so that they never share a block with a batch.
 const BLOCK: u64 = 4 << 10;
 
-/// The zeros before the end of one log.
+/// The state of the zero-filling ahead of one log's end.
 #[derive(Debug)]
 pub(super) struct Zeros {
     disk: Arc<dyn Disk>,
@@ -81,11 +81,11 @@ impl Zeros {
             // Ignore errors: without zeros, the log is only slower. If the disk is broken, the log finds out itself.
             let _ = fill(disk.as_ref(), &path, start, end);
         });
-        // Without a thread there are no zeros.
+        // If the thread cannot be started, this stretch is not filled, which only makes the log slower.
         self.filling = thread.ok().map(|thread| Filling { start, thread });
     }
 
-    /// Begins again for another segment.
+    /// Resets the state for a new segment.
     pub(super) fn next_segment(&mut self) {
         self.wait();
         self.end = 0;

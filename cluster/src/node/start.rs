@@ -55,8 +55,8 @@ const SPARE_PACE: SparePace = SparePace {
     delay: Duration::from_millis(10),
     bytes_per_second: NonZeroU32::new(2 << 20),
 };
-/// How long after a commit an idle follower is told of it, so that its subscribers get the message. Under load, the next
-/// entries tell it before that.
+/// How long after a commit the leader announces it to an idle follower, so that the follower's subscribers get the message.
+/// Under load, the next AppendEntries carries the commit earlier.
 const ANNOUNCE_DELAY: Duration = Duration::from_millis(1);
 /// The core takes so many bytes of proposals beyond the bound for clients. So a drop gets through while clients are refused.
 const OPEN_DROP_BYTES: usize = 128 << 10;

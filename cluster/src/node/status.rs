@@ -17,19 +17,19 @@ use crate::raft::{LogIndex, NodeId, Role};
 /// Why a replica cannot serve requests yet, or not any more.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum NotReady {
-    /// Its state differs from the leader's.
+    /// The replica's state differs from the leader's.
     #[error("the state differs from the leader's from index {0}")]
     Diverged(LogIndex),
-    /// It is about to stop.
+    /// The replica is about to stop.
     #[error("stopping")]
     Stopping,
-    /// It knows no leader.
+    /// The replica knows no leader.
     #[error("no leader is known")]
     NoLeader,
     /// The leader has not committed an entry of its term.
     #[error("the leader has committed nothing in its term yet")]
     NewLeader,
-    /// It could not forward writes.
+    /// The replica does not know the leader's HTTP address, so it cannot forward writes.
     #[error("the leader's address is not known yet")]
     NoLeaderUrl,
     /// A linearizable read would wait for entries that were committed seconds ago.
@@ -38,10 +38,10 @@ pub(super) enum NotReady {
     /// It has got a checkpoint from its leader, and not yet the log up to there.
     #[error("the texts of the messages are still coming from the leader")]
     NoTexts,
-    /// It has lost entries that it acknowledged.
+    /// The replica has lost entries that it acknowledged.
     #[error("its data directory is an older copy: it cannot lead until a leader has refilled it")]
     OlderCopy,
-    /// It was removed, or has not been added yet.
+    /// The replica was removed, or has not been added yet.
     #[error("it is no member of its cluster: it was removed, or has not been added yet")]
     NoMember,
 }

@@ -1,4 +1,4 @@
-//! When a replica's certificate expires, and when to warn of it.
+//! Reads when a replica's certificate expires, and decides when to warn about that.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

@@ -72,7 +72,7 @@ pub(super) struct Node {
     pub(super) seq: u64,
     /// The number of its send.
     pub(super) send: u32,
-    /// Whether no page shows it.
+    /// Whether no page that a client read shows this message.
     pub(super) unseen: bool,
     pub(super) least: Bound,
     pub(super) greatest: Bound,

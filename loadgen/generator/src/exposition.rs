@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-/// One sample.
+/// One sample of a metric in Prometheus's text format.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sample<'a> {
     /// The metric's name with its suffix, like `_total` or `_bucket`.

@@ -17,11 +17,11 @@ const ROUNDS: u32 = 5;
 const WRITES: u32 = 10;
 /// A round with a slow cluster ends after this time, with fewer writes.
 const LONGEST_ROUND: Duration = Duration::from_millis(300);
-/// The most flushes of others for each write that cannot change the answer.
+/// Up to this many flushes per write, other programs' flushes cannot change the answer.
 const LITTLE_NOISE: f64 = 0.25;
 /// The size of each message, in bytes.
 const MESSAGE_BYTES: usize = 128;
-/// The syncs that show whether the disk counts flushes.
+/// The number of test syncs that show whether the disk counts flushes.
 const OWN_SYNCS: u64 = 10;
 
 /// A disk that counts its flushes.
@@ -32,8 +32,8 @@ struct Disk {
 }
 
 impl Disk {
-    /// Returns the disk that `directory` is on. Some have no flushes, such as those in memory or with a cache that is
-    /// written through.
+    /// Returns the disk that `directory` is on. Returns `None` for a disk without flushes, such as one in memory or with a
+    /// write-through cache.
     fn under(directory: &Path) -> io::Result<Option<Self>> {
         let device = stat(directory)?.st_dev;
         let mut path = PathBuf::from(format!(
@@ -106,7 +106,8 @@ pub(crate) async fn per_write(directory: &Path, client: &mut Client, user: u32) 
     caused_by_writes(per_write(busy), per_write(idle))
 }
 
-/// Returns the flushes that the writes have caused, unless those of the idle time make that uncertain.
+/// Returns the flushes per write after subtracting those of the idle time. Returns `None` if the idle flushes are too many for
+/// a reliable answer.
 fn caused_by_writes(busy: f64, idle: f64) -> Option<f64> {
     let rounded = ((busy - idle).max(0.0) * 1e3).round() / 1e3;
     (idle <= LITTLE_NOISE.max(busy / 3.0)).then_some(rounded)

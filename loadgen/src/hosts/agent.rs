@@ -43,26 +43,27 @@ struct Agent {
     workspace: Workspace,
     command: Arc<Channel>,
     runtime: Handle,
-    /// The agent's clock counts from here.
+    /// The zero point of the agent's clock.
     started: Instant,
     stop: Stop,
     role: OnceLock<Role>,
     echoes: Mutex<JoinSet<()>>,
     /// The programs of other systems.
     programs: Mutex<BTreeMap<System, PathBuf>>,
-    /// None once the agent has cleaned up. The inner one is none between two runs.
+    /// This host's part of the current cluster. The outer option is none once the agent has cleaned up, and the inner one
+    /// between two runs.
     part: Mutex<Option<Option<Part>>>,
-    /// It is apart from `part`, because a proxy must not wait while a replica stops.
+    /// This has its own lock, because a proxy must not wait for `part` while a replica stops.
     dialers: Mutex<Option<FindDialer>>,
 }
 
-/// What the command has told the agent about itself.
+/// The agent's configuration, as it came from the user's command.
 struct Role {
     hosts: Arc<Hosts>,
     own: HostIndex,
-    /// Where its replicas listen.
+    /// The address at which this host's replicas listen.
     address: Option<IpAddr>,
-    /// Where the others reach them, if the host is behind NAT.
+    /// The address at which other hosts reach the replicas, if this host is behind NAT.
     public_address: Option<IpAddr>,
     base_port: Option<u16>,
     certs: Option<PathBuf>,
@@ -292,7 +293,8 @@ impl Agent {
         })
     }
 
-    /// Measures the replicas and the machine. If the request comes late, the rest of the time stands for all of it.
+    /// Measures the processor time of the replicas and the machine between two times of the agent's clock. If the request
+    /// arrives after `from`, the result is scaled up to the whole interval.
     fn measure(&self, from: Duration, to: Duration) -> Result<Used, String> {
         let read_at = |time: Duration| {
             thread::sleep(time.saturating_sub(self.started.elapsed()));
@@ -346,7 +348,7 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
         .chain(own_names)
         .filter(is_own)
         .peekable();
-    // Debian gives a machine's own name a loopback address. That is of use only if all hosts are one machine.
+    // Debian resolves a machine's own name to a loopback address. Such an address works only if all hosts are the same machine.
     let first = candidates.peek().copied();
     let is_local = preparation
         .resolved

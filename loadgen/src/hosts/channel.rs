@@ -17,9 +17,9 @@ use super::lock;
 use super::protocol::Request;
 
 const HEARTBEAT: Duration = Duration::from_secs(1);
-/// After so long without a message, the other end is lost.
+/// The other end counts as lost after this time without a message.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(10);
-/// How long an answer may take, unless its request takes as long as a run.
+/// The time limit for an answer. Requests that last as long as a run have none.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most messages that wait to be written, or to be handled.
 const QUEUE: usize = 64;
@@ -40,7 +40,7 @@ pub(super) enum Message {
 /// Why a request has no answer.
 #[derive(Debug)]
 pub(super) enum ChannelError {
-    /// The other end cannot do it.
+    /// The other end has received the request, and could not carry it out.
     Refused(String),
     /// The other end is lost.
     Ended(String),
@@ -63,8 +63,8 @@ struct Calls {
 }
 
 impl Calls {
-    /// Ends the channel if this process has stood still for so long that the other end gives up. The other end is not to blame
-    /// then. Unlike that of `Instant`, this clock goes on while the machine sleeps.
+    /// Ends the channel if this process was suspended for so long that the other end has given up, so that the error does not
+    /// blame the other end. Unlike `Instant`, the clock used here keeps running while the machine sleeps.
     fn check_awake(&mut self) {
         let now_s = clock_gettime(ClockId::Boottime).tv_sec;
         let gap_s = self
@@ -169,12 +169,12 @@ impl Channel {
         }
     }
 
-    /// Fails all requests, and closes the output. Returns the first reason for that.
+    /// Fails all open requests, and closes the output. Returns the reason that was given when the channel first ended.
     pub(super) fn end(&self, why: String) -> String {
         let mut calls = lock(&self.calls);
         calls.check_awake();
         calls.waiting.clear();
-        // This wakes the writer. If the queue is full, it is awake.
+        // This wakes the writer. If the queue is full, the writer is awake already.
         drop(self.outgoing.try_send(Message::Heartbeat));
         calls.ended.get_or_insert(why).clone()
     }
@@ -197,7 +197,7 @@ impl Channel {
     }
 }
 
-/// Reads messages until the input ends, or nobody takes them.
+/// Reads messages until the input ends or the receiver is dropped.
 fn read(mut input: impl BufRead, received: &SyncSender<io::Result<Message>>) {
     loop {
         let mut line = Vec::new();

@@ -27,7 +27,7 @@ impl From<HostError> for LocalError {
     }
 }
 
-/// Starts a cluster whose replicas take turns at the hosts, and waits until it serves.
+/// Starts a cluster whose replicas are assigned to the hosts in round-robin order, and waits until it serves.
 pub(crate) async fn start(
     hosts: Arc<Hosts>,
     spec: Spec,
@@ -66,12 +66,12 @@ struct OnHosts {
     /// The host of each replica, from id 1.
     placement: Vec<HostIndex>,
     replicas: Vec<Replica>,
-    /// For each serving host: a moment, and its agent's clock then.
+    /// For each serving host, a local instant and the agent's clock at that instant. They convert times between the two clocks.
     clocks: Vec<(Instant, Duration)>,
-    /// The directory on the hosts that gets the data, if that is kept.
+    /// The directory on the hosts to which the replicas' data is moved if it is kept.
     kept: String,
     keeps_data: bool,
-    /// The processor time when it was last known, in seconds.
+    /// The replicas' processor time at the last successful poll, in seconds.
     cpu_s: f64,
     is_dissolved: bool,
 }
@@ -96,7 +96,7 @@ impl OnHosts {
             self.kept = reserved.kept;
         }
         self.replicas.sort_by_key(|replica| replica.id);
-        // Replica 1 starts the first election, so the others must be there.
+        // Start replica 1 last: it begins the first election, which needs the other replicas.
         let (first, others) = self.serving.split_at(1);
         for hosts in [others, first] {
             self.hosts.ask_all::<()>(hosts, |_| {
@@ -107,7 +107,7 @@ impl OnHosts {
     }
 
     async fn wait_until_ready(&self) -> Result<(), LocalError> {
-        // Only the way to ask the replicas matters here, and none of the paths.
+        // Only the readiness check and its timeout are used from these options, so the paths can be empty.
         let options = self
             .spec
             .options(Path::new(""), Some(Path::new("")), Path::new(""));
@@ -223,7 +223,7 @@ impl Drop for OnHosts {
     }
 }
 
-/// Where a method cannot fail, it knows nothing about a lost host. The job ends then anyway.
+/// Methods that cannot return an error ignore a lost host. The loss ends the job anyway.
 impl Launcher for OnHosts {
     fn replicas(&self) -> Vec<Replica> {
         self.replicas.clone()
@@ -254,7 +254,7 @@ impl Launcher for OnHosts {
             {
                 let used = used.unwrap_or_default();
                 sum.cpu_s += used.cpu_s;
-                // A host without a replica limits nothing.
+                // Leave out hosts without a replica, because they cannot be the bottleneck.
                 sum.hosts
                     .extend(used.hosts.into_iter().filter(|_| placement.contains(host)));
             }
@@ -312,7 +312,7 @@ impl Launcher for OnHosts {
     fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
         let mut placed = Vec::new();
         for &(from, to, fault) in links {
-            // The proxies at both ends carry something of this link, because either replica may have dialed.
+            // Either replica may have opened the connection, so the proxies on both hosts get the fault.
             let link = (from, to, together(self.spec.delay, fault));
             placed.extend([(self.host_of(from)?, link), (self.host_of(to)?, link)]);
         }
@@ -353,7 +353,7 @@ impl Launcher for OnHosts {
     }
 
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
-        // ⚠ If a lost host has spoiled the run, nothing may stay behind.
+        // ⚠ If a host was lost, the run is spoiled, and no data may be left on the hosts.
         self.look().map_err(io::Error::other)?;
         self.keeps_data = true;
         let names = self.hosts();

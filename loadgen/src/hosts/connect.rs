@@ -26,16 +26,16 @@ use super::protocol::Request;
 use super::{HostError, HostIndex, Hosts, Roster, Way, at_once, lock};
 
 const SCRIPT: &str = include_str!("connect.sh");
-/// How the script's own lines begin.
+/// The prefix of the lines that the login script prints.
 const TOLD: &str = "telegraft: ";
 /// How long a login may take.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
-/// The slowest link that the copy of the program waits for, in bytes a second.
+/// The timeout for copying the program assumes at least this bandwidth, in bytes per second.
 const SLOWEST_BYTES_PER_S: u64 = 20_000;
 /// How long a launcher may take to end after its agent.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 const EXIT_POLL: Duration = Duration::from_millis(5);
-/// The longest line of a login, in bytes, and how many of the last ones an error quotes.
+/// The longest line that is read during a login, in bytes. An error quotes the last [`QUOTED_LINES`] lines.
 const MAX_LINE_BYTES: u64 = 4096;
 const QUOTED_LINES: usize = 5;
 
@@ -43,7 +43,7 @@ const QUOTED_LINES: usize = 5;
 #[derive(Debug)]
 pub(super) struct Login {
     pub(super) channel: Arc<Channel>,
-    /// The channel's messages, until the agent runs.
+    /// The queue of outgoing messages. The channel's thread takes it once the agent runs.
     queued: Mutex<Option<Receiver<Message>>>,
     process: Mutex<Option<Child>>,
     stderr: Arc<Stderr>,
@@ -52,12 +52,12 @@ pub(super) struct Login {
 /// What a launcher writes to its standard error.
 #[derive(Debug, Default)]
 struct Stderr {
-    /// Once the agent runs, the user sees each line.
+    /// Whether lines are shown to the user, which begins once the agent runs.
     is_shown: AtomicBool,
     last_lines: Mutex<VecDeque<String>>,
 }
 
-/// This program, as the hosts get it.
+/// This program's binary, which is copied to the hosts.
 struct Program {
     bytes: Vec<u8>,
     hash: u128,
@@ -200,7 +200,8 @@ impl Login {
         Ok(pipes)
     }
 
-    /// Does a step of the login, and kills the launcher if it takes longer than `limit`. The error has the launcher's last words.
+    /// Runs a step of the login, and kills the launcher if the step takes longer than `limit`. The error quotes the end of the
+    /// launcher's standard error.
     fn within<T>(
         &self,
         limit: Duration,
@@ -240,7 +241,7 @@ impl Login {
     pub(super) fn close(&self) {
         let runs = lock(&self.queued).is_none();
         let is_clean = runs && self.channel.ask(Request::CleanUp).is_ok();
-        // A launcher may comment on its own end.
+        // Hide the messages that a launcher may print when it is ended.
         self.stderr.is_shown.store(false, Ordering::Relaxed);
         self.channel.end(CLOSED.to_owned());
         self.end_process(if is_clean {
@@ -267,8 +268,9 @@ impl Login {
     }
 }
 
-/// `BatchMode` does not reach the `ssh` for a jump host. If that one read from the terminal, it would be stopped, because its
-/// process group is in the background. So its questions go to the user's program for them, or else to one that fails.
+/// Keeps `ssh` from prompting on the terminal. `BatchMode` does not reach the `ssh` process for a jump host, and reading from
+/// the terminal would stop that process, because its process group is in the background. So prompts go to the user's
+/// `SSH_ASKPASS` program, or else to `false`.
 fn keep_questions_off_the_terminal(ssh: &mut Command) {
     ssh.env("SSH_ASKPASS_REQUIRE", "force");
     if env::var_os("SSH_ASKPASS").is_none_or(|program| program.is_empty()) {
@@ -294,7 +296,8 @@ impl Stderr {
     }
 }
 
-/// Returns the script as one command, so that `sh` has read all of it before it begins. What follows is for the script.
+/// Returns the script as one compound command, so that `sh` reads all of it before it runs. The script can then read the rest
+/// of the input.
 fn script(data_dir: &str, program: &Program) -> String {
     let data_dir = data_dir.replace('\'', r"'\''");
     let (hash, bytes) = (program.hash, program.bytes.len());
@@ -309,7 +312,7 @@ fn next_line(input: &mut impl BufRead) -> io::Result<String> {
     }
 }
 
-/// Reads what the script tells next.
+/// Returns the next line that the login script prints, without its prefix.
 fn told(input: &mut impl BufRead) -> io::Result<String> {
     loop {
         if let Some(told) = next_line(input)?.strip_prefix(TOLD) {
@@ -360,7 +363,7 @@ fn problem(told: &str, data_dir: &str) -> String {
     }
 }
 
-/// Checks a line like `system Linux x86_64 glibc 2.36`. A host that does not name its C library gets a try.
+/// Checks a line like `system Linux x86_64 glibc 2.36`. A host that does not name its C library is accepted.
 fn check_system(told: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
     let words: Vec<&str> = told.split_whitespace().collect();
     let build = "Build telegraft on such a machine, and run the command there";

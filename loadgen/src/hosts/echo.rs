@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 /// How long a connection or an echo may take.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// The most round trips that are measured, and the time after which no other one begins.
+/// A measurement ends after this many round trips, or after this time.
 const ROUND_TRIPS: (usize, Duration) = (51, Duration::from_secs(1));
 const WORD: [u8; 9] = *b"telegraft";
 

@@ -49,15 +49,15 @@ pub enum HostError {
     Lost {
         /// The host's name.
         host: String,
-        /// How it was noticed.
+        /// How the loss was noticed.
         why: String,
     },
-    /// A host cannot do something.
+    /// A request to a host has failed.
     #[error("{host}: {why}")]
     Failed {
         /// The host's name.
         host: String,
-        /// Why not.
+        /// The reason for the failure.
         why: String,
     },
     /// The check before the first run has found these problems.
@@ -95,9 +95,9 @@ pub(crate) struct Hosts {
 /// How requests reach the agents.
 #[derive(Debug)]
 enum Way {
-    /// This is the user's command.
+    /// This process is the user's command, which has a login on each host.
     Direct(Vec<Login>),
-    /// This is an agent, and the command passes them on.
+    /// This process is an agent, so the user's command relays its requests.
     Relayed(Arc<Channel>),
 }
 
@@ -220,7 +220,7 @@ fn at_once<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<
     })
 }
 
-/// Runs requests without blocking the caller's task. They begin at once.
+/// Runs blocking requests on another thread. The work starts at once, even before the future is polled.
 pub(crate) fn blocking<R: Send + 'static>(
     work: impl FnOnce() -> R + Send + 'static,
 ) -> impl Future<Output = R> + Send {

@@ -9,7 +9,8 @@ use telegraft_formats::systems::System;
 
 use super::survey::Survey;
 
-/// Shows the addresses and round trips of the hosts of so many `replicas`, and warns of hosts that are one machine.
+/// Shows the addresses and round trips of the hosts that run the first `replicas` replicas. Warns if several hosts are the same
+/// machine.
 pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quiet: bool) {
     if !quiet {
         say!("The load uses these addresses, with these round trips. A hosts file can set others.");
@@ -25,7 +26,8 @@ pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quie
     }
 }
 
-/// Warns if an election timeout is below three round trips, as for simulated sites. Each cluster has a system and so many replicas.
+/// Warns if an election timeout is below three round trips, as for simulated sites. Each item of `clusters` has a system, its
+/// number of replicas, and its settings.
 pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[(System, usize, &Added)]) {
     let warning = |&(system, replicas, added): &(System, usize, &Added)| {
         let (testbed, timeout) = (testbed?, *added.election_timeout_of(system)?.start());

@@ -1,4 +1,4 @@
-//! The replicas and proxies that one agent has of a cluster.
+//! The part of a cluster that one agent runs: its replicas and their proxies.
 
 use std::fs;
 use std::net::{IpAddr, SocketAddr};
@@ -73,7 +73,7 @@ impl Part {
             Step::Resume(id) => runtime.block_on(local.resume(id)),
             Step::SetLinks(links) => local.set_links(&links),
             Step::Look => {
-                // The data of a replica that has ended is kept, and the user looks for its log there.
+                // The data of a replica that has ended will be moved, so the message must name the new path of its log.
                 let [now, later] =
                     [&self.data_dir, &self.kept].map(|path| path.display().to_string());
                 let ended = local.ended().into_iter();
@@ -119,7 +119,8 @@ impl Part {
     }
 }
 
-/// Returns the replica that has dialed `proxy` from `source`. If the address does not tell, the agents search their processes.
+/// Returns the replica that has connected to `proxy` from `source`. If the address is ambiguous, the agents search their
+/// processes for the socket.
 fn find_dialer(
     hosts: &Hosts,
     placement: &[HostIndex],

@@ -22,8 +22,8 @@ use crate::launch::Spec;
 pub(crate) enum Request {
     /// Comes first. The answer is [`Described`].
     Prepare(Box<Preparation>),
-    /// Listens for echoes on the ports that so many replicas would get, instead of earlier ones. The answer has the addresses
-    /// at which clients and peers reach each one.
+    /// Starts echo servers on the ports that this many replicas would get, and stops earlier ones. The answer has each
+    /// replica's addresses for clients and for peers.
     Echo(usize),
     /// Measures the round trips to these addresses. The answer has the result of each, in microseconds.
     Reach(Vec<SocketAddr>),
@@ -38,7 +38,7 @@ pub(crate) enum Request {
         source: SocketAddr,
         proxy: SocketAddr,
     },
-    /// Measures between two times of the agent's clock. The answer is [`Used`](crate::launch::Used).
+    /// Measures the processor time between two times of the agent's clock. The answer is [`Used`](crate::launch::Used).
     Measure(Duration, Duration),
     /// Ends the replicas, and removes their data unless it is kept. `cleanly` means with SIGTERM.
     Dissolve { cleanly: bool, keep_data: bool },
@@ -46,7 +46,7 @@ pub(crate) enum Request {
     Store(Piece),
     /// Does a job's work on the generator's host. The answer is its outcome.
     Generate(Value),
-    /// Ends that work early.
+    /// Ends the work of `Generate` early.
     Interrupt,
     /// Removes everything. The agent ends when its input does.
     CleanUp,
@@ -55,7 +55,8 @@ pub(crate) enum Request {
 }
 
 impl Request {
-    /// Whether it may take as long as a run. Measuring the way to many far hosts does, and has time limits of its own.
+    /// Whether the request is exempt from the answer timeout. That holds for requests that last as long as a run, and for
+    /// measuring round trips, which has its own time limits.
     pub(super) fn is_long(&self) -> bool {
         match self {
             Request::Relay(_, request) => request.is_long(),
@@ -76,7 +77,7 @@ pub(crate) struct Preparation {
     /// The addresses that the host's name has on the user's machine.
     pub(super) resolved: Vec<IpAddr>,
     pub(super) base_port: Option<u16>,
-    /// The most replicas that it will run at once.
+    /// The most replicas that this host will run at once.
     pub(super) replicas: usize,
     pub(super) certs: Option<CertFiles>,
 }
@@ -110,9 +111,9 @@ pub(super) struct Reserved {
 /// A step of the [`Launcher`](crate::launch::Launcher).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Step {
-    /// Starts this host's replicas of a cluster of these.
+    /// Starts this host's replicas. The list has all replicas of the cluster.
     Start(Vec<Replica>),
-    /// Starts a replica that joins these. The answer is the new one.
+    /// Starts a new replica that joins the listed ones. The answer is the new replica.
     Add(Vec<Replica>),
     /// Signals all these replicas before it waits for one.
     Kill(Vec<NodeId>),

@@ -11,7 +11,7 @@ use telegraft_formats::suite::HostList;
 use super::protocol::{Described, Preparation, Request};
 use super::{HostError, HostIndex, Hosts, at_once, echo};
 
-/// What the check has found.
+/// The result of the check of all hosts.
 #[derive(Debug)]
 pub(crate) struct Survey {
     pub(crate) testbed: Testbed,
@@ -23,7 +23,7 @@ pub(crate) struct Survey {
 type Port = (HostIndex, SocketAddr);
 
 impl Hosts {
-    /// Prepares the agents for clusters of so many `replicas` at most.
+    /// Prepares the agents for clusters of at most `replicas` replicas, and measures the hosts.
     pub(crate) fn survey(
         &self,
         list: &HostList,
@@ -64,7 +64,7 @@ impl Hosts {
         let (for_clients, for_both) = (ports(0), [ports(0), ports(1)].concat());
         let mut reached = vec![self.round_trips(self.roster.generator, &for_clients)];
         for host in &serving {
-            // A single replica never dials its own host, which some kinds of NAT would not allow.
+            // A host with only one replica never connects to itself, so do not test that: some kinds of NAT would block it.
             let needed = for_both.iter().filter(|(to, _)| to != host || each > 1);
             reached.push(self.round_trips(Some(*host), &Vec::from_iter(needed.copied())));
         }
@@ -132,7 +132,8 @@ impl Hosts {
     }
 }
 
-/// Lets the time limits of this process follow the measured round trips. The process must be the generator.
+/// Passes the measured round trips to this process's time limits, which grow with the distance. Call it in the process that
+/// generates the load.
 pub(crate) fn note_distances(testbed: &Testbed) {
     for ([from, to], time) in testbed.links(usize::MAX) {
         let link = match testbed.host(to).filter(|_| testbed.host(from).is_none()) {
@@ -146,7 +147,8 @@ pub(crate) fn note_distances(testbed: &Testbed) {
 
 /// Returns the round trip to each of these echoes, in microseconds.
 pub(super) fn reach(addresses: &[SocketAddr]) -> Vec<Result<f64, String>> {
-    // Ports that do not answer take seconds, so try all at once first. The figures come from one measurement at a time.
+    // A port that does not answer takes seconds to fail, so first try all ports in parallel. Then measure them one at a time,
+    // so that the measurements do not disturb each other.
     let tried = at_once(addresses, |address| echo::round_trip_us(*address));
     let mut measured = BTreeMap::new();
     let again = |(address, tried): (&SocketAddr, Result<f64, String>)| {
@@ -169,7 +171,7 @@ pub(super) fn resolve(name: &str) -> Vec<IpAddr> {
     found
 }
 
-/// Returns all answers, or all that is wrong.
+/// Returns all answers, or an error that lists every failure.
 pub(super) fn all_or_problems<T>(results: Vec<Result<T, HostError>>) -> Result<Vec<T>, HostError> {
     let problems: Vec<HostError> = results
         .iter()

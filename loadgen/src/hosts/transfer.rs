@@ -12,13 +12,14 @@ use super::channel::ChannelError;
 use super::protocol::Request;
 use super::{HostError, HostIndex, Hosts, Way, lock};
 
-/// The bytes of a piece. No heartbeat passes meanwhile, so even a slow link must carry one within a few seconds.
+/// The size of a piece, in bytes. No heartbeat can pass during a piece, so even a slow link must carry one within a few
+/// seconds.
 const PIECE_BYTES: u64 = 256 << 10;
 
 /// A piece of a file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Piece {
-    /// Its path below the receiver's directory.
+    /// The file's path, relative to the receiver's directory.
     path: PathBuf,
     base64: String,
     is_first: bool,

@@ -15,12 +15,14 @@ pub(super) struct Workspace {
 }
 
 impl Workspace {
-    /// Makes a directory in `parent`. Removes those of this machine's agents that were killed before they could do that.
+    /// Creates a directory in `parent`. Also removes the directories of this machine's agents that were killed before they
+    /// could clean up.
     pub(super) fn create(parent: &Path) -> io::Result<Workspace> {
         // Machines may share `parent` without sharing its locks.
         let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let prefix = format!("agent-{}@", host.trim().replace('/', "_"));
-        // This keeps others from removing a new directory before it is locked. Without locks, nothing is removed.
+        // Locking the parent keeps other agents from removing the new directory before it is locked. If the file system has no
+        // locks, nothing is removed.
         let turn = File::open(parent)?;
         if turn.lock().is_ok() {
             for entry in fs::read_dir(parent)?.flatten() {
@@ -45,7 +47,7 @@ impl Workspace {
         &self.path
     }
 
-    /// Returns a place beside the directory, which stays.
+    /// Returns the path for a cluster's kept data. It is outside the agent's directory, so it survives the clean-up.
     pub(super) fn kept(&self, cluster_id: &str) -> PathBuf {
         self.path.with_file_name(format!("kept-{cluster_id}"))
     }

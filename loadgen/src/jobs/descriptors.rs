@@ -9,8 +9,9 @@ pub(super) const GENERATOR_RESERVE: u64 = 128;
 /// The open files of a generator's thread: its event queue, its timers, and the sockets that its clients share.
 const PER_THREAD: usize = 12;
 
-/// Returns the most clients that can have a connection each, beside `others` and the files of `threads`. The replicas on this machine
-/// have the same limit. A client with an added round trip also needs a file for its timer.
+/// Returns the most clients that can each have a connection, if `others` files are open already and each of the `threads` needs
+/// its own. The replicas on this machine have the same limit. A client with an added round trip also needs a file for its
+/// timer.
 pub(super) fn most_clients(others: usize, threads: usize, have_timers: bool) -> usize {
     let reserve = GENERATOR_RESERVE.max(GENERATOR_RESERVE / 2 + (threads * PER_THREAD) as u64);
     let [server, generator] =
@@ -18,7 +19,7 @@ pub(super) fn most_clients(others: usize, threads: usize, have_timers: bool) -> 
     server.min(generator / (1 + usize::from(have_timers)))
 }
 
-/// Returns the most threads that a generator has files for, if its clients have `in_use`.
+/// Returns the most threads for which the generator has enough open files, if its clients use `in_use` files.
 pub(super) fn most_threads(in_use: usize) -> usize {
     left(GENERATOR_RESERVE / 2).saturating_sub(in_use) / PER_THREAD
 }

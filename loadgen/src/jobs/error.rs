@@ -27,7 +27,7 @@ pub enum JobError {
     Resume {
         /// The suite's result directory.
         directory: PathBuf,
-        /// Why not.
+        /// Why the suite cannot be resumed.
         reason: ResumeError,
     },
     /// The system gives no random numbers for the nonce.
@@ -83,8 +83,8 @@ impl JobError {
         matches!(self, JobError::Run { reason, .. } if matches!(**reason, RunError::Interrupted))
     }
 
-    /// Returns a function that names the run in its error. An error of the result files is no
-    /// matter of one run: the next run would fail, too.
+    /// Returns a function that adds the run's id to an error. An error of the result files is not attributed to the run,
+    /// because the next run would fail too.
     pub(crate) fn in_run<E: Into<RunError>>(run_id: &str) -> impl Fn(E) -> JobError + '_ {
         move |error| match error.into() {
             RunError::Results(error) => JobError::Results(error),

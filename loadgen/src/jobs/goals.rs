@@ -106,7 +106,7 @@ pub(crate) fn judge(
 struct SystemRuns<'a> {
     counted: usize,
     failed: usize,
-    /// The verdicts of the runs that do not count.
+    /// The verdicts of the invalid runs.
     verdicts: BTreeSet<&'a str>,
 }
 
@@ -188,7 +188,8 @@ impl Configuration<'_> {
                 self.workload.name
             ));
         }
-        // A late generator says nothing about the cluster, so as many other trials can speak for it. Failed operations do.
+        // A trial that is invalid because the generator was late says nothing about the cluster, so as many valid trials can
+        // replace it. Failed operations do say something about the cluster.
         let has_failed = all(&left_out.total).missed() > 0 || left_out.seen.missed() > 0;
         if counted.trials >= left_out.trials && !has_failed {
             return GoalOutcome::Passed;

@@ -89,7 +89,7 @@ pub(crate) async fn environment(
 pub struct Lengths {
     /// The time before anything counts.
     pub warmup: Duration,
-    /// The time that counts.
+    /// The measured time, without the warm-up.
     pub duration: Duration,
 }
 

@@ -14,7 +14,7 @@ pub(super) struct Stages {
     sums: [Sum; STAGES.len()],
 }
 
-/// One stage.
+/// The totals of one stage of a request.
 #[derive(Debug, Default)]
 struct Sum {
     /// The sum over the processes that have ended.

@@ -41,7 +41,7 @@ pub(super) struct Supervisor<'a> {
     /// The replicas that do not run as usual.
     halted: BTreeMap<u64, Process>,
     cut_off: BTreeSet<u64>,
-    /// One group of a split cluster. The other replicas are the second one.
+    /// The replicas on one side of a partition. All other replicas are on the other side.
     split_off: BTreeSet<u64>,
     speed: Speed,
     steps: Steps,

@@ -7,7 +7,7 @@ use telegraft_cluster::http::api::{Discarded, FullStatus, Vote};
 
 use super::events::EventKind;
 
-/// Something that one replica has done.
+/// A step of Raft that one replica has taken, for the page to show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     StepsDown { id: u64, term: u64 },
@@ -74,7 +74,7 @@ impl fmt::Display for Step {
     }
 }
 
-/// What has been told of one replica.
+/// The steps of one replica that the page has shown already.
 #[derive(Debug, Default)]
 struct Told {
     /// The term in which it leads.
@@ -85,7 +85,7 @@ struct Told {
     discarded: Option<Discarded>,
 }
 
-/// Remembers what has been told, so that each step is told once.
+/// Remembers the steps that the page has shown, so that each appears only once.
 #[derive(Debug, Default)]
 pub(super) struct Steps(BTreeMap<u64, Told>);
 

@@ -13,7 +13,7 @@ pub(in crate::cluster) struct View {
     pub(super) leader: Option<u64>,
     /// The replica that the page has added and that does not vote yet.
     pub(super) joining: Option<u64>,
-    /// The shortest and the longest one.
+    /// The shortest and the longest election timeout.
     pub(super) election_timeout_ms: [u128; 2],
     pub(super) is_slow: bool,
     pub(super) events: Events,
@@ -26,7 +26,7 @@ pub(super) struct ReplicaView {
     pub(super) process: Process,
     pub(super) is_cut_off: bool,
     pub(super) is_split_off: bool,
-    /// None if it does not answer.
+    /// The replica's status; none if it does not answer.
     pub(super) status: Option<FullStatus>,
 }
 

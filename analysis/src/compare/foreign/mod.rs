@@ -51,7 +51,7 @@ pub(super) struct Output {
     pub(super) name: String,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
-    /// Those of the warnings that name a missing figure.
+    /// The warnings that report a missing figure.
     pub(super) gaps: Vec<String>,
     /// The trials, each with its name in messages. There is at least one.
     trials: Vec<(String, ToolRun)>,

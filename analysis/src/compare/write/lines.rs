@@ -23,7 +23,7 @@ pub(super) struct Line<'a> {
     /// The change from the first side to the last; `None` if one of them lacks the configuration.
     pub(super) change: Option<&'a MetricRow>,
     pub(super) steps: &'a [Step],
-    /// Whether the terminal has it.
+    /// Whether the output for the terminal lists this line.
     pub(super) is_listed: bool,
 }
 

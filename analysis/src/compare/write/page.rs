@@ -35,7 +35,7 @@ impl Comparison {
     /// # Errors
     /// If a file cannot be written, or the plot would replace a file that is not a plot.
     pub fn write(&self, path: &Path) -> Result<Vec<PathBuf>, AnalysisError> {
-        // A pipe or a device has no place next to it.
+        // Further files cannot be written beside a pipe or a device.
         let is_file = path.is_file() || !path.exists();
         let mut written = vec![path.to_owned()];
         let mut figure = None;

@@ -21,7 +21,7 @@ const MOST_LEFT_OUT: usize = 12;
 /// The most sides of a trend for which there may be room.
 const MOST_SIDES_SHOWN: usize = 12;
 
-/// Stands for the sides for which there is no room.
+/// The placeholder for the sides that do not fit into the terminal.
 const LEFT_OUT: &str = "…";
 
 impl Comparison {

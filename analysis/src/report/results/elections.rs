@@ -44,10 +44,10 @@ const COLUMNS: [Column; 13] = [
 /// The most configurations in the answer.
 const MAX_NAMED: usize = 8;
 
-/// The elections of one configuration, at least one.
+/// The elections of one configuration. There is at least one.
 struct Elections<'c, 'a> {
     group: &'c Group<'a>,
-    /// The timeout, and what else tells the configuration from the others.
+    /// The election timeout, and the other settings that distinguish this configuration.
     label: String,
     rows: Vec<&'a ElectionRow>,
 }
@@ -87,7 +87,7 @@ impl Elections<'_, '_> {
     }
 }
 
-/// Returns the value of the nearest rank.
+/// Returns a percentile of sorted values, by the nearest-rank method.
 fn percentile(ascending: &[f64], percent: usize) -> f64 {
     ascending[(ascending.len() * percent).div_ceil(100) - 1]
 }
@@ -96,7 +96,7 @@ fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
-/// Returns the runs whose elections count. A flaw of the load before them does not matter.
+/// Returns the runs whose audit has not failed. Their elections are valid even if the load before them was not.
 fn audited<'a>(group: &Group<'a>) -> impl Iterator<Item = &'a Run> {
     group.runs.iter().copied().filter(|run| run.audit_fine())
 }
@@ -116,7 +116,7 @@ fn range(group: &Group<'_>) -> String {
     format!("{least}–{most} ms")
 }
 
-/// Names what tells a group from the others with its timeout, and the settings of its cluster that are `wanted`.
+/// Names the settings that distinguish a group from others with the same timeout, and the `wanted` settings of its cluster.
 fn differences<'c, 'a: 'c>(
     group: &Group<'_>,
     all: impl Iterator<Item = &'c Group<'a>> + Clone,
@@ -145,7 +145,7 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     groups.retain(|group| !rows(group).is_empty());
     groups.sort_by_key(|group| timeout(group));
     let label = |group: &Group<'_>| {
-        // The last one counts as the usual cluster.
+        // Labels name the settings in which a group differs from the last one, which serves as the reference.
         let with_last = [group.any(), groups[groups.len() - 1].any()];
         let parts = differences(
             group,

@@ -54,7 +54,7 @@ pub(crate) fn unended(group: &Group<'_>) -> usize {
         .len()
 }
 
-/// Returns the words before a time of the group.
+/// Returns `more than ` if the group's outage times are only lower bounds.
 fn bound(group: &Group<'_>) -> &'static str {
     if unended(group) > 0 { "more than " } else { "" }
 }

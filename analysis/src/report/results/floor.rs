@@ -1,4 +1,4 @@
-//! Writes beside the time that network and disk take at least.
+//! Compares the time of writes with their *floor*: the least time that network and disk alone take.
 
 use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
@@ -43,7 +43,7 @@ fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
         return None;
     }
     if row.places().is_some() {
-        // Its links or disks differ, so it has a floor of another kind.
+        // With sites or a slow disk, the replicas differ from each other. `places.rs` computes that floor.
         return None;
     }
     let run = group.runs[0];

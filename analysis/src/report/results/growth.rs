@@ -29,7 +29,7 @@ const COLUMNS: [Column; 10] = [
     Column::number("worst_p99_ms", "p99 of the worst second", "ms"),
 ];
 
-/// What the cluster does besides its usual work.
+/// Additional work that the cluster does during the load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 enum Task {
     #[strum(to_string = "a follower restarts")]
@@ -51,7 +51,7 @@ impl Task {
 struct Phase {
     task: Task,
     from_s: f64,
-    /// None if the run ended first.
+    /// When the task ended, in seconds; none if the run ended first.
     to_s: Option<f64>,
 }
 
@@ -78,7 +78,7 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
                 let took: f64 = event.detail.strip_suffix(" s")?.parse().ok()?;
                 return Some(Phase {
                     task: Task::Checkpoint,
-                    // It ended up to a second before the replica was asked.
+                    // Replicas are polled once a second, so the checkpoint may have ended up to a second before the event.
                     from_s: event.at_s - 1.0 - took,
                     to_s: Some(event.at_s),
                 });
@@ -94,7 +94,7 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
     phases.collect()
 }
 
-/// Whether the cluster did only this task in a second, or none at all.
+/// Whether `task` was the only additional work in this second. For `None`, whether there was no additional work.
 fn shows(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
     let mut overlapping = phases.iter().filter(|phase| phase.overlaps(second));
     // A larger cluster is slower, and would make all tasks look cheaper.
@@ -107,12 +107,12 @@ fn shows(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
     }
 }
 
-/// What was measured while the cluster did one thing, or nothing else.
+/// The measurements during one task, or during the time without any task.
 #[derive(Clone, Copy, Debug)]
 struct PhaseResult {
-    /// The length of the log when it began.
+    /// The length of the log when the task began.
     entries: Option<u64>,
-    /// None if the run ended first, and for the usual time.
+    /// How long the task took; none if the run ended first, or if there was no task.
     took_s: Option<f64>,
     p50_ms: f64,
     p99_ms: f64,

@@ -196,8 +196,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
     table
 }
 
-/// Says in how many groups the load generator was late by much of the p99. An answer waits for a late generator, so the
-/// response times include this delay.
+/// Says in how many groups the load generator's own delay was a large part of the p99. Response times include this delay.
 pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
     let is_late = |group: &&&Group<'_>| {
         let LatencyUs::Known(p99_us) = cells::response(group, whole(group), 990) else {
@@ -221,8 +220,8 @@ pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
 /// Says how long the usual cluster takes. Where deliveries are measured, they are the latency that users feel.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let usual = of_first_directory(context.usual_groups(), |group| group.directory());
-    // The rate of an open loop does not fall when the cluster is slow, so its latencies say more,
-    // unless a fault decides them.
+    // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its latencies are more
+    // meaningful.
     let is_calm = |group: &Group<'_>| !group.runs.iter().any(|run| run.has_faults());
     let open = usual.iter().find(|group| group.is_open() && is_calm(group));
     let group = *open.or(usual.first())?;

@@ -242,13 +242,13 @@ pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
     all
 }
 
-/// Whether single clients at places are all that was measured. A sweep or a throughput would then answer nothing.
+/// Whether every run has a single client and simulated sites or disks. The report then has no use for sweeps and throughputs.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     let mut rows = context.groups.iter().map(Group::any);
     rows.all(|row| row.places().is_some() && row.clients == 1)
 }
 
-/// Names the runs whose leader was not in its place.
+/// Warns of the runs in which another replica than the requested one was the leader.
 pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
     let counted = context.groups.iter().flat_map(|group| &group.counted);
     let moved = counted.filter(|run| {

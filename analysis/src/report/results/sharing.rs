@@ -28,7 +28,7 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
 pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
     let is_shared = more.any().hosts.is_none() && !more.runs[0].is_external();
     let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
-    // Readers compute with the digits that they see.
+    // Use the rounded values, so that readers who recompute the ratio get the same result.
     let shown = |group| Some(Number::sig3(leader_us(group)?).rounded());
     let (from, to) = (shown(fewer)?, shown(more)?);
     let (measured, modelled) = (percent_off(found.ratio.value), from / to);

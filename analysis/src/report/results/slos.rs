@@ -28,8 +28,8 @@ pub(crate) fn judged<'c, 'a>(context: &'c Context<'a>) -> Vec<Judged<'c, 'a>> {
         let runs: Vec<&Run> = valid.filter(has_slo).collect();
         let rows = runs.iter().flat_map(|run| &run.rows);
         let of_single_runs = distinct(rows.filter_map(|row| row.slo.misses().map(str::to_owned)));
-        // Trials that all meet a goal also meet it together. Without the goals or the histograms, each
-        // trial's own verdict counts.
+        // If every trial meets a goal, so do all trials together, and no pooling is needed. If the goals or the histograms are
+        // missing, each trial's own verdict is used.
         let must_pool = runs.len() > 1 && !of_single_runs.is_empty();
         let workload = context.workload(group).filter(|_| must_pool);
         let together = workload.and_then(|workload| misses_together(workload, &runs));

@@ -76,7 +76,8 @@ pub(crate) fn share_of_ceiling(
     difference(group, ceiling(group, &context.groups)?, op, Metric::OkPerS)
 }
 
-/// Follows a share of the ceiling that is not the quotient of its rows: ` (9,600 against 20,000 in 5 shared trials)`.
+/// Returns the two figures behind a share of the ceiling, if the tables do not show them: ` (9,600 against 20,000 in 5 shared
+/// trials)`.
 pub(crate) fn own_figures(share: Difference) -> String {
     if share.has_own_figures {
         format!(" ({})", cells::figures(share))
@@ -103,7 +104,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mixes: Vec<String> = groups.iter().map(|group| mix(context, group)).collect();
     let name = |nth: usize| match mixes.iter().filter(|mix| **mix == mixes[nth]).count() {
         1 => &mixes[nth],
-        // Workloads with the same operations are told apart by their names.
+        // Workloads with the same mix of operations are distinguished by their names.
         _ => &groups[nth].any().workload,
     };
     let rate = |group: &Group<'_>| group.throughput(whole(group)).map(rounded);

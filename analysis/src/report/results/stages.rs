@@ -44,8 +44,8 @@ fn leader(stages: &[StageRow]) -> Option<u64> {
     (most.count > 0).then_some(most.replica)
 }
 
-/// Returns the mean time of a stage over all writes and all leaders. Log writes happen on every
-/// replica, so only those of the replica that led the longest count.
+/// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log, so log writes are taken only
+/// from the replica that led the longest.
 fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
     let (mut sum, mut count) = (0.0, 0.0);
     for run in &group.counted {
@@ -62,7 +62,7 @@ fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
     (count > 0.0).then(|| sum / count / 1000.0)
 }
 
-/// The stage that followers have too.
+/// The only stage that followers report too.
 const LOG_WRITE: &str = "log_write";
 
 /// The 99th percentile of the commit stage on the replica that led the longest.

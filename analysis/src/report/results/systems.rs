@@ -31,7 +31,7 @@ const SYNCED: f64 = 0.9;
 /// The most flushes for each write of a system that does not. Other programs sync sometimes, too.
 const NOT_SYNCED: f64 = 0.5;
 
-/// Returns the other systems that did the same as a configuration.
+/// Returns the configurations of other systems that ran the same load as `one`.
 pub(crate) fn beside<'c, 'a>(
     context: &'c Context<'a>,
     one: &'c Group<'a>,
@@ -40,7 +40,8 @@ pub(crate) fn beside<'c, 'a>(
     groups.filter(move |other| same_but_system(one, other))
 }
 
-/// Orders configurations by their unusual settings, the fewest first. So no choice among them depends on the order of the runs.
+/// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this key does not depend on the
+/// order of the runs.
 fn plainness<'a>(group: &Group<'a>) -> (usize, &'a str) {
     let unusual = Setting::further().filter(|it| it.is_unusual(group.any()));
     (unusual.count(), &group.any().config_hash)
@@ -56,7 +57,8 @@ fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&
 /// Sorts by workload, and puts configurations that differ only in the system next to each other.
 /// The default system comes first.
 pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Group<'a>>> {
-    // A system joins the first set that fits, which must be that of its reference.
+    // The grouping below puts each configuration into the first set that fits. Sort the default system's plainest configuration
+    // first, so that other systems land beside the one that they are compared with.
     let mut groups = groups.to_vec();
     for of_workload in groups.chunk_by_mut(|one, other| one.any().workload == other.any().workload)
     {
@@ -67,7 +69,8 @@ pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Grou
     })
 }
 
-/// Returns whether a system syncs a write before it acknowledges it. Other programs disturb single counts.
+/// Returns whether a system syncs a write before it acknowledges it. This uses the median of the trials, because other
+/// programs' flushes can distort a single count.
 pub(crate) fn synced(group: &Group<'_>) -> &'static str {
     let runs = group.runs.iter();
     match spread(runs.filter_map(|run| run.any().flushes_per_write)) {
@@ -151,7 +154,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("ops_per_s_ratio_to", "compared with"),
         Column::text("ops_per_s_ratio_from", "ratio from"),
     ];
-    // Another system ran this workload. Its best setting may be another one than that of the default system.
+    // List a configuration if any other system ran its workload, even with other settings: each system may have its own best
+    // settings.
     let is_compared = |group: &&Group<'_>| {
         let rows = context
             .groups

@@ -70,7 +70,7 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
         let row = group.any();
         match setting {
             Setting::Clients if group.is_open() => None,
-            // Nobody can tell such a program to sync. `syncs` says what it does.
+            // Telegraft cannot make a user's own program sync. `syncs` reports what the program was seen to do.
             Setting::Durability if groups.iter().any(|it| has_system_file(it.any())) => None,
             Setting::Durability => match row.durability.known()? {
                 LogStorage::Fsync => Some("synced by a majority".to_owned()),

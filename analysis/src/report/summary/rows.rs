@@ -48,7 +48,7 @@ pub struct Row {
         skip_serializing_if = "is_unknown"
     )]
     pub(crate) seen_p50: LatencyUs,
-    /// The number of trials that count.
+    /// The number of valid trials.
     pub trials: usize,
     /// The result of the audits.
     pub audit: Audit,
@@ -57,7 +57,7 @@ pub struct Row {
     /// Whether these settings are those of the workload's usual configuration.
     #[serde(skip)]
     pub(crate) is_usual: bool,
-    /// Rows of equal rank form a curve. If room is short, the curves of the lowest ranks are shown.
+    /// Rows of equal rank form a curve. If not all rows fit, the curves of the lowest ranks are shown.
     #[serde(skip)]
     pub(crate) rank: usize,
 }
@@ -72,7 +72,7 @@ pub(crate) struct RowSetting {
     /// The name and the value: `8 clients`.
     #[serde(skip)]
     pub(crate) phrase: String,
-    /// Whether readers could not assume the value.
+    /// Whether a label must name the value, because readers would not assume it.
     #[serde(skip)]
     pub(crate) is_named: bool,
 }

@@ -42,7 +42,7 @@ pub(crate) struct History {
     acknowledged_in: u64,
     /// The last round in which it has acknowledged an entry that this leader has not sent.
     unsent_in: u64,
-    /// Set during its refill.
+    /// Set while the leader resends the log to this follower, whose directory is an older copy.
     pub(crate) older_copy: Option<OlderCopy>,
 }
 

@@ -28,7 +28,7 @@ impl Open {
 }
 
 pub(super) struct Answer {
-    /// None if the frame had no valid id.
+    /// The id of the request; none if its frame had no valid id.
     pub(super) id: Option<RequestId>,
     pub(super) content: Content,
     pub(super) _charge: Charge,

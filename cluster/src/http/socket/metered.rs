@@ -15,10 +15,11 @@ use crate::http::memory::{Held, Memory};
 /// of it is escaped.
 const UNCOUNTED_FRAME_BYTES: usize = MAX_MESSAGE_BYTES + (16 << 10);
 
-/// A connection that fails with [`io::ErrorKind::OutOfMemory`] if there is no room for its long frame.
+/// A connection that counts the bytes of its unfinished frame. Reading fails with [`io::ErrorKind::OutOfMemory`] if the shared
+/// memory budget cannot cover a long frame.
 pub(super) struct Metered {
     pub(super) stream: Box<dyn Stream>,
-    /// What the client has sent after its handshake, and HTTP has read already.
+    /// Bytes that the client sent after its handshake, and that the HTTP server had already read.
     early: Bytes,
     /// The bytes that were read since the last complete frame.
     unfinished_bytes: usize,

@@ -49,7 +49,7 @@ struct Waiting<'a> {
 struct Fetched<'a> {
     reader: Reader<'a>,
     is_retry: bool,
-    /// None if the socket had no room for it.
+    /// The page; none if the socket's budget of bytes was used up.
     page: Result<Option<ChargedPage>, Failure>,
     /// The query for the next page of a subscription.
     next: Option<Query>,
@@ -67,7 +67,7 @@ struct Encoded<'a> {
     room: PageRoom<'a>,
 }
 
-/// What a page holds until it is written.
+/// The resources that a page reserves until it is written to the socket.
 pub(super) struct PageRoom<'a> {
     _charge: Charge,
     place: Option<SemaphorePermit<'a>>,

@@ -87,7 +87,7 @@ pub(super) struct Subscription<'a> {
     pub(super) read: ReadRequest,
     /// Whether the backend has yet to make the first page.
     is_first: bool,
-    /// The cluster's id, until a page has told it.
+    /// The cluster's id, until a page has carried it to the client.
     cluster: Option<&'a HeaderValue>,
     handler: &'a Handler,
     cancelled: oneshot::Receiver<()>,

@@ -117,7 +117,7 @@ struct Socket<'a> {
     handler: &'a Handler,
     phase: &'a Phase,
     now_ms: &'a AtomicU64,
-    /// The stage that `phase` was last told.
+    /// The stage that was last reported to `phase`.
     stage: Stage,
     wire: Wire,
     /// Counts the requests whose answer has not begun. The socket is not read while there is no room.
@@ -245,7 +245,7 @@ impl Socket<'_> {
     }
 
     async fn close(mut self, ending: Ending) {
-        // What is open may hold permits that others wait for.
+        // Drop the open reads, because they may hold permits for which other sockets wait.
         self.reads = Reads::new(self.handler);
         self.page_room = None;
         self.wire.drop_rest();

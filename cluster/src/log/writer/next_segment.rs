@@ -13,12 +13,13 @@ use crate::raft::Payload;
 
 /// The longest short segment, in bytes, unless its first batch needs more.
 const SHORT_BYTES: u64 = 64 << 10;
-/// It is also at most this fraction of a usual one. On a small disk, its unused end would take the space for the drop.
+/// A short segment is also at most 1/8 of a usual one. On a small disk, its unused end would otherwise take the space that
+/// dropping messages needs.
 const SHORT_PART: u64 = 8;
 
 impl Log {
-    /// Lets the log keep a ballast. Entries get its space only with `drops_messages`, which recognises the commands that can
-    /// free the disk.
+    /// Gives the log a ballast file. Entries may use the ballast's space only if `drops_messages` is set. That function
+    /// recognises the commands that free disk space.
     pub(crate) fn keep_ballast(&mut self, ballast: Ballast, drops_messages: Option<DropsMessages>) {
         self.ballast = Some(ballast);
         self.drops_messages = drops_messages;
@@ -32,7 +33,7 @@ impl Log {
         let (Some(ballast), Some(drops_messages)) = (&self.ballast, self.drops_messages) else {
             return Ok(false);
         };
-        // Nothing is dropped without a leader, which needs votes and a no-op.
+        // Dropping messages needs a leader, so votes and a leader's no-op may use the ballast too.
         let mut entries = self.waiting.iter().flat_map(|w| w.entries.as_slice());
         let leads_to_space = self.waiting.is_empty()
             || entries.any(|entry| match &entry.payload {

@@ -1,4 +1,5 @@
-//! When the applier hands over its state for a checkpoint, and when it can answer reads after it has started from one.
+//! Decides when the applier hands over its state for a checkpoint, and when it may answer reads after starting from a
+//! checkpoint.
 
 use std::sync::atomic::Ordering;
 

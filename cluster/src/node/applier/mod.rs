@@ -61,7 +61,7 @@ pub(crate) struct Applier {
     listeners: Listeners,
     /// The newest digest of each follower at an index that is not applied here yet.
     reports: BTreeMap<NodeId, (LogIndex, Digest)>,
-    /// The least distance between two checkpoints. Each entry counts as one, and each KiB of it as another one.
+    /// The minimum amount of work between two checkpoints. Each entry adds 1 to the work, and 1 more for each KiB of its size.
     checkpoint_distance: u64,
     since_checkpoint: u64,
     /// With this many bytes of new entries, a checkpoint is due too.

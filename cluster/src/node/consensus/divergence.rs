@@ -28,7 +28,8 @@ pub(super) struct Divergence {
 enum Finding {
     /// The follower has the same state up to this entry.
     SameThrough(LogIndex),
-    /// Its state differs at this entry, and at all later ones. It is told once for each report, since a restart may cure it.
+    /// The peer's state differs at this entry and all later ones. The peer is notified once for each of its reports, because a
+    /// restart may repair it.
     Differs { index: LogIndex, is_told: bool },
 }
 

@@ -20,7 +20,8 @@ const REPORT_LIFETIME: Duration = HOUSEKEEPING.saturating_mul(6);
 /// The reports of full disks that followers send to their leader.
 #[derive(Debug, Default)]
 pub(super) struct FullDisks {
-    /// When each follower last reported. It repeats its report while its disk is full, so an old one no longer counts.
+    /// When each follower last reported a full disk. A follower repeats the report while its disk is full, so an old report
+    /// expires.
     received: BTreeMap<NodeId, Time>,
     /// When this replica last reported; none if it has reported space since.
     sent: Option<Time>,

@@ -10,7 +10,7 @@ use crate::time::Time;
 /// What a replica has lately heard of its leader's commit index.
 #[derive(Debug, Default)]
 pub(super) struct RecentCommits {
-    /// Those of the last [`BEHIND_AFTER`], oldest first, and [`HOUSEKEEPING`] apart at least.
+    /// The commit indexes of the last [`BEHIND_AFTER`], oldest first. The samples are at least [`HOUSEKEEPING`] apart.
     samples: VecDeque<(Time, LogIndex)>,
     /// When the actor last woke up.
     woke_at: Option<Time>,

@@ -92,7 +92,8 @@ impl Consensus {
         judged.collect()
     }
 
-    /// Tells the leader while a read of this replica hangs, which its answers do not show. Forgets the old reports of others.
+    /// Reports to the leader while a disk read of this replica hangs, because its Raft answers do not show that. Drops the
+    /// expired reports of other replicas.
     pub(super) fn report_hanging_reads(&mut self, now: Time) {
         let reports = &mut self.hanging_reads;
         reports.retain(|_, at| now.since(*at) < READ_REPORT_LIFETIME);

@@ -31,7 +31,7 @@ pub(super) struct AskedChange {
 pub(super) enum OpenChange {
     /// It is complete when the leader of this term has committed the new members.
     Members { term: Term, reply: ChangeReply },
-    /// It is complete when the replica with this id leads.
+    /// A transfer of leadership, which is complete when the replica with this id leads.
     Leader { id: NodeId, reply: ChangeReply },
 }
 

@@ -331,7 +331,8 @@ impl Consensus {
         });
     }
 
-    /// Passes a command to the core. A refusal applies to so many `writes`: this one and those after it.
+    /// Proposes a command to the core. If the core refuses it, the refusal applies to `writes` writes: this one and those after
+    /// it.
     fn append(
         &mut self,
         now: Time,

@@ -76,9 +76,9 @@ pub(crate) enum Ask {
 pub(crate) struct Listener {
     pub(crate) listen: Listen,
     pub(crate) reply: oneshot::Sender<Result<Delivery, ListenError>>,
-    /// When it gets a page, even an empty one.
+    /// The deadline at which the listener gets a page, even an empty one.
     pub(crate) until: Time,
-    /// The entries up to this one have nothing for it.
+    /// The entries up to this index have no message for the listener.
     pub(crate) quiet_through: LogIndex,
 }
 

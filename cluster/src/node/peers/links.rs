@@ -89,7 +89,7 @@ impl Link {
         let shortest = self.local.timing.election_timeout().shortest();
         let announcement = Frame::Timeout(shortest);
         if shortest < LONGEST_PROMISE && announcement.is_understood(connection.newest_kind) {
-            // It leaves with the first frame.
+            // The announcement is sent together with the first frame.
             announcement.encode(&mut buffer);
         }
         let mut more_peers = pin!(directories::news(&self.local, 0));

@@ -32,7 +32,7 @@ pub(super) enum Dialler {
     Peer,
 }
 
-/// What this replica knows about a peer, besides the peer's own words.
+/// What this replica knows about a peer from its own records, independent of the peer's claims.
 #[derive(Clone, Copy, Debug)]
 struct Contact {
     dialler: Dialler,

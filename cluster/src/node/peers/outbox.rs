@@ -30,13 +30,13 @@ pub(crate) struct Outbox {
     metrics: Arc<Metrics>,
 }
 
-/// Whether a link reaches its peer.
+/// The state of the connection to a peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Reach {
     /// The link has not tried yet.
     #[default]
     Unknown,
-    /// It is connected to this address.
+    /// The link is connected to this address.
     At(String),
     /// Nothing answers at the peer's address, for this reason. The peer may be starting.
     NoAnswer(String),

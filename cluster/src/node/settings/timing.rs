@@ -144,7 +144,7 @@ impl TryFrom<String> for ElectionTimeout {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timing {
     election_timeout: ElectionTimeout,
-    /// None if it follows from the timeout.
+    /// The time between heartbeats; none if it is derived from the timeout.
     heartbeat: Option<Duration>,
 }
 
@@ -199,7 +199,7 @@ impl Timing {
         (self.election_timeout.shortest * 3 / 4).min(LONGEST_WAIT)
     }
 
-    /// Says what is unwise about these values, on a network with this `round_trip`. Zero stands for an unknown one.
+    /// Returns warnings about these values on a network with this `round_trip`. Pass zero if the round trip is unknown.
     pub fn warnings(self, round_trip: Duration) -> Vec<String> {
         let (timeout, heartbeat) = (self.election_timeout, self.heartbeat());
         let ElectionTimeout { shortest, longest } = timeout;

@@ -36,7 +36,7 @@ pub(crate) enum ReadFor {
 /// The facts by which a replica judges itself.
 #[derive(Debug, Default)]
 pub(crate) struct OwnHealth {
-    /// The log writer sets this and the next one.
+    /// Whether the disk is full. The log writer sets this field and the next one.
     is_full: AtomicBool,
     /// When the current write began; none between writes.
     writing_since: RwLock<Option<Time>>,

@@ -270,7 +270,7 @@ struct End {
     starts_again: bool,
 }
 
-/// Signals that the node cannot go on. The first reason counts.
+/// Signals that the node must stop. Only the first reason is kept.
 #[derive(Clone, Debug)]
 pub(crate) struct Fatal(watch::Sender<Option<End>>);
 

@@ -38,7 +38,7 @@ pub enum LocalError {
     Layout {
         /// The file.
         path: PathBuf,
-        /// The first mistake in it.
+        /// The first error in the file.
         source: serde_json::Error,
     },
     /// A later version of this program wrote `cluster.json`.
@@ -50,7 +50,7 @@ pub enum LocalError {
     LaterLayout {
         /// The file.
         path: PathBuf,
-        /// Its version.
+        /// The version that the file has.
         found: u32,
         /// The latest version that this program reads.
         known: u32,

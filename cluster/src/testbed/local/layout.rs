@@ -40,9 +40,9 @@ struct Layout {
 pub(super) struct Known {
     /// The addresses of the replicas with which the cluster began, from number 1.
     pub(super) founders: Vec<Addresses>,
-    /// Those of the replicas that joined later.
+    /// The addresses of the replicas that joined later.
     pub(super) joined: BTreeMap<NodeId, Addresses>,
-    /// Those that were removed.
+    /// The ids of the replicas that were removed.
     pub(super) removed: BTreeSet<NodeId>,
 }
 

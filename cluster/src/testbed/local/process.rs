@@ -39,7 +39,7 @@ pub(super) fn is_gone(pid: u32) -> bool {
 /// What a replica consists of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Extent {
-    /// One process, as Telegraft's own replicas.
+    /// A single process, as Telegraft's own replicas are.
     Alone,
     /// A process and all others in its group.
     Group,

@@ -57,7 +57,7 @@ impl Reservation {
 /// The addresses of a cluster.
 #[derive(Debug)]
 pub(super) struct Assigned {
-    /// Those of the replicas to start.
+    /// The reserved addresses of the replicas to start.
     pub(super) reservations: Vec<(NodeId, Reservation)>,
     pub(super) network: Option<Network>,
     /// What `cluster.json` records.

@@ -140,7 +140,7 @@ impl Transport for SimTransport {
     fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
             loop {
-                // One packet there and one back.
+                // Connecting takes one round trip: a packet in each direction.
                 let round_trip = self.network.packet_time() + self.network.packet_time();
                 tokio::time::sleep(round_trip).await;
                 match self.network.dial(self.node, &address) {

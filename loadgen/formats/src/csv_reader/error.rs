@@ -27,7 +27,7 @@ pub(crate) enum Cause {
     /// The file has NUL bytes instead of column names.
     #[error("it has NUL bytes: if it is UTF-16, save it with a byte-order mark, or as UTF-8")]
     NulBytes,
-    /// The line with the column names lacks this one.
+    /// The header line lacks this column.
     #[error("there is no column {0}")]
     NoColumn(&'static str),
     /// None of the first lines has any column name.

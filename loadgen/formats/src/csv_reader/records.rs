@@ -48,7 +48,7 @@ pub(super) struct Record<'r> {
     /// All fields, without anything between them.
     pub(super) text: &'r str,
     ends: &'r [usize],
-    /// Whether a line break ends it.
+    /// Whether the record ends with a line break.
     pub(super) closed: bool,
 }
 

@@ -48,7 +48,7 @@ pub struct Places {
 /// Why settings do not describe places.
 #[derive(Debug, thiserror::Error)]
 pub enum PlaceError {
-    /// A setting names sites, and there are none.
+    /// A setting names sites, but the run has no table of sites.
     #[error("{} needs sites: add network = \"{WORLD}\" (--network {WORLD}), or [round_trips] in a suite", .0.key())]
     NoSites(Setting),
     /// A setting names a site that does not exist.

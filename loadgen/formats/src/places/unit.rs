@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-/// Words that show a text to be about times.
+/// Word stems that show that a heading is about times.
 const TIME_WORDS: [&str; 6] = ["rtt", "latenc", "ping", "time", "trip", "delay"];
 
 /// Words that speak of half a round trip, without their hyphens and spaces.
 const ONE_WAY_WORDS: &str = "oneway 1way onedirection unidirection halfrtt halfround rtt/2";
 
-/// What a number without a unit counts.
+/// The unit of the numbers that are written without one.
 pub(super) enum BareUnit {
     /// The unit's symbol.
     Known(&'static str),

@@ -29,7 +29,8 @@ pub enum Cause {
     Overload(Overload),
     /// The generator's process stood still for so many seconds.
     Pause(f64),
-    /// Operations waited for so many microseconds (p99), because the generator could have only so many connections.
+    /// Operations waited for a connection. The fields are the p99 of that wait in microseconds, and the most connections that
+    /// the generator could have.
     Connections(u64, usize),
     /// Operations waited for so many microseconds (p99), because the generator had not opened all allowed connections yet.
     Opening(u64),
@@ -58,7 +59,7 @@ pub struct Overload {
     offered_per_s: f64,
 }
 
-/// What could not keep up.
+/// The part of the set-up that could not keep up with the load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 enum Bottleneck {
     Cluster,

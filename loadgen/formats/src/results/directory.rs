@@ -403,7 +403,7 @@ impl ResultDir {
         self.write(file, text.as_bytes())
     }
 
-    /// Does the same as [`append_run`](ResultDir::append_run), with all columns.
+    /// Appends rows like [`append_run`](ResultDir::append_run), but also writes the columns that `RunRow` has no fields for.
     ///
     /// # Errors
     /// The file cannot be written.

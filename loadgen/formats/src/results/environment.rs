@@ -83,7 +83,8 @@ pub struct Environment {
     pub file_system: String,
     /// fdatasync of 4 KiB in a preallocated file on that file system, without other load.
     pub fdatasync: SyncTimes,
-    /// The same in blocks that were written before, like those of the replicas' logs. Earlier versions did not write it.
+    /// The times of fdatasync when overwriting blocks that exist already, as the replicas' logs do. Earlier versions did not
+    /// record them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fdatasync_overwrite: Option<SyncTimes>,
     /// This program's version.

@@ -37,13 +37,13 @@ pub struct Testbed {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TestbedHost {
-    /// Its name in `--hosts`.
+    /// The host's name in `--hosts`.
     pub name: String,
     /// The address at which the others reached its replicas.
     pub address: IpAddr,
     /// The median round trip from it to the other hosts, and to itself if replicas share it, in microseconds.
     pub round_trips_us: BTreeMap<String, f64>,
-    /// Its processor and its disk.
+    /// The host's processor and disk.
     pub environment: Environment,
 }
 

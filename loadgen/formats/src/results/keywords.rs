@@ -167,7 +167,7 @@ pub enum ReadConsistency {
     Lease,
     /// See [`Consistency::Local`].
     Local,
-    /// Each read of a stress run has one of the others.
+    /// A stress run mixes the consistencies: each of its reads uses one of the other variants.
     Mixed,
 }
 
@@ -263,7 +263,7 @@ pub enum SloResult {
 pub enum Operation {
     /// All kinds together.
     All,
-    /// One kind.
+    /// The operations of one kind.
     Kind(Kind),
 }
 
@@ -271,15 +271,15 @@ pub enum Operation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum ReplicaRole {
-    /// It leads the cluster.
+    /// The replica leads the cluster.
     Leader,
-    /// It follows a leader, or waits for one.
+    /// The replica follows a leader, or waits for one.
     Follower,
-    /// It requests votes or pre-votes.
+    /// The replica requests votes or pre-votes.
     Candidate,
-    /// It receives the log and does not vote.
+    /// The replica receives the log and does not vote.
     Learner,
-    /// It did not answer.
+    /// The replica did not answer.
     Unreachable,
 }
 

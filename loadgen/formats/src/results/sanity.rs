@@ -9,7 +9,7 @@ use crate::csv_reader::{Cause, RawRow, Wrong};
 /// By this factor a number may exceed what its row implies. That allows for any rounding, but not for a lost decimal point.
 pub(super) const SLACK: f64 = 8.0;
 
-/// The same factor for what a row only suggests.
+/// A wider factor, for bounds that the row only makes likely.
 pub(super) const WIDE_SLACK: f64 = 100.0;
 
 /// A number with three decimals has at least four digits once it has lost its point.

@@ -16,7 +16,7 @@ const DEFAULT_TIMING: EtcdTiming = EtcdTiming {
 const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
 /// etcd wants at least so many heartbeats in an election timeout.
 const FEWEST_HEARTBEATS: u32 = 5;
-/// etcd rounds its election timeout down to whole heartbeats. It may lose one part in so many by that.
+/// etcd rounds its election timeout down to whole heartbeats. The rounding may shorten the timeout by at most 1/50.
 const ROUNDING_PARTS: u32 = 50;
 
 /// Why etcd cannot have an election timeout or a heartbeat.

@@ -38,9 +38,9 @@ pub const NO_CONDITION: &str = "none";
 pub struct Definition {
     /// The key in suites.
     pub key: &'static str,
-    /// What it is about.
+    /// The topic to which the setting belongs.
     pub topic: Topic,
-    /// Its unit and its bounds.
+    /// The type of the setting's values, with their unit and bounds.
     pub kind: Kind,
     /// The default, or the value of the built-in closed loops. Reports name only other values.
     pub usual: Option<Value>,
@@ -57,7 +57,7 @@ pub struct Definition {
     pub about: &'static str,
     /// Its name before its value, in a list of all settings.
     pub label: &'static str,
-    /// Its other names in reports.
+    /// The setting's other names in reports.
     pub names: Names,
 }
 
@@ -132,7 +132,7 @@ impl Setting {
         self.definition().names
     }
 
-    /// Whether no public struct has a field for it.
+    /// Whether the setting's value is stored in [`Added`], because no public struct has a field for it.
     pub fn is_added(self) -> bool {
         self > Setting::Tls
     }

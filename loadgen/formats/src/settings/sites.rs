@@ -32,7 +32,7 @@ const OWN: &str = "own-";
 /// What a text names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
-    /// One site.
+    /// The name of one site.
     Site,
     /// A site for each replica: `virginia-ohio-tokyo`, or `us-east-1+eu-west-1+sa-east-1`.
     Placement,
@@ -47,7 +47,7 @@ pub enum BadText {
     /// A name has other characters, or too many.
     #[error("{0:?} is no name for a site: use 1 to {MAX_LETTERS} letters, digits, spaces, - or _")]
     Name(String),
-    /// A site has the name that stands for no site.
+    /// A site has the name that is reserved for "no site".
     #[error("no site can be called {NO_CONDITION}")]
     Reserved,
     /// The text is no list of pairs.

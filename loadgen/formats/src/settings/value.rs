@@ -168,7 +168,7 @@ impl Kind {
         }
     }
 
-    /// Returns its words; none if its values are numbers.
+    /// Returns the words that are valid values; none if the values are numbers.
     pub fn words(&self) -> impl Iterator<Item = &'static str> + use<> {
         let words = match self {
             Kind::Words(words) => *words,

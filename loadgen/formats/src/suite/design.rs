@@ -326,7 +326,7 @@ impl Part {
             return Err(SuiteError::Override(why));
         }
         if !system.promises().has(Promise::Socket) {
-            // Its driver has only one way to reach it.
+            // This system's driver has only one transport.
             workload.transport = Transport::default();
         }
         if replicas == 1

@@ -146,7 +146,7 @@ impl<'a> Table<'a> {
 /// The methods that read it take texts for their error messages: `expected` describes the type with an
 /// example, and `note` follows the bounds.
 pub(super) struct Item<'a> {
-    /// Its key with those of the tables around it. The values of a list have the list's key.
+    /// The item's full key, including those of the enclosing tables. The items of a list have the list's key.
     path: String,
     /// The byte offset of its start.
     pub(super) offset: usize,

@@ -46,9 +46,9 @@ pub struct HostList {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Host {
-    /// What the launcher calls it.
+    /// The name that is passed to the launcher, such as `ssh`.
     pub name: String,
-    /// Its name or address on the experiment's network.
+    /// The host's name or address on the experiment's network.
     pub address: Option<String>,
     /// The address at which the others reach it, if it is behind NAT.
     pub public_address: Option<IpAddr>,

@@ -18,7 +18,7 @@ use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Sweep(BTreeMap<Setting, Vec<Value>>);
 
-/// One value of each list.
+/// One point of a sweep: it has one value of each swept setting.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Combination {
     pub(super) changes: Overrides,

@@ -10,7 +10,7 @@ use telegraft_cluster::node::Mailbox;
 use super::{Promise, Promises};
 use crate::workload::{Transport, Workload};
 
-/// The words of `has`, each with what it promises.
+/// The words that a system file may list in `has`, each with the promise that it makes.
 pub const OPTIONAL_PARTS: [(&str, Promise); 6] = [
     ("accounts", Promise::Accounts),
     ("sessions", Promise::Once),
@@ -37,7 +37,7 @@ pub struct SystemFile {
     pub path: PathBuf,
     /// The absolute path of its directory, in which the command runs.
     pub directory: PathBuf,
-    /// Its text, with the line ends of Unix.
+    /// The file's text, with Unix line endings.
     pub text: String,
     /// The program and its arguments, with [`IN_COMMAND`](Self::IN_COMMAND).
     pub command: Vec<String>,

@@ -25,11 +25,11 @@ const NATS_ELECTION_TIMEOUT: RangeInclusive<Duration> =
 /// How the replicas of a system choose their election timeout. Unlike a [`Promise`], this is not written to result files.
 #[derive(PartialEq, Eq)]
 pub(crate) enum ElectionTimer {
-    /// They draw it from any range that the user sets.
+    /// The replicas draw the timeout from any range that the user sets.
     Range,
     /// They count it in whole heartbeats, up to twice the shortest timeout (`settings/etcd_timing.rs`).
     Ticks,
-    /// They draw it from this range, which cannot be set.
+    /// The replicas draw the timeout from this range, which cannot be set.
     Fixed(RangeInclusive<Duration>),
     /// The system has no replicas, or does not say.
     Unknown,
@@ -86,7 +86,7 @@ impl System {
         }
     }
 
-    /// Returns what it promises, as its driver uses it.
+    /// Returns the system's promises, given the way in which its driver uses it.
     pub fn promises(self) -> Promises {
         use Promise::{
             Accounts, AnyReplica, FreshReads, Inbox, LocalReads, Once, Order, Socket, Stores,

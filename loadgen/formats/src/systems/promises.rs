@@ -30,7 +30,7 @@ pub enum Promise {
     Lease,
     /// Users, rooms and memberships are created before they are used.
     Accounts,
-    /// It has Telegraft's status and metrics.
+    /// The system has Telegraft's status and metrics.
     Metrics,
     /// Replicas can be added and replaced.
     Members,
@@ -46,9 +46,9 @@ pub enum Promise {
     AnyReplica,
     /// Replicas have a digest of their state.
     Digest,
-    /// It takes sends and reads on a WebSocket.
+    /// The system takes sends and reads on a WebSocket.
     Socket,
-    /// It delivers new messages to subscribers.
+    /// The system delivers new messages to subscribers.
     Subscriptions,
 }
 

@@ -277,7 +277,7 @@ pub enum Sizes {
         median: usize,
         /// The standard deviation of the size's logarithm.
         sigma: f64,
-        /// The largest size. Larger ones are lowered to it.
+        /// The largest size. A larger draw is capped at this value.
         max: usize,
     },
     /// Sizes with their weights.
@@ -450,7 +450,7 @@ pub struct Stage {
     pub rate: f64,
     /// The rate at its end. `None` is the rate at its start.
     pub to: Option<f64>,
-    /// Its length. Only the last stage may have none.
+    /// The stage's length. Only the last stage may have none.
     pub length: Option<Duration>,
 }
 
@@ -589,7 +589,7 @@ impl Polling {
     }
 }
 
-/// The goals for an operation. One that did not succeed counts as slower than all others.
+/// The goals (SLOs) for one kind of operation. An operation that did not succeed counts as slower than all others.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct Slo {
     /// The largest median response time.
@@ -627,7 +627,7 @@ impl Slo {
 /// A fault under load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Fault {
-    /// Its time, from the start of measuring.
+    /// When the fault begins, from the start of the measured time.
     pub at: Duration,
     /// The action.
     pub action: FaultAction,

@@ -73,7 +73,7 @@ pub struct Step {
     pub due_ns: u64,
     /// The kind of operation.
     pub kind: Kind,
-    /// The user who does it.
+    /// The user who performs the operation.
     pub user: u32,
     /// The room, or [`NO_ROOM`].
     pub room: u32,

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 /// A kind of value that is written as a number and a unit.
 struct Quantity {
-    /// Each unit with its size in the smallest one.
+    /// The name of each unit, and its size as a multiple of the smallest unit.
     units: &'static [(&'static str, u64)],
-    /// The end of error messages.
+    /// Examples of valid values, which end each error message.
     examples: &'static str,
 }
 
@@ -52,13 +52,13 @@ const COUNT: Quantity = Quantity {
     examples: "a count is written as 64, 10k or 1.5M",
 };
 
-/// A text that is no duration, size or count.
+/// The error for a text that is not a valid duration, size or count.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} {problem}: {advice}")]
 pub struct ValueError {
     text: String,
     problem: ValueDefect,
-    /// How to write it instead.
+    /// Advice on how to write the value.
     advice: &'static str,
 }
 

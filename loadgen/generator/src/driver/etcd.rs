@@ -227,7 +227,7 @@ async fn knows_leader(url: &str) -> Result<bool, Trouble> {
 struct EtcdProgram {
     binary: PathBuf,
     durability: Durability,
-    /// None if etcd has its own.
+    /// The flags for the election timeout and the heartbeat; empty if etcd keeps its defaults.
     timing: Vec<String>,
 }
 
@@ -277,7 +277,7 @@ impl Program for EtcdProgram {
 /// user's own data directory.
 fn without_settings(command: &mut Command, variables: impl Iterator<Item = OsString>) {
     for name in variables {
-        // etcd needs this one to start on some processors.
+        // etcd needs `ETCD_UNSUPPORTED_ARCH` to start on some processors.
         if name.as_encoded_bytes().starts_with(b"ETCD_") && name != "ETCD_UNSUPPORTED_ARCH" {
             command.env_remove(name);
         }

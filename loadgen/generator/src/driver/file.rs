@@ -55,7 +55,7 @@ impl Program for FileProgram {
         let mut words = self.0.command.iter().map(|word| fill(word, &values));
         let mut command = Command::new(words.next().expect("the command is not empty"));
         command.args(words).current_dir(&self.0.directory);
-        // Otherwise a killed replica takes its last lines of `print` with it.
+        // With buffered output, a killed Python replica would lose the last lines that it printed.
         command.env("PYTHONUNBUFFERED", "1");
         Ok(command)
     }

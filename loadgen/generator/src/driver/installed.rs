@@ -17,7 +17,7 @@ pub type Version = [u32; 3];
 pub struct Package {
     /// The name of the program.
     pub program: &'static str,
-    /// Tells the user where it can be had.
+    /// Tells the user where to get the program.
     pub origin: &'static str,
     /// Returns the oldest version with everything that the driver uses.
     pub oldest: fn(Durability) -> Version,
@@ -50,9 +50,9 @@ impl Programs {
 pub struct Installed {
     /// The system that it runs.
     pub system: System,
-    /// Its path.
+    /// The program's path.
     pub binary: PathBuf,
-    /// Its version, as `3.5.30`.
+    /// The program's version, such as `3.5.30`.
     pub version: String,
     /// What the user should know about this version.
     pub warning: Option<String>,
@@ -66,9 +66,9 @@ pub enum NotInstalled {
     Missing {
         /// The program's name.
         program: &'static str,
-        /// Where it can be had.
+        /// Where to get the program.
         origin: &'static str,
-        /// The option that names it.
+        /// The option that gives the program's path.
         option: String,
     },
     /// A host lacks the program.
@@ -79,7 +79,7 @@ pub enum NotInstalled {
     Unusable {
         /// The program.
         binary: PathBuf,
-        /// Why not.
+        /// Why the program cannot be used.
         reason: String,
     },
     /// The program lacks something that is used here.
@@ -90,13 +90,13 @@ pub enum NotInstalled {
     Old {
         /// The program.
         binary: PathBuf,
-        /// Its version.
+        /// The version that was found.
         version: String,
         /// The oldest version that works.
         oldest: Version,
-        /// Where a newer one can be had.
+        /// Where to get a newer version.
         origin: &'static str,
-        /// The option that names another one.
+        /// The option that gives the path of another version.
         option: String,
     },
 }

@@ -50,7 +50,7 @@ pub(super) trait Connection: Debug + Send + Sync + Sized + 'static {
 #[derive(Debug)]
 pub(super) struct Outgoing {
     pub(super) message: NewMessage,
-    /// Its `seq`, for a system that gives none.
+    /// The `seq` that the message gets in a system that assigns none.
     pub(super) number: u64,
     /// Whether the system shall recognise a repeated attempt.
     pub(super) has_id: bool,

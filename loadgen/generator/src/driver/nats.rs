@@ -270,7 +270,7 @@ impl Program for NatsProgram {
     fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
         Box::pin(async move {
             let mut connection = NatsConnection::open(&members[0].url, Consistency::Local).await?;
-            // If the stream exists, this describes it.
+            // If the stream exists already, this request only returns its description.
             let stream = json!({
                 "name": "chat",
                 "subjects": ["room.*"],
@@ -299,7 +299,7 @@ impl Program for NatsProgram {
 #[derive(Debug)]
 struct NatsConnection {
     client: Client,
-    /// None before the first request.
+    /// The subscription for replies; none before the first request.
     inbox: Option<Inbox>,
 }
 

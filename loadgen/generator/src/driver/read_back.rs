@@ -1,4 +1,4 @@
-//! What a driver tells the audit.
+//! The types with which a driver passes a server's stored messages to the audit.
 
 use std::error::Error;
 

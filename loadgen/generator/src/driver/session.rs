@@ -27,7 +27,7 @@ pub struct NewMessage {
 pub struct Sent {
     /// The id of the room that it is in.
     pub room_id: u64,
-    /// Its number in the room. Later messages have higher ones.
+    /// The message's number in the room. Later messages have higher numbers.
     pub seq: u64,
     /// The index that a replica must have applied to have it; 0 if the system does not say it.
     pub index: u64,
@@ -49,7 +49,7 @@ pub struct Page {
 pub struct Delivered {
     /// The id of its room.
     pub room_id: u64,
-    /// Its number in the room.
+    /// The message's number in the room.
     pub seq: u64,
     /// The message that its text claims to be; none if no load has sent it.
     pub id: Option<MessageId>,
@@ -58,7 +58,7 @@ pub struct Delivered {
 /// A page of an inbox.
 #[derive(Debug)]
 pub struct InboxRead {
-    /// Its messages, in order.
+    /// The page's messages, in order.
     pub messages: Vec<Delivered>,
     /// Where the next page begins.
     pub cursor: String,

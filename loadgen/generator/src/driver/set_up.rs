@@ -124,7 +124,7 @@ pub enum RoutesError {
     NotUrl {
         /// The address.
         url: String,
-        /// Why not.
+        /// The parser's error.
         reason: <Url as FromStr>::Err,
     },
 }

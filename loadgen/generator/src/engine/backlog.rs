@@ -17,11 +17,11 @@ use crate::plan::Timeline;
 
 /// The number of steps in the measured time. A long warm-up has at most ten times as many.
 const STEPS: u32 = 200;
-/// The slowest of so many first operations is compared with the quickest of as many next ones.
+/// To estimate the usual lag, the slowest of the first 16 operations is compared with the quickest of the next 16.
 const FIRST_OPERATIONS: usize = 16;
 /// A lag matters if it is this share of the measured time.
 const MARGIN: f64 = 0.02;
-/// In an overload, the lag stays high for the last of so many parts of the measured time.
+/// In an overload, the lag stays high during the last fifth of the measured time.
 const PARTS: usize = 5;
 
 /// The operations of an open loop over time.
@@ -29,7 +29,7 @@ const PARTS: usize = 5;
 pub struct Backlog {
     start: Instant,
     step: Duration,
-    /// When the last of the first operations is due, and the last of the next ones.
+    /// When the first batch of [`FIRST_OPERATIONS`] has become due, and when the second one has.
     first_until: [Instant; 2],
     kinds: [Steps; Kind::ALL.len()],
 }

@@ -25,7 +25,7 @@ pub struct Collected {
     pub p50_us: Vec<u64>,
 }
 
-/// One second, for the progress display.
+/// The totals of one second, for the progress display.
 #[derive(Debug)]
 pub struct Tick {
     /// The number of the second in the window, from 0.

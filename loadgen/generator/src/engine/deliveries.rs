@@ -16,9 +16,9 @@ const MAX_OPEN: usize = 4_000_000;
 /// The messages that some online member does not have yet, and the times of all deliveries so far.
 #[derive(Debug)]
 pub struct Deliveries {
-    /// The messages that are due in this time count.
+    /// Only the messages that are due in this window are measured.
     window: Window,
-    /// The number of users whose polls count. They are the first ones.
+    /// The number of users whose polls are measured. These are the users with the lowest numbers.
     pollers: usize,
     /// For each room, its members who poll, plus those who listen and read.
     online: Vec<u32>,
@@ -34,7 +34,7 @@ struct Delivering {
 #[derive(Debug)]
 struct OpenMessage {
     due: Instant,
-    /// The number of members that do not have it.
+    /// The number of members that have not received the message yet.
     missing: u32,
     /// Whether it is in its room for certain: it was acknowledged, or a member has it.
     exists: bool,

@@ -98,7 +98,7 @@ pub struct Load {
     pub work: LoadPlan,
     /// The beginning of the warm-up. Due times count from here.
     pub start: Instant,
-    /// The time that counts.
+    /// The measured time, without the warm-up.
     pub window: Window,
     /// How long operations that were due may take after the window.
     pub drain: Duration,

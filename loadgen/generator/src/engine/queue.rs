@@ -14,12 +14,12 @@ pub(super) struct Queue {
     taken: Timeline,
     /// The number of operations between the two.
     waiting: u64,
-    /// The numbers of the idle clients, by the target that they keep to. The targets take turns. The last client of each is woken
-    /// first, so that no more clients work than are needed.
+    /// The numbers of the idle clients, grouped by the replica that they send to. The groups are served in round-robin order.
+    /// Within a group, the client that became idle last is woken first, so that no more clients work than are needed.
     idle: Vec<(usize, Vec<usize>)>,
-    /// The index in `idle` of the target whose turn it is.
+    /// The position in `idle` of the group that gets the next operation.
     turn: usize,
-    /// How often a target has lost its turn because all its clients were busy.
+    /// How often a group was skipped because all its clients were busy.
     skipped: u64,
     /// No client takes an operation that is due at this time or later.
     end_ns: u64,
@@ -28,11 +28,11 @@ pub(super) struct Queue {
 /// What an idle client does next.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// It begins this operation at once; so many others wait.
+    /// The client begins this operation at once. The number says how many other operations are waiting.
     Due(Step, u64),
-    /// It waits until the queue wakes it.
+    /// The client waits until the queue wakes it.
     Later,
-    /// It ends, because no operation is left.
+    /// The client ends, because no operation is left.
     Over,
 }
 
@@ -49,8 +49,8 @@ impl Queue {
         }
     }
 
-    /// Returns what the client with number `place` does next. It keeps to `target`. Before the start of the load `now_ns`
-    /// is none, and no operation is due, not even one that is due at 0.
+    /// Returns what the client with the number `place` does next. The client sends to `target`. Before the start of the load
+    /// `now_ns` is none, and no operation is due, not even one that is due at 0.
     pub(super) fn next(&mut self, (place, target): (usize, usize), now_ns: Option<u64>) -> Next {
         match (self.taken.due_ns(), now_ns) {
             (Some(due), _) if due >= self.end_ns => Next::Over,

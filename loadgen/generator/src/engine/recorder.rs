@@ -36,9 +36,9 @@ const STALL_FACTOR: u32 = 2;
 /// The measured part of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Window {
-    /// When it begins.
+    /// The start of the measured time.
     pub from: Instant,
-    /// When it ends.
+    /// The end of the measured time.
     pub to: Instant,
 }
 
@@ -104,7 +104,7 @@ pub struct Counts {
     pub unknown: u64,
     /// Operations that had not completed when the run had drained.
     pub unfinished: u64,
-    /// The operations that the rate counts.
+    /// The number of operations from which the throughput is computed.
     pub completed: f64,
     /// Successes in each tenth of one second, whenever they were due. Successes while the run drained are not counted.
     pub ok_per_100ms: Tenths,
@@ -239,7 +239,7 @@ pub fn add(sum: &mut ByKind, more: &ByKind) {
 /// The times of one operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Times {
-    /// When it was due.
+    /// When the operation was due.
     pub due: Instant,
     /// When a connection was assigned.
     pub taken: Instant,
@@ -247,8 +247,8 @@ pub struct Times {
     pub done: Instant,
 }
 
-/// A successful operation of a closed loop that began in the warm-up and ended after it. Its client keeps it until it is known
-/// whether it counts.
+/// A successful operation of a closed loop that began in the warm-up and ended after it. Its client holds it back until it is
+/// known whether the results include it.
 #[derive(Debug)]
 pub(super) struct Carried {
     kind: Kind,
@@ -256,12 +256,12 @@ pub(super) struct Carried {
     tries: Tries,
 }
 
-/// One second of one thread.
+/// The measurements of one thread in one second.
 #[derive(Debug)]
 pub struct Second {
     /// The number of the second in the window, from 0.
     pub second: usize,
-    /// The operations that completed in it.
+    /// The operations that completed in this second.
     pub counts: Box<ByKind>,
     /// Operations that were due and waited for a connection at its end.
     pub queued: u64,

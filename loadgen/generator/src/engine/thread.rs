@@ -420,7 +420,7 @@ async fn add_clients(
             });
         }
         if lacking == 0 {
-            // This frees the open files of its connections.
+            // Replacing the pool closes its connections, which frees their file descriptors.
             for_sessions = Pool::default();
             shared.lack.notified().await;
         }

@@ -12,20 +12,20 @@ use telegraft_formats::workload::Stage;
 /// A part of the run in which the rate is constant or changes linearly.
 #[derive(Clone, Copy, Debug)]
 struct Piece {
-    /// Its start, in seconds from the start of the run.
+    /// The piece's start, in seconds from the start of the run.
     start: f64,
-    /// Its length, in seconds.
+    /// The piece's length, in seconds.
     length: f64,
     /// The rate at its start, per second.
     from: f64,
     /// The rate at its end, per second.
     to: f64,
-    /// The expected number of arrivals before it.
+    /// The expected number of arrivals before this piece.
     before: f64,
 }
 
 impl Piece {
-    /// Returns the expected number of arrivals in it.
+    /// Returns the expected number of arrivals in this piece.
     fn arrivals(&self) -> f64 {
         (self.from + self.to) / 2.0 * self.length
     }

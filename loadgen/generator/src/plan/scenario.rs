@@ -31,7 +31,7 @@ pub struct Scenario {
 /// A recording as a workload replays it. Several runs share it.
 #[derive(Clone, Debug)]
 pub struct Replay {
-    /// Its operations.
+    /// The recorded operations.
     pub trace: Arc<Trace>,
     /// The time that its operations stand for. It may end long after the last one is due.
     span: Duration,

@@ -28,7 +28,7 @@ const BASELINE: Value = Value::Word("baseline");
 /// How long the program may take to say its version.
 const VERSION_LIMIT: Duration = Duration::from_secs(10);
 const VERSION_POLL: Duration = Duration::from_millis(5);
-/// The most that is read of that answer, in bytes.
+/// The most bytes that are read from the output of `--version`.
 const MAX_VERSION_BYTES: u64 = 100;
 
 /// Lets every configuration of Telegraft run with both builds.
@@ -130,7 +130,7 @@ fn content_hash(path: &Path) -> io::Result<u64> {
 
 /// Returns the start of what the program prints for `--version`.
 async fn ask_version(binary: &Path) -> io::Result<String> {
-    // Unlike a pipe, a file never makes its reader wait. This one is in memory, so it needs no temporary directory.
+    // Unlike a pipe, a file never blocks its reader. This file is in memory, so it needs no temporary directory.
     let mut output = File::from(memfd_create("version", MemfdFlags::CLOEXEC)?);
     let mut command = Command::new(binary);
     command
@@ -153,7 +153,7 @@ async fn ask_version(binary: &Path) -> io::Result<String> {
 
 /// Returns the version of another baseline that has runs in the result directory.
 fn other_version(directory: &Path, baseline: &Installed) -> Option<String> {
-    // The resume itself reports what cannot be read.
+    // Ignore read errors here, because the resume reports them.
     let rows = ResultDir::open(directory).ok()?.read_runs().ok()?.rows;
     let version =
         |(_, row): (u64, RunRow)| row.system_version.filter(|_| row.system == baseline.system);

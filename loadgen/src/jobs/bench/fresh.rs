@@ -26,13 +26,14 @@ use crate::jobs::run::{Done, Run, RunContext, Steps, summary};
 use crate::jobs::{JobError, Lengths, Progress, Workplace};
 use crate::launch::{Launcher, Spec};
 
-/// The summary of a shorter run is shown only in passing, because a suite has hundreds of them.
+/// The summary of a shorter run is overwritten by the next one, because a suite has hundreds of such runs.
 const SHORTEST_LISTED: Duration = Duration::from_secs(2);
 
-/// Every cluster gets the HTTP threads that suit this size, so that they depend neither on its own size nor on the suite.
+/// Every cluster gets the number of HTTP threads that suits this many replicas. So the number depends neither on the cluster's
+/// size nor on the suite.
 const USUAL_REPLICAS: usize = 3;
 
-/// Makes runs on fresh clusters. It has what all runs of a job share.
+/// Makes runs on fresh clusters, and holds the state that all runs of a job share.
 #[derive(Debug)]
 pub(crate) struct Bench {
     pub(crate) place: Workplace,
@@ -67,8 +68,8 @@ pub(crate) struct Planned {
     pub(crate) lengths: Lengths,
     pub(crate) trial: u32,
     pub(crate) seed: u64,
-    /// Whether this or another system that runs the workload on the same network cannot delay its links by itself. Then all
-    /// go through the same proxies.
+    /// Whether the links go through proxies for a fair comparison. That is so if any system with the same workload and network
+    /// cannot delay its links by itself.
     pub(crate) is_compared: bool,
 }
 
@@ -152,7 +153,8 @@ impl Bench {
             return Ok(None);
         };
         let mut cluster = started.map_err(|error| match (self.installed(planned), error) {
-            // It may lack an option. Without the baseline, the other runs would be in vain.
+            // An older baseline may not know an option. Fail the whole job, because the other runs are useless without the
+            // baseline.
             (Some(program), LocalError::NotServing(why)) if planned.has_baseline() => {
                 baseline::unusable(&program.binary, format!("{}: {why}", run.id))
             }
@@ -265,7 +267,7 @@ impl Bench {
         }
         let program = self.installed(planned).map(|it| it.binary.as_path());
         let cluster = self.place.machines.start(spec, program, data_dir).await?;
-        // Between far hosts, the leader's place decides the result. So all trials begin with a leader on the first host.
+        // With distant hosts, the result depends on where the leader is. So all trials begin with the leader on the first host.
         let is_on_hosts =
             self.place.machines.are_hosts() && planned.system.promises().has(Promise::Members);
         let places = Places::of(&planned.added, planned.replicas).ok().flatten();
@@ -283,7 +285,7 @@ impl Bench {
     }
 }
 
-/// Whether the audit has found nothing that the replicas' data could explain.
+/// Whether the audit passed or was skipped, so that the replicas' data need not be kept.
 fn is_fine(audit: &audit::Verdict) -> bool {
     matches!(audit, audit::Verdict::Ok { .. } | audit::Verdict::Skipped)
 }

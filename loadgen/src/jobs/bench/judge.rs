@@ -16,7 +16,7 @@ use crate::jobs::goals::{self, Configuration};
 /// The suite that `bench` runs without an argument.
 const DEFAULT_SUITE: &str = "default";
 
-/// Adds to `outcome` what the `earlier` runs have found before a resume, and how all `runs` stand with their goals.
+/// Adds to `outcome` the failures of the `earlier` runs from before a resume, and whether all `runs` meet their goals.
 pub(super) fn all(
     mut outcome: SuiteTotals,
     results: &ResultDir,
@@ -33,7 +33,7 @@ pub(super) fn all(
         .then(|| suite::load(DEFAULT_SUITE, &Overrides::default()).ok())
         .flatten();
     let mut configurations = BTreeMap::new();
-    // The baseline may miss a goal that this build was made to meet.
+    // Do not judge the baseline: it may miss a goal that this build was changed to meet.
     for run in runs.iter().filter(|run| !run.has_baseline()) {
         let new = || Configuration {
             name: &run.configuration,
@@ -71,7 +71,7 @@ impl SuiteTotals {
                 row.audit
             ));
         } else if row.is_stress() {
-            // The row does not show an inconclusive run.
+            // The row does not show whether the run was inconclusive, so read the verdict file.
             let verdict = results.read_json::<StressVerdict>(&format!("verdict/{id}.json"));
             let why = match verdict {
                 Ok(verdict) if verdict.judgement == Judgement::Consistent => return,

@@ -1,4 +1,4 @@
-//! Puts the leader in its place, and notices when it leaves.
+//! Moves the leadership to the requested replica, and notices if another replica leads later.
 
 use std::time::Duration;
 
@@ -10,9 +10,10 @@ use telegraft_formats::settings::Added;
 use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
 use tokio::time::{sleep, timeout};
 
-/// A transfer takes a few round trips, and fails after an election timeout. This leaves room for many with the default timeout.
+/// The time limit for moving the leadership. A transfer takes a few round trips, and fails after an election timeout. With the
+/// default timeout, this allows many attempts.
 const LIMIT: Duration = Duration::from_secs(20);
-/// How often to look who leads.
+/// How often to poll which replica leads.
 const POLL: Duration = Duration::from_millis(20);
 
 /// Transfers the leadership until replica `id` leads and the others know it.

@@ -58,9 +58,11 @@ pub struct Job {
     pub suite: String,
     /// The options that replace parts of the suite.
     pub overrides: Overrides,
-    /// The half width, as a fraction, down to which further rounds narrow the intervals. It replaces that of the suite.
+    /// The target for half the width of the intervals, as a fraction. Further rounds are added until it is reached. It replaces
+    /// the suite's precision.
     pub precision: Option<f64>,
-    /// Measures that width. The statistics are in a crate that depends on this one.
+    /// The function that measures the width of the intervals. It is passed in because the statistics are in a crate that
+    /// depends on this one.
     pub measure_width: MeasureWidth,
     /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-<suite>`.
     pub out: Option<PathBuf>,
@@ -172,8 +174,8 @@ fn load_suite(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
     Ok(loaded)
 }
 
-/// Warns once of each doubtful round trip, and of each unwise timeout and heartbeat. Runs with elections are experiments on
-/// the last two.
+/// Warns once about each doubtful round trip, election timeout and heartbeat. Runs with elections experiment with the timeout
+/// and the heartbeat, so they get no warning about these.
 fn warn_of_timing(suite: &Suite) -> Result<(), SuiteError> {
     let (configurations, added) = suite.configurations_and_added()?;
     let mut warnings = BTreeSet::new();
@@ -200,7 +202,7 @@ fn warn_of_timing(suite: &Suite) -> Result<(), SuiteError> {
 
 /// Names the workloads of the suite that a system cannot run, and why.
 fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
-    // Nobody expects faults of a system that stores nothing.
+    // A system that stores nothing cannot have faults. That is expected, and needs no note.
     let reasons = [
         (
             Promise::Accounts,
@@ -420,7 +422,7 @@ async fn run_all(
         },
         other => other?,
     };
-    // A host that is lost after the last run has cost nothing.
+    // Ignore a host that was lost after the last run, because no result is missing.
     let lost_host = lost_host.filter(|_| outcome.interrupted);
     let outcome = SuiteTotals {
         directory,
@@ -462,7 +464,7 @@ fn check_tls(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
     )))
 }
 
-/// Refuses places on hosts.
+/// Refuses simulated sites and disks if the replicas run on real hosts.
 fn check_places(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
     let setting = runs
         .iter()

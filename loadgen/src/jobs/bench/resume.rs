@@ -91,8 +91,8 @@ pub(super) fn prepare(
     })
 }
 
-/// Gives each missing run the connections of its finished trials. Earlier versions fixed their number also where the suite's file
-/// names none: in a closed workload of 64 clients to which the suite gives a rate.
+/// Gives each missing run the number of connections that its finished trials had. Earlier versions fixed that number even if
+/// the suite's file names none, namely for a closed workload of 64 clients to which the suite gives a rate.
 pub(super) fn keep_connections(
     results: &ResultDir,
     runs: &mut [Planned],
@@ -142,7 +142,8 @@ pub(super) fn record_environment(
     })
 }
 
-/// Does the same for the hosts of the replicas.
+/// Records the hosts that run the replicas of the `missing` runs. Warns the user if they differ from those of the finished
+/// runs.
 pub(super) fn record_hosts(
     results: &ResultDir,
     machines: &Machines,

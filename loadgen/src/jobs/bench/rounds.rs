@@ -16,7 +16,7 @@ use super::{SuiteRuns, SuiteTotals};
 use crate::hosts::blocking;
 use crate::jobs::{JobError, Workplace};
 
-/// Fewer trials often look more alike than they are.
+/// The minimum number of rounds. Fewer trials often underestimate their own variance.
 const FEWEST_ROUNDS: u32 = 10;
 
 /// Returns half the width of the widest interval in a result directory, as a fraction. It is infinite if a row has no interval, and
@@ -62,7 +62,7 @@ impl Rounds {
         })
     }
 
-    /// Returns the suite with the trials that it has in any case.
+    /// Returns the suite with the minimum number of trials.
     pub(super) fn shortest(self, suite: &Suite) -> Suite {
         let mut suite = suite.clone();
         set_trials(&mut suite, self.fewest);
@@ -92,7 +92,8 @@ impl Rounds {
         )
     }
 
-    /// Makes as many rounds of the missing `runs` as the goal needs. An earlier job has reached the round `begun`.
+    /// Makes as many rounds of the missing `runs` as the goal needs. After a resume, `begun` is the last round that has a
+    /// finished run.
     pub(super) async fn carry_out(
         self,
         mut work: SuiteRuns,
@@ -126,7 +127,7 @@ impl Rounds {
                 }
                 break;
             }
-            // The width falls with the root of the number of rounds.
+            // The width of an interval falls with the square root of the number of rounds.
             let needed = f64::from(round) * (width / self.goal).powi(2);
             let rounds = (round..self.most).take_while(|it| f64::from(*it) < needed);
             work.outlook = Some(Outlook {

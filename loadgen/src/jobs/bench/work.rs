@@ -31,9 +31,9 @@ pub(in crate::jobs) struct SuiteRuns {
     pub(super) installed: Vec<Installed>,
     /// The file that the operations are recorded in.
     pub(super) record: Option<PathBuf>,
-    /// The stress run that follows them.
+    /// The stress run that follows the other runs.
     pub(super) stress: Option<Box<stress::StressRun>>,
-    /// What the progress shows if the runs are a round that a precision has added.
+    /// The progress towards the precision, if these runs are an added round.
     pub(super) outlook: Option<Outlook>,
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Outlook {
 }
 
 impl SuiteRuns {
-    /// Splits off the work of `runs`. The stress run goes with the first part.
+    /// Splits off the work for `runs`. The first part also gets the stress run.
     pub(super) fn next_part(&mut self, runs: &[Planned]) -> SuiteRuns {
         let part = SuiteRuns {
             ids: super::ids(runs, self.stress.as_deref()),
@@ -151,7 +151,7 @@ impl SuiteRuns {
             match bench.run(run, &mut progress).await {
                 Ok(Some(done)) => outcome.add(done),
                 Ok(None) => outcome.interrupted = true,
-                // The job names the host.
+                // Add no note: the job reports the lost host.
                 Err(JobError::Run { .. }) if place.machines.lost().is_some() => {}
                 // The next runs may succeed, and the results so far are kept.
                 Err(error @ JobError::Run { .. }) => {

@@ -82,7 +82,7 @@ impl Options {
     }
 }
 
-/// What limits the rate of the answer.
+/// The reason why the search found no higher rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
@@ -193,7 +193,7 @@ enum RateResult {
     Not(Limit),
 }
 
-/// A search that goes on.
+/// The state of a running search.
 struct Search<P> {
     precision: f64,
     max_per_s: f64,

@@ -71,7 +71,8 @@ pub(super) struct Prober {
 }
 
 impl Prober {
-    /// Names the connections as the limit if the next higher rate lacked some, and notes all other causes outside the cluster.
+    /// Marks the generator's connections as the limit if the next higher rate had too few. Adds a warning for each other cause
+    /// outside the cluster.
     pub(super) fn explain(&mut self, found: &mut FoundMax) {
         let missed = self
             .probes
@@ -215,7 +216,8 @@ fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
         Some(Flaw::Errors | Flaw::AuditFailed | Flaw::NotAudited) => (true, true),
         _ => (true, false),
     };
-    // A short probe may have none of a rare operation. Its SLO is then missed, but not by the rate.
+    // A short probe may contain no operation of a rare kind. Ignore the SLO of such a kind, because the rate did not cause the
+    // miss.
     let total = &done.measured.collected.total;
     let absent = Kind::ALL
         .iter()
@@ -224,7 +226,7 @@ fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
     let misses = judgement.misses.iter();
     let misses = misses.filter(|miss| !absent.contains(&miss.operation.as_str()));
     let mut why: Vec<String> = misses.map(Miss::to_string).collect();
-    // A longer probe would miss any bound on response times.
+    // An overloaded rate fails even if this probe met the SLO, because a longer probe would miss any bound on response times.
     if let Some(overload) = overload(&done.line) {
         why.push(overload.to_string());
     } else if counts.completed < LEAST_IN_TIME * counts.ok as f64 {

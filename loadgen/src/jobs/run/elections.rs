@@ -27,7 +27,7 @@ const POLL: Duration = Duration::from_millis(1);
 const SLOW_POLL: Duration = Duration::from_millis(10);
 /// An election is given so many of the longest timeouts.
 const TIMEOUTS_IN_LIMIT: u32 = 10;
-/// It is given this time at least.
+/// The lower bound for the time limit of an election.
 const LEAST_LIMIT: Duration = Duration::from_millis(1_500);
 /// How long the replicas may take to catch up, besides the limit of an election.
 const CATCH_UP: Duration = Duration::from_secs(30);

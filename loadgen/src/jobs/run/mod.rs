@@ -145,7 +145,7 @@ pub struct Measured {
     pub generator_cpu_s: f64,
     /// How busy the busiest machine was within the window; none if the kernel does not say it.
     pub machine: Option<MachineUse>,
-    /// That machine, unless it is this one.
+    /// The name of the busiest machine, unless it is this one.
     pub busiest_host: Option<String>,
     /// The scrapes of the replicas; empty if they were not scraped.
     pub scraped: Scraped,
@@ -379,7 +379,7 @@ impl Run {
         let (over, is_over) = oneshot::channel::<()>();
         let loading = async {
             let loaded = load.run().await;
-            // Without a scraper, nobody receives this.
+            // Without a scraper there is no receiver; ignore the error.
             let _ = over.send(());
             loaded
         };

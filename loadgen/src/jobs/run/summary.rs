@@ -110,7 +110,7 @@ pub(super) fn delay_warning(line: &RunLine) -> Option<String> {
     ))
 }
 
-/// Warns about a run that counts, but was not steady.
+/// Warns about a run that is valid, but was not steady.
 pub(super) fn unsteady_warning(
     run: &Run,
     scenario: &Scenario,

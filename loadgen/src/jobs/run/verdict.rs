@@ -1,4 +1,4 @@
-//! Decides whether a run counts.
+//! Decides whether a run is valid.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ const LAG_SHARE: f64 = 0.05;
 /// run.
 const GROWS: f64 = 1.0;
 
-/// Why a run does not count. The last two are only warnings, and [`Judgement::flaw`] never has them.
+/// Why a run is invalid. The last two variants are only warnings, and [`Judgement::flaw`] never has them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
     /// The audit found something.
@@ -79,12 +79,12 @@ impl Flaw {
     }
 }
 
-/// Whether a run counts, and whether it met its SLOs.
+/// Whether a run is valid, and whether it met its SLOs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Judgement {
-    /// Why the run does not count; none if it counts.
+    /// Why the run is invalid; none if it is valid.
     pub flaw: Option<Flaw>,
-    /// The flaw in words, with the numbers of this run; empty if the run counts.
+    /// A description of the flaw, with the numbers of this run; empty if the run is valid.
     pub reason: String,
     /// Whether the throughput was steady.
     pub steady: OrOther<SteadyResult>,

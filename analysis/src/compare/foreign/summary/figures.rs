@@ -12,7 +12,7 @@ const DEADLINE: &str = "aborted due to deadline";
 
 const RATE: &str = "Requests/sec:";
 
-/// One summary.
+/// The figures from one summary that a load tool has printed.
 #[derive(Default)]
 pub(super) struct ToolSummary {
     /// The operation.
@@ -139,7 +139,7 @@ impl ToolSummary {
                 self.section = SummarySection::Responses;
             }
             "Error distribution" => self.section = SummarySection::Errors,
-            // These are not compared, but tell runs from copies.
+            // These figures are not compared. They only help to tell a different run from a copy of the same output.
             "Slowest" | "Fastest" | "Average" => {}
             _ => return Ok(false),
         }

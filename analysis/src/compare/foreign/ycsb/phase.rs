@@ -47,7 +47,7 @@ const MAX_SECTIONS: usize = 1_000;
 pub(super) struct YcsbPhase<'a> {
     /// The line where the phase begins.
     line: u64,
-    /// Its lines.
+    /// The lines of YCSB's output that belong to this phase.
     text: String,
     runtime_ms: Option<f64>,
     ops_per_s: Option<f64>,

@@ -1,4 +1,5 @@
-//! The bets of the actors' design. A control tests one: two overloaded configurations that differ only in its setting.
+//! Tests the design choices (*bets*) of the consensus actor. A *control* tests one bet: it is a pair of overloaded
+//! configurations that differ only in the bet's setting.
 
 use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
@@ -22,7 +23,7 @@ use crate::report::results::settings::not_synced;
 use crate::report::{english, sweep_figures, trials};
 use crate::stats::{self, NOISE};
 
-/// A measure, with the words before and after its figure.
+/// A metric, with the words that a sentence puts before and after its value.
 type Observation = (&'static str, RunMetric, &'static str);
 
 const RATE: Observation = (
@@ -51,7 +52,7 @@ impl Bet {
         }
     }
 
-    /// How far a configuration follows the bet.
+    /// Ranks a configuration by how strongly it applies the bet.
     fn rank(self, group: &Group<'_>) -> f64 {
         match self {
             Bet::Batches => self.setting().rank(group.any()),
@@ -70,7 +71,7 @@ impl Bet {
     }
 }
 
-/// What a control shows about its bet.
+/// The conclusion from one control: whether its design choice pays off, and the evidence.
 pub(crate) struct Verdict {
     /// For example `A small mailbox backfires`.
     pub(crate) judgement: String,
@@ -157,7 +158,8 @@ impl<'c, 'a> Control<'c, 'a> {
         (with.value > 0.0 || without.value > 0.0).then_some(text)
     }
 
-    /// Names the bet on batches, and divides their gain between the batches themselves and the sync that they share.
+    /// Returns the name of the bet on batches, and a sentence that splits their gain into that of batching and that of the
+    /// shared sync.
     fn batches(&self, context: &'c Context<'a>) -> (&'static str, String) {
         let gain = |it: &Self| Some(it.difference(RunMetric::Throughput)?.ratio.value);
         let parts = self.unsynced(context).and_then(|unsynced| {
@@ -189,7 +191,7 @@ impl<'c, 'a> Control<'c, 'a> {
         }
     }
 
-    /// Judges the bet by what it should improve. A bet that costs throughput is lost in any case.
+    /// Judges the bet by the metric that it should improve. A bet that lowers the throughput always fails.
     fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict> {
         let outcome = |measure| self.difference(measure).map(|it| it.verdict());
         let mut observations = self.bet.observations();

@@ -37,7 +37,7 @@ the actor takes the messages of its peers and its log before those of clients. T
 messages that the leader's actor takes at once. *Heartbeat*: from sending one until the first answer is handled, as the p99 of a \
 trial's worst second. Batch, refusals, heartbeat and the leader's syncs are means of the trials.";
 
-/// Explains the columns that a paper has no room for.
+/// Explains the columns that the table in a paper leaves out.
 const DETAILS: &str = " \
 *Depth*: the messages in the mailbox when the actor wakes up, measured like the heartbeat. Elections are summed. *Lag*: the most \
 entries that a replica lacked in any trial.";
@@ -59,10 +59,10 @@ const COLUMNS: [Column; 14] = [
     Column::number("syncs_per_s", "syncs", "1/s"),
 ];
 
-/// Something that is measured in each run.
+/// A metric that each run measures.
 #[derive(Clone, Copy)]
 enum RunMetric {
-    /// Its figure is the mean of the trials.
+    /// A metric of the consensus actor. A group's value is the mean of its trials.
     OfActor(fn(&Actor) -> Option<f64>),
     Throughput,
     P99,
@@ -97,12 +97,12 @@ fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     }
 }
 
-/// Returns that figure as readers see it.
+/// Returns the value of [`overall`], rounded as in the tables.
 fn shown(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
     overall(group, measure).map(Number::sig3)
 }
 
-/// Returns the trials' values in the form whose rate is their mean.
+/// Returns each trial's value with the weight 1, so that `stats::rate` computes their mean.
 fn equally_weighted(group: &Group<'_>, measure: RunMetric) -> Vec<(f64, f64)> {
     let trials = measure.by_trial(group).into_iter();
     trials.map(|value| (value, 1.0)).collect()
@@ -264,7 +264,7 @@ pub(crate) fn details(context: &Context<'_>) -> Vec<Text> {
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let groups = overloaded(context);
     let mut found = details(context);
-    // Without controls, the answer is on the batches.
+    // Without controls, the section's answer already describes the batches.
     let batches = strain::batches(&groups).filter(|_| !found.is_empty());
     let refusals = groups.iter().filter_map(|group| strain::refusals(group));
     let strains = batches.into_iter().chain(refusals);

@@ -12,7 +12,7 @@ use crate::report::lists::listed;
 
 /// A replica is far behind if it lacks the writes of so many seconds.
 const FAR_BEHIND_S: f64 = 0.5;
-/// A depth below this share of the mailbox's size seems to leave room.
+/// A mailbox counts as nearly full from this share of its size on.
 const NEARLY_FULL: f64 = 0.9;
 
 /// Says how large the batches are, with the fewest and the most clients of one series.

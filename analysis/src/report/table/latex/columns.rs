@@ -57,7 +57,7 @@ impl Set {
             .flatten();
         let align = match (&format, column.kind) {
             (Some(format), _) => Align::Point(format.clone()),
-            // So it stands nearer to its own number than to the next one.
+            // This keeps an interval closer to its own number than to the number in the next column.
             (None, ColumnKind::Interval) if column.head == CONFIDENCE => Align::Left,
             (None, ColumnKind::Number | ColumnKind::Interval) => Align::Right,
             (None, ColumnKind::Text) if cells.iter().all(|cell| is_count(cell)) => Align::Right,

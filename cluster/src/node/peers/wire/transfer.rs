@@ -13,7 +13,7 @@ use crate::raft::{LogIndex, Term};
 pub(crate) struct Piece {
     /// The last entry in the checkpoint.
     pub(crate) index: LogIndex,
-    /// Its term.
+    /// The term of the checkpoint's last entry.
     pub(crate) term: Term,
     /// The length of all pieces together, in bytes.
     pub(crate) length: u64,

@@ -32,7 +32,7 @@ pub enum ToolError {
     Failed {
         /// The command line.
         command: String,
-        /// What it wrote to its standard error.
+        /// The tool's standard error.
         stderr: String,
         /// How it ended.
         status: ExitStatus,

@@ -105,7 +105,7 @@ pub struct RunRow {
     pub schedule_lag_p99_us: Option<u64>,
     /// The audit's result.
     pub audit: OrOther<AuditResult>,
-    /// Whether the run counts, or why not.
+    /// Whether the run is valid, or the reason why it is not.
     pub verdict: OrOther<RunVerdict>,
     /// For a run with faults: the longest time in milliseconds from losing the leader to the next
     /// acknowledged write. Earlier versions did not write this column and the ones below.
@@ -179,8 +179,8 @@ impl RunRow {
         self.promises.unwrap_or_else(older)
     }
 
-    /// Whether the verdict lets the row count. A stalled or unsteady run counts with what it achieved, also if an earlier
-    /// version has marked it.
+    /// Whether the row is valid by its verdict. A stalled or unsteady run is valid with the figures that it achieved, even if
+    /// an earlier version marked it as invalid.
     pub fn counts(&self) -> bool {
         match self.verdict.known() {
             Some(RunVerdict::Valid | RunVerdict::NotSteady) => true,

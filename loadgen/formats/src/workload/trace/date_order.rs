@@ -74,24 +74,24 @@ impl Orders {
     }
 }
 
-/// A date as a file has it.
+/// A date as it is written in a file, before the order of its parts is known.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct WrittenDate {
-    /// Its numbers from left to right. The name of a month counts as its number.
+    /// The date's numbers from left to right. The name of a month is replaced by its number.
     numbers: [i16; 3],
-    /// The orders in which the calendar has it. There is at least one.
+    /// The orders that give a valid calendar date. There is at least one.
     orders: Orders,
 }
 
 impl WrittenDate {
-    /// Returns none if the calendar has the date in none of the `orders`.
+    /// Returns `None` if none of the `orders` gives a valid calendar date.
     pub(super) fn new(numbers: [i16; 3], orders: Orders) -> Option<WrittenDate> {
         let exists = Orders::that(|order| date(numbers, order).is_some());
         let orders = orders.shared(exists)?;
         Some(WrittenDate { numbers, orders })
     }
 
-    /// Returns the reading that a row has until the order of its file is known.
+    /// Returns the date in its first possible order. A row uses this until the order of its file is known.
     pub(super) fn provisional(self) -> Date {
         self.read(self.orders.iter().next().expect("a date has an order"))
     }
@@ -121,11 +121,11 @@ fn date(numbers: [i16; 3], order: DateOrder) -> Option<Date> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Settled {
     pub(super) order: DateOrder,
-    /// Whether the calendar also has all dates with the year first, and the times would then be other ones.
+    /// Whether all dates would also be valid with the year first, and would then give different times.
     pub(super) year_may_be_first: bool,
 }
 
-/// What the dates so far say about their order.
+/// Narrows down the order of day, month and year as the dates of a file are read.
 pub(super) struct OrderSearch {
     given: Option<DateOrder>,
     /// The orders that fit all dates of operations.
@@ -138,7 +138,7 @@ pub(super) struct OrderSearch {
     first: Option<(u64, String, WrittenDate)>,
     /// The steps whose dates had several readings, by their positions.
     provisional: Vec<(u32, WrittenDate)>,
-    /// For each of a date's three numbers, one bit for each of its values below 128.
+    /// For each of a date's three positions, a bit set of the values below 128 that occurred there.
     values: [u128; 3],
 }
 
@@ -155,7 +155,7 @@ impl OrderSearch {
         }
     }
 
-    /// Takes the date of the step at this position. `text` is its time in the file.
+    /// Records the date of the step at this position. `text` is the step's time as the file has it.
     pub(super) fn add(
         &mut self,
         date: WrittenDate,
@@ -185,7 +185,7 @@ impl OrderSearch {
         Ok(())
     }
 
-    /// Takes the date of a skipped row. It can settle the order, but is never an error.
+    /// Records the date of a skipped row. It can help to settle the order, but never causes an error.
     pub(super) fn hint(&mut self, date: WrittenDate) {
         if !date.begins_with_whole_year() {
             self.hinted = self.hinted.and_then(|hinted| hinted.shared(date.orders));

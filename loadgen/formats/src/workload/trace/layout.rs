@@ -36,7 +36,7 @@ pub(super) struct Layout {
     pub(super) is_recording: bool,
 }
 
-/// All that is wrong with the column names, so that one command can mend it.
+/// All problems with the column names. They are reported together, so that the user can fix them in one go.
 #[derive(Debug, thiserror::Error)]
 #[error("{}. The columns are: {names}", sentences(problems))]
 pub(super) struct LayoutError {

@@ -40,7 +40,7 @@ const DIRECTION_MARKS: [char; 2] = ['\u{200e}', '\u{200f}'];
 /// The parts of a text.
 pub(super) struct LocalTime {
     pub(super) date: WrittenDate,
-    /// None if the text ends after the date.
+    /// The time of day; none if the text ends after the date.
     pub(super) time: Option<Time>,
     pub(super) zone: Option<Offset>,
 }
@@ -224,7 +224,7 @@ impl<'a> Rest<'a> {
                 nanosecond = format!("{fraction:0<9}").parse().ok()?;
             }
         }
-        // A leap second counts as the one before it.
+        // A leap second is read as the second before it.
         Time::new(hour, minute, second.min(59), nanosecond).ok()
     }
 

@@ -15,7 +15,7 @@ pub(super) enum OtherFormat {
         "it is a ZIP archive, and a replay needs CSV: unpack it with unzip. If it is a workbook (.xlsx, .ods), save it as CSV"
     )]
     Zip,
-    /// It has the name of the program that unpacks it.
+    /// A compressed file, with the name of the program that unpacks it.
     #[error("it is compressed with {0}, and a replay needs plain CSV: unpack it with {0} -d")]
     Compressed(&'static str),
     #[error(

@@ -104,7 +104,7 @@ impl Columns {
     }
 }
 
-/// A text that is no choice of columns.
+/// The error for a text that is not a valid choice of columns.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ColumnsError {

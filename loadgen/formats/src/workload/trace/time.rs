@@ -47,7 +47,7 @@ pub(super) struct Moment {
     pub(super) clock: Clock,
     /// With the provisional reading of `date`.
     pub(super) ns: u64,
-    /// None for a number.
+    /// The date as the file writes it; none if the time is a plain number.
     pub(super) date: Option<WrittenDate>,
 }
 

@@ -31,7 +31,7 @@ pub struct Opened {
 /// load later.
 pub struct Builder {
     pub(super) caller: Caller,
-    /// None if the system has no sessions.
+    /// The source of idempotency keys; none if the system has no sessions.
     pub keys: Option<Keys>,
 }
 

@@ -25,9 +25,9 @@ pub struct Inspector {
 /// The fields of `GET /v1/status` that every program has.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Status {
-    /// Its role, as the program spells it.
+    /// The replica's role, as the program spells it.
     pub role: String,
-    /// Its current term.
+    /// The replica's current term.
     pub term: u64,
     /// The last entry that it has applied.
     pub applied_index: u64,

@@ -59,7 +59,7 @@ impl Member {
                 }
                 let wanted = MemberWanted {
                     peer: self.peer.clone(),
-                    // It is a learner first.
+                    // A new replica joins as a learner first.
                     voter: member.is_some(),
                     replaces: replaced.filter(|_| member.is_some()),
                 };

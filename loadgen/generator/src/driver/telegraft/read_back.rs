@@ -13,7 +13,7 @@ use crate::driver::{Applied, MessageSink, ReadBackError};
 /// How long a replica may take to answer one request. It has nothing else to do.
 const ANSWER: Duration = Duration::from_secs(20);
 
-/// A page that is no JSON of the interface.
+/// The error for a page whose JSON does not follow the HTTP interface.
 #[derive(Debug, thiserror::Error)]
 #[error("GET {path}: the answer cannot be read: {reason}")]
 struct Unreadable {

@@ -25,11 +25,11 @@ const MAX_PAGES: usize = 100;
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// It succeeded, and its answer is right.
+    /// The operation succeeded, and its answer is right.
     Ok,
-    /// It certainly had no effect.
+    /// The operation certainly had no effect.
     Failed,
-    /// It may have had an effect.
+    /// The operation may have had an effect.
     Unknown,
 }
 

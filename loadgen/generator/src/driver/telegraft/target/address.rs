@@ -17,7 +17,7 @@ pub enum AddressError {
     NotUrl {
         /// The text.
         text: String,
-        /// Why not.
+        /// The parser's error.
         reason: <Url as FromStr>::Err,
     },
     /// The URL has another scheme.
