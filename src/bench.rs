@@ -263,14 +263,13 @@ fn notes(outcome: &SuiteTotals, files: &str, quiet: bool) -> Vec<String> {
             ));
         }
     }
+    let place = output::shell_word(&outcome.directory);
     for system in &outcome.missing {
-        let place = output::shell_word(&outcome.directory);
         notes.push(format!(
             "{system} is missing in the results. Once it is installed: telegraft bench --resume {place}{files}"
         ));
     }
     if outcome.interrupted {
-        let place = output::shell_word(&outcome.directory);
         notes.push(format!(
             "To run what is missing: telegraft bench --resume {place}{files}"
         ));

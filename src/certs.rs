@@ -90,7 +90,7 @@ pub(crate) fn targets(
             None => Ok(urls),
         };
     };
-    // Whoever has only the chat's token can still ask for the status, and learns from the replica what is missing.
+    // Fall back to the chat's token. That is enough for the status, and otherwise the replica says which token is missing.
     let has_right = directory.join(right.file()).exists();
     ClientCerts::load(directory, if has_right { right } else { Right::Chat })?.use_in_process();
     Ok(urls

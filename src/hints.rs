@@ -8,8 +8,8 @@ use telegraft_formats::suite::{built_in_suites, built_in_workloads};
 
 use crate::cli::Cli;
 
-/// Words that users try as commands, with the arguments that do what they want and what these do.
-const MEANT: [(&str, &str, &str); 5] = [
+/// Words that users try as commands. Each has the real command line to suggest, and a description of what that does.
+const SUGGESTIONS: [(&str, &str, &str); 5] = [
     (
         "paper",
         "report results/exam --paper paper",
@@ -34,7 +34,7 @@ const MEANT: [(&str, &str, &str); 5] = [
 ];
 
 fn tip(word: &str) -> Option<String> {
-    if let Some((_, arguments, effect)) = MEANT.iter().find(|(typed, ..)| *typed == word) {
+    if let Some((_, arguments, effect)) = SUGGESTIONS.iter().find(|(typed, ..)| *typed == word) {
         return Some(format!("`telegraft {arguments}` {effect}"));
     }
     let kinds = [

@@ -17,7 +17,7 @@ pub(super) const BUSY_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a new replica may refuse the leader. It does so at first if it has not heard of that leader.
 const WRONG_PEER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// These refusals pass by themselves, as do those of [`NO_WAY_TO_LEADER`].
+/// These refusals are temporary, like those of [`NO_WAY_TO_LEADER`].
 const BUSY: [&str; 4] = [
     "members-busy",
     "change-unanswered",
@@ -67,7 +67,7 @@ impl Change {
             }
             let is_wrong = refused.is("wrong-peer");
             wrong_since = is_wrong.then(|| wrong_since.unwrap_or_else(Instant::now));
-            let passes = BUSY.iter().chain(&NO_WAY_TO_LEADER).any(|kind| refused.is(kind))
+            let is_temporary = BUSY.iter().chain(&NO_WAY_TO_LEADER).any(|kind| refused.is(kind))
                 || wrong_since.is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT))
                 || matches!(refused, RequestError::Unknown { .. })
                 // The target may lag behind the leader.
@@ -75,7 +75,7 @@ impl Change {
                 || for_learner
                     && (refused.is("not-caught-up")
                         || matches!(refused, RequestError::Unreachable(_)));
-            if !passes || since.elapsed() >= timeout {
+            if !is_temporary || since.elapsed() >= timeout {
                 return Err(if may_be_made {
                     RequestError::Unconfirmed(Box::new(refused))
                 } else {

@@ -15,8 +15,8 @@ use super::remote::{Remote, RequestError};
 use crate::exit::Failure;
 use crate::runtime;
 
-/// Without a terminal, a reason to wait is printed once it has stayed the same for so long.
-const TOLD_AFTER: Duration = Duration::from_secs(2);
+/// Without a terminal, a reason to wait is printed once it has stayed the same for this long.
+const PRINT_AFTER: Duration = Duration::from_secs(2);
 
 /// Where a new replica is, and how long to wait for it.
 #[derive(Debug, clap::Args)]
@@ -37,7 +37,7 @@ impl NewReplica {
         if let Some(peer) = &self.peer {
             return Ok(peer.clone());
         }
-        if let Some(member) = status.members.iter().find(|member| member.id == id) {
+        if let Ok(member) = super::member(status, id) {
             return Ok(member.peer.clone());
         }
         let addresses = status.members.iter().map(|member| member.peer.parse());
@@ -100,16 +100,13 @@ pub(crate) async fn add(
     replaced: Option<u64>,
 ) -> Result<String, Failure> {
     let StatusAnswer { status, next_id } = &before.answer;
-    let member = |id| status.members.iter().find(|member| member.id == id);
+
     // Replicas of earlier versions name only the present members.
     let highest = status.members.iter().map(|member| member.id).max();
     let id = id.or(*next_id).unwrap_or(highest.unwrap_or(0) + 1);
     let peer = new.address(status, id)?;
     check_new(status, id, &peer, replaced)?;
-    let old = replaced.map(|old| {
-        member(old).ok_or_else(|| Failure::failed(format!("replica {old} is no member")))
-    });
-    let old = old.transpose()?;
+    let old = replaced.map(|old| super::member(status, old)).transpose()?;
     let put = |voter, replaces| Change::Put {
         id,
         wanted: MemberWanted {
@@ -127,7 +124,7 @@ pub(crate) async fn add(
         _ => reason.into(),
     })?;
 
-    let is_new = member(id).is_none();
+    let is_new = super::member(status, id).is_err();
     let hint = if is_new && before.details.used_ids.contains(&id) {
         format!(
             "\nThe cluster has had a replica {id} before. Only that one's data directory is accepted: a new replica needs a \
@@ -194,12 +191,12 @@ async fn promote(
     let (mut last, mut since, mut is_told) = (String::new(), Instant::now(), false);
     let waiting = |reason: &RequestError| {
         let short = reason.to_string();
-        // The numbers in a reason change all the time.
+        // Compare reasons without their numbers, which change all the time.
         let words = short.replace(|char: char| char.is_ascii_digit(), "");
         if words != last {
             (last, since, is_told) = (words, Instant::now(), false);
         }
-        let lasts = since.elapsed() >= TOLD_AFTER;
+        let lasts = since.elapsed() >= PRINT_AFTER;
         let reason = if lasts { explained(reason) } else { short };
         let message = format!("Waiting for replica {id}: {reason}");
         if lasts && progress.is_hidden() && !std::mem::replace(&mut is_told, true) {

@@ -8,7 +8,7 @@ use telegraft_cluster::http::api::{DigestAnswer, FullStatus, Problem};
 
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
-/// With these refusals a replica has done nothing, and another one may know the leader.
+/// After these refusals the replica has done nothing, so the request can go to another replica.
 pub(super) const NO_WAY_TO_LEADER: [&str; 4] =
     ["no-leader", "not-leader", "leader-unreachable", "stopping"];
 
@@ -92,7 +92,7 @@ impl Remote {
         newest.ok_or(refusal.unwrap_or(RequestError::Unreachable(failures)))
     }
 
-    /// The targets that belong to another cluster than this one, with the id of theirs.
+    /// Returns the targets that belong to another cluster, each with that cluster's id.
     pub(super) async fn strangers(&self, cluster_id: &str) -> Vec<(String, String)> {
         let statuses = self.client.statuses(&self.urls).await;
         let answers = self.urls.iter().zip(statuses);
@@ -133,7 +133,7 @@ impl Remote {
                 return Ok(());
             };
             match RequestError::of(url, &error) {
-                // Another replica must not get it, because the first one may have begun it.
+                // Do not send the change to another replica, because the first one may have begun it.
                 RequestError::Unreachable(_) if error.was_sent() => {
                     return Err(RequestError::Unknown {
                         url: url.clone(),

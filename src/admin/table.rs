@@ -39,7 +39,7 @@ pub(crate) struct Member {
     /// With TLS: when its certificate expires, in seconds since 1970.
     #[serde(skip_serializing_if = "Option::is_none")]
     certificate_expiry_unix_s: Option<u64>,
-    /// Says that this time is near, or why the replica does not use its changed certificates.
+    /// Says that the certificate expires soon, or why the replica does not use its changed certificates.
     #[serde(skip_serializing_if = "Option::is_none")]
     certificate_warning: Option<String>,
 }
@@ -153,7 +153,7 @@ impl Member {
             behind: peer.map(|peer| peer.lag),
             term: status.map(|status| status.term),
             error: match (own_error, seen) {
-                // Why the others cannot reach a replica often explains what it says.
+                // The reason why the others cannot reach a replica often explains its own error.
                 (Some(own), Some(seen)) if is_cut_off => Some(format!("{own}; {}", seen.error)),
                 (own, seen) => own.or(seen.map(|seen| &seen.error)).cloned(),
             },

@@ -40,14 +40,11 @@ impl Actor {
     }
 
     fn add(&mut self, [depth, batch, refusals, heartbeat_ms]: [Option<f64>; 4]) {
-        self.depth = self.depth.into_iter().chain(depth).reduce(f64::max);
+        let highest = |old: Option<f64>, new| old.into_iter().chain(new).reduce(f64::max);
+        self.depth = highest(self.depth, depth);
         add(&mut self.batch, batch);
         add(&mut self.refusals, refusals);
-        self.heartbeat_ms = self
-            .heartbeat_ms
-            .into_iter()
-            .chain(heartbeat_ms)
-            .reduce(f64::max);
+        self.heartbeat_ms = highest(self.heartbeat_ms, heartbeat_ms);
     }
 }
 
@@ -148,7 +145,7 @@ pub(crate) struct RunRows {
 
 /// A duplicate: a second row for the same replica and second.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Twice {
+pub(crate) struct Duplicate {
     pub(crate) line: u64,
     pub(crate) second: u32,
     pub(crate) replica: u64,
@@ -187,7 +184,7 @@ impl RunRows {
         rows.dedup_by(|later, first| {
             let same = (later.seen.second, later.replica) == (first.seen.second, first.replica);
             if same {
-                twice.push(Twice {
+                twice.push(Duplicate {
                     line: later.line,
                     second: later.seen.second,
                     replica: later.replica,
@@ -245,7 +242,7 @@ pub(crate) struct Finished {
     /// The seconds of each replica, in the order of time.
     pub(crate) seconds: BTreeMap<u64, Vec<ReplicaSecond>>,
     /// The duplicate rows, which were left out.
-    pub(crate) twice: Vec<Twice>,
+    pub(crate) twice: Vec<Duplicate>,
 }
 
 impl ReplicaTotals {
@@ -310,7 +307,7 @@ mod tests {
         assert!(rows.is_empty());
         assert_eq!(
             found.twice,
-            [Twice {
+            [Duplicate {
                 line: 11,
                 second: 1,
                 replica: 1

@@ -95,7 +95,6 @@ impl Canvas {
             // This centres the text: the baseline is half a capital letter below `at`.
             baseline: f64::from(tenths(at.1)) / TENTHS + 0.36 * SIZE,
             side,
-            size: SIZE,
             bold: font == FontStyle::Bold,
             has_rim: true,
             paint: role.into(),

@@ -48,8 +48,6 @@ pub(super) struct Label {
     /// The baseline, in pixels of the plot.
     pub(super) baseline: f64,
     pub(super) side: Anchor,
-    /// The font size, in pixels of the plot.
-    pub(super) size: f64,
     pub(super) bold: bool,
     /// Whether the text has an outline in the background colour, which separates it from lines behind it.
     pub(super) has_rim: bool,

@@ -8,7 +8,7 @@ use super::replica_lanes::{self, Replica};
 use super::scale::Scale;
 use super::stack::{SECONDS, Stack};
 use super::style::{Marker, Paint, Role, looks};
-use super::text::{SIZE, fit, float, list, sane, three_digits, width};
+use super::text::{fit, float, list, sane, three_digits, width};
 use super::time::{COARSE, FINE, describe_rates, extent, rate};
 use super::{Colour, Heading, Plot};
 use crate::number::plain;
@@ -94,12 +94,9 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         labels.push("new leader".to_owned());
     }
     for label in &mut labels {
-        *label = fit(label, SIZE, MOST_LABEL);
+        *label = fit(label, MOST_LABEL);
     }
-    let widest = labels
-        .iter()
-        .map(|label| width(label, SIZE))
-        .fold(0.0, f64::max);
+    let widest = labels.iter().map(|label| width(label)).fold(0.0, f64::max);
 
     let looks = looks(shown.iter().map(|series| series.colour));
     let mut entries = replica_lanes::legend(replicas);

@@ -91,12 +91,7 @@ pub(crate) fn draw(input: &Floor) -> Plot {
 fn draw_series(panel: &Panel, series: &Series, look: Look, value: fn(&Point) -> Option<f64>) {
     let points = series.points.iter();
     let points = points.map(|point| (point.floor_ms, value(point)));
-    let runs = runs(points, f64::INFINITY);
-    panel.curve(&runs, look.line, 2.2);
-    for (x, y) in runs.into_iter().flatten() {
-        let at = panel.at(x, y);
-        panel.canvas.marker(at, look.shape, look.line, false, 4.6);
-    }
+    panel.marked_curve(&runs(points, f64::INFINITY), look);
 }
 
 fn alt(shown: &[Series], more: usize) -> String {

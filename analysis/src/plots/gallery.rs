@@ -177,7 +177,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
     }
 }
 
-pub(super) fn offered_input(slo_p99_ms: Option<f64>) -> Offered {
+pub(super) fn offered_input() -> Offered {
     let series = |label: &str, colour, capacity: f64, base: f64| {
         let rates = [
             1_000.0, 2_000.0, 4_000.0, 6_000.0, 8_000.0, 10_000.0, 12_000.0, 14_000.0,
@@ -207,18 +207,11 @@ pub(super) fn offered_input(slo_p99_ms: Option<f64>) -> Offered {
         }
     };
     Offered {
-        heading: heading(
-            match slo_p99_ms {
-                Some(_) => "offered-slo",
-                None => "offered",
-            },
-            "Response time against offered load",
-        ),
+        heading: heading("offered", "Response time against offered load"),
         series: vec![
             series("telegraft ×3", Colour::Shade(1), 12_700.0, 1.1),
             series("telegraft ×5", Colour::Shade(2), 9_300.0, 1.5),
         ],
-        slo_p99_ms,
     }
 }
 
@@ -443,8 +436,7 @@ pub(super) fn all() -> Vec<Plot> {
         percentiles::draw(&percentiles_input()),
         sweep::draw(&replicas_input()),
         sweep::draw(&latency_replicas_input()),
-        offered::draw(&offered_input(None)),
-        offered::draw(&offered_input(Some(20.0))),
+        offered::draw(&offered_input()),
         timeline::draw(&timeline_input(60)),
         timeline::draw(&timeline_input(3_600)),
         timeline::draw(&outage_input()),
@@ -504,7 +496,6 @@ pub(super) fn extremes() -> Vec<Plot> {
                 valid: true,
             }],
         }],
-        slo_p99_ms: None,
     };
     vec![
         percentiles::draw(&crowd),

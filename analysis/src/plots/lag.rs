@@ -77,7 +77,7 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let widest = widest(right.iter().flatten());
     frame.right = frame.right.min(super::canvas::WIDTH - widest - 12.0);
     let stack = Stack::new(&legend, frame, [150.0, HEAD, 150.0], end_s, &input.marks);
-    let name = |what: &str, at: usize| format!("{what} (entries{})", scales[at].manner());
+    let name = |what: &str, at: usize| format!("{what} (entries{})", scales[at].suffix());
     let names = [name("lag", 0), name("staleness", 1)];
     let panels = stack.panels(scales);
     stack.axes(&panels, [&names[0], &names[1]]);

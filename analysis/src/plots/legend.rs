@@ -2,7 +2,7 @@
 
 use super::canvas::{Canvas, WIDTH, line};
 use super::style::{Look, Marker, Paint, Role};
-use super::text::{FontStyle, SIZE, float, width, wrap};
+use super::text::{FontStyle, float, width, wrap};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
 pub(super) const MOST_SERIES: usize = 10;
@@ -94,7 +94,7 @@ impl Legend {
             let lines = wrap(&label, most, FontStyle::Normal);
             let wide = match lines.as_slice() {
                 [] => symbol.width(),
-                [only] => symbol.width() + width(only, SIZE),
+                [only] => symbol.width() + width(only),
                 _ => WIDTH,
             };
             if x > MARGIN && x + wide > WIDTH - MARGIN {

@@ -3,10 +3,10 @@
 use super::canvas::{Canvas, line};
 use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, Symbol, and_more};
-use super::panel::{End, Frame, HEAD, NAMED_FOOT, Panel, runs};
+use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
-use super::style::{DOTTED, Look, Marker, Paint, REFERENCE_DASH, Role, looks};
-use super::text::{SIZE, fit, float, list, not_drawn, sane, three_digits, width};
+use super::style::{DOTTED, Look, Marker, REFERENCE_DASH, Role, looks};
+use super::text::{fit, float, list, not_drawn, sane, three_digits, width};
 use super::{Colour, Heading, Latency, Plot};
 
 /// The data for the plot of response time by offered load.
@@ -16,8 +16,6 @@ pub(crate) struct Offered {
     /// One series per system or configuration, with p50 and p99 in the same colour. Only the first
     /// ten are drawn.
     pub(crate) series: Vec<Series>,
-    /// The highest p99 that meets the SLO, in milliseconds.
-    pub(crate) slo_p99_ms: Option<f64>,
 }
 
 #[derive(Clone, Debug)]
@@ -37,7 +35,7 @@ pub(crate) struct Point {
     pub(crate) valid: bool,
 }
 
-/// Without an SLO, the knee is where p99 exceeds this multiple of its value at the lowest rate. An
+/// The knee is where p99 exceeds this multiple of its value at the lowest rate. An
 /// order of magnitude is more than the difference between trials at one rate.
 const FLAT: f64 = 10.0;
 
@@ -48,13 +46,11 @@ pub(crate) struct Knee {
     /// Whether p99 exceeded the limit at a higher rate. Otherwise the knee is beyond all measured
     /// rates.
     pub(crate) seen: bool,
-    /// The limit, in milliseconds.
-    pub(crate) limit_ms: f64,
 }
 
-/// Finds the knee of a series. The limit is the SLO, or else [`FLAT`] times the p99 at the lowest
+/// Finds the knee of a series. The limit is [`FLAT`] times the p99 at the lowest
 /// rate. Returns `None` if no point is valid, or the lowest rate exceeds the limit.
-pub(crate) fn knee(points: &[Point], slo_p99_ms: Option<f64>) -> Option<Knee> {
+pub(crate) fn knee(points: &[Point]) -> Option<Knee> {
     let mut valid: Vec<Point> = points
         .iter()
         .copied()
@@ -62,10 +58,7 @@ pub(crate) fn knee(points: &[Point], slo_p99_ms: Option<f64>) -> Option<Knee> {
         .filter(|point| point.p99 != Latency::Unknown)
         .collect();
     valid.sort_by(|one, other| one.offered_per_s.total_cmp(&other.offered_per_s));
-    let limit_ms = match slo_p99_ms.and_then(sane) {
-        Some(slo) => slo,
-        None => FLAT * valid.first()?.p99.ms()?,
-    };
+    let limit_ms = FLAT * valid.first()?.p99.ms()?;
     let kept = |point: &&Point| point.p99.ms().is_some_and(|ms| ms <= limit_ms);
     let fails = valid.iter().find(|point| !kept(point));
     // If there are several runs at one rate, all of them must stay within the limit.
@@ -75,7 +68,6 @@ pub(crate) fn knee(points: &[Point], slo_p99_ms: Option<f64>) -> Option<Knee> {
     Some(Knee {
         offered_per_s: last.offered_per_s,
         seen: fails.is_some(),
-        limit_ms,
     })
 }
 
@@ -84,11 +76,11 @@ pub(crate) fn draw(input: &Offered) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let points = || shown.iter().flat_map(|series| &series.points);
-    let slo = input.slo_p99_ms.and_then(sane).filter(|slo| *slo > 0.0);
-    let knees: Vec<Option<Knee>> = shown.iter().map(|s| knee(&s.points, slo)).collect();
+
+    let knees: Vec<Option<Knee>> = shown.iter().map(|s| knee(&s.points)).collect();
     let latencies = points().flat_map(|point| [point.p50.ms(), point.p99.ms()]);
     let x = Scale::linear(points().map(|point| point.offered_per_s), 5);
-    let y = Scale::log(latencies.flatten().chain(slo));
+    let y = Scale::log(latencies.flatten());
 
     let beyond = points().any(|point| [point.p50, point.p99].contains(&Latency::BeyondTimeout));
     let invalid = points().any(|point| !point.valid);
@@ -112,15 +104,7 @@ pub(crate) fn draw(input: &Offered) -> Plot {
         Some("offered load (operations/s)"),
         "response time (ms), logarithmic",
     );
-    if let Some(slo) = slo {
-        let paint = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
-        panel.level(
-            slo,
-            &format!("SLO: p99 ≤ {} ms", crate::number::plain(slo)),
-            paint,
-            End::Left,
-        );
-    }
+
     draw_knees(&panel, &knees, &looks, head);
     for (series, look) in shown.iter().zip(&looks) {
         draw_series(&panel, series, *look);
@@ -128,7 +112,7 @@ pub(crate) fn draw(input: &Offered) -> Plot {
     if points().next().is_none() {
         panel.empty();
     }
-    let caption = caption(slo, &knees, invalid, beyond);
+    let caption = caption(&knees, invalid, beyond);
     let alt = alt(shown, &knees, input.series.len() - shown.len());
     input.heading.plot(canvas, alt, &caption)
 }
@@ -195,7 +179,6 @@ fn draw_percentile(panel: &Panel, series: &Series, look: Look, of: fn(&Point) ->
 
 /// Draws a vertical line for each knee, with its rate in one of the rows above the panel.
 fn draw_knees(panel: &Panel, knees: &[Option<Knee>], looks: &[Look], head: f64) {
-    let mut row = 0.0;
     let mut seen: Vec<(&Look, Knee)> = looks
         .iter()
         .zip(knees)
@@ -203,10 +186,10 @@ fn draw_knees(panel: &Panel, knees: &[Option<Knee>], looks: &[Look], head: f64) 
         .collect();
     // The leftmost label is in the highest row, so that no line crosses a label.
     seen.sort_by(|one, other| one.1.offered_per_s.total_cmp(&other.1.offered_per_s));
-    for (look, knee) in seen {
+    for (row, (look, knee)) in seen.into_iter().enumerate() {
         let x = panel.at(knee.offered_per_s, 1.0).0;
         let paint = look.line.dashed(REFERENCE_DASH);
-        let y = head + 19.0 * row + 8.0;
+        let y = head + 19.0 * float(row) + 8.0;
         let named = y < panel.frame.top;
         let from = if named { y } else { panel.frame.top };
         panel
@@ -215,29 +198,23 @@ fn draw_knees(panel: &Panel, knees: &[Option<Knee>], looks: &[Look], head: f64) 
         if named {
             let label = fit(
                 &format!("knee: {}/s", three_digits(knee.offered_per_s)),
-                SIZE,
                 260.0,
             );
-            let room = panel.frame.right - x - 8.0 > width(&label, SIZE);
-            let (at, side) = if room {
+            let fits_right = panel.frame.right - x - 8.0 > width(&label);
+            let (at, side) = if fits_right {
                 ((x + 6.0, y), Anchor::Right)
             } else {
                 ((x - 6.0, y), Anchor::Left)
             };
             panel.canvas.text(at, &label, side);
         }
-        row += 1.0;
     }
 }
 
-fn caption(slo: Option<f64>, knees: &[Option<Knee>], invalid: bool, beyond: bool) -> Vec<String> {
-    let limit = match slo {
-        Some(slo) => format!("the SLO of {} ms", crate::number::plain(slo)),
-        None => format!("{FLAT} times its value at the lowest rate"),
-    };
+fn caption(knees: &[Option<Knee>], invalid: bool, beyond: bool) -> Vec<String> {
     let mut caption = vec![format!(
         "The knee is the last offered rate before the first one at which a valid run's p99 is \
-         above {limit}."
+         above {FLAT} times its value at the lowest rate."
     )];
     if knees.iter().flatten().any(|knee| !knee.seen) {
         caption.push(
@@ -317,15 +294,11 @@ mod tests {
             point(2_000.0, ms(29.9), true),
             point(3_000.0, ms(30.1), true),
         ];
-        let found = knee(&points, None).unwrap();
-        assert_eq!(
-            (found.offered_per_s, found.seen, found.limit_ms),
-            (2_000.0, true, 30.0)
-        );
-        let found = knee(&points, Some(50.0)).unwrap();
+        let found = knee(&points).unwrap();
+        assert_eq!((found.offered_per_s, found.seen), (2_000.0, true));
+        let found = knee(&points[..3]).unwrap();
         assert_eq!((found.offered_per_s, found.seen), (4_000.0, false));
-        assert_eq!(knee(&points, Some(2.0)), None);
-        assert_eq!(knee(&[], None), None);
+        assert_eq!(knee(&[]), None);
     }
 
     #[test]
@@ -337,14 +310,14 @@ mod tests {
             point(3_000.0, Latency::Unknown, true),
             point(4_000.0, Latency::BeyondTimeout, true),
         ];
-        let found = knee(&points, None).unwrap();
-        assert_eq!((found.offered_per_s, found.limit_ms), (2_000.0, 30.0));
+        let found = knee(&points).unwrap();
+        assert_eq!(found.offered_per_s, 2_000.0);
         // If two runs have the same rate, one failure is enough.
         let twice = [
             points[1],
             points[2],
             point(2_000.0, Latency::Ms(90.0), true),
         ];
-        assert_eq!(knee(&twice, None).unwrap().offered_per_s, 1_000.0);
+        assert_eq!(knee(&twice).unwrap().offered_per_s, 1_000.0);
     }
 }

@@ -47,17 +47,8 @@ impl Frame {
 pub(super) fn widest<'a>(ticks: impl Iterator<Item = &'a Tick>) -> f64 {
     ticks
         .filter_map(|tick| tick.label.as_deref())
-        .map(|label| width(label, SIZE))
+        .map(width)
         .fold(0.0, f64::max)
-}
-
-/// The position of the label of a horizontal line.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum End {
-    Left,
-    Right,
-    /// Below the line, because another line is close above it.
-    RightBelow,
 }
 
 /// Returns the style of a tick's grid line.
@@ -124,7 +115,7 @@ impl<'a> Panel<'a> {
             }
         }
         self.x_axis(x_name);
-        let name = fit(y_name, SIZE, right + 22.0 - edge);
+        let name = fit(y_name, right + 22.0 - edge);
         let at = (edge + 2.0, head - 19.0);
         self.canvas.text(at, &name, Anchor::Right);
     }
@@ -145,7 +136,7 @@ impl<'a> Panel<'a> {
             self.canvas.path(&[(x, top), (x, bottom)], grid(tick));
             self.canvas.path(&[(x, bottom), (x, bottom + 5.0)], axis);
             let Some(label) = &tick.label else { continue };
-            let half = width(label, SIZE) / 2.0;
+            let half = width(label) / 2.0;
             // Positions are rounded to tenths of a pixel, so keep a tenth as a margin.
             let least = half + 0.1;
             let x = x.clamp(least, (WIDTH - half - 2.0).max(least));
@@ -158,7 +149,7 @@ impl<'a> Panel<'a> {
         if let Some(name) = name {
             let at = (f64::midpoint(left, right), bottom + 36.0);
             self.canvas
-                .text(at, &fit(name, SIZE, right - left), Anchor::Middle);
+                .text(at, &fit(name, right - left), Anchor::Middle);
         }
     }
 
@@ -203,6 +194,14 @@ impl<'a> Panel<'a> {
         }
     }
 
+    /// Draws a curve with a marker at each point.
+    pub(super) fn marked_curve(&self, runs: &[Vec<(f64, f64)>], look: Look) {
+        self.curve(runs, look.line, 2.2);
+        for at in runs.iter().flatten().map(|(x, y)| self.at(*x, *y)) {
+            self.canvas.marker(at, look.shape, look.line, false, 4.6);
+        }
+    }
+
     /// Draws a few markers along a curve. The series is number `nth` of `of`. Each series has its markers at different
     /// positions, so that they do not overlap.
     pub(super) fn marks_along(
@@ -234,22 +233,18 @@ impl<'a> Panel<'a> {
         lines.iter().any(|runs| !runs.is_empty())
     }
 
-    /// Draws a horizontal line at a value, with a label at one end.
-    pub(super) fn level(&self, value: f64, label: &str, paint: Paint, end: End) {
+    /// Draws a horizontal line at a value, with a label at its right end. `is_crowded` puts the label below the line,
+    /// because another line is close above it.
+    pub(super) fn level(&self, value: f64, label: &str, paint: Paint, is_crowded: bool) {
         let Frame {
             left, right, top, ..
         } = self.frame;
         let y = self.at(0.0, value).1;
         self.canvas.path(&[(left, y), (right, y)], line(paint, 1.6));
-        let label = fit(label, SIZE, right - left - 8.0);
-        let below = end == End::RightBelow || y - top < 16.0;
+        let label = fit(label, right - left - 8.0);
+        let below = is_crowded || y - top < 16.0;
         let y = if below { y + 11.0 } else { y - 10.0 };
-        match end {
-            End::Left => self.canvas.text((left + 6.0, y), &label, Anchor::Right),
-            End::Right | End::RightBelow => {
-                self.canvas.text((right - 4.0, y), &label, Anchor::Left);
-            }
-        }
+        self.canvas.text((right - 4.0, y), &label, Anchor::Left);
     }
 
     /// Writes that there is no data.

@@ -190,11 +190,15 @@ impl Page {
     fn text(&mut self, text: &Label) {
         let font = Font::of(text);
         let encoded = font::encode(&text.text);
-        let wide = font.width(&encoded) * text.size;
+        let wide = font.width(&encoded) * text::SIZE;
         // The layout reserved the width of the original text. Substitutes for missing characters may be wider, and are then
         // squeezed.
-        let room = text::width(&text.text, text.size);
-        let squeeze = if wide > room { room / wide } else { 1.0 };
+        let reserved = text::width(&text.text);
+        let squeeze = if wide > reserved {
+            reserved / wide
+        } else {
+            1.0
+        };
         let wide = wide * squeeze;
         let x = f64::from(text.x) / TENTHS;
         let left = match text.side {
@@ -210,9 +214,9 @@ impl Page {
                 .set_fill_rgb(red, green, blue)
                 .rect(
                     short(left - 1.5),
-                    short(baseline - 0.22 * text.size),
+                    short(baseline - 0.22 * text::SIZE),
                     short(wide + 3.0),
-                    short(0.96 * text.size),
+                    short(0.96 * text::SIZE),
                 )
                 .fill_nonzero();
         }
@@ -220,7 +224,7 @@ impl Page {
         self.content
             .set_fill_rgb(red, green, blue)
             .begin_text()
-            .set_font(font.name(), short(text.size))
+            .set_font(font.name(), short(text::SIZE))
             .set_horizontal_scaling(short(squeeze * 100.0))
             .next_line(short(left), short(baseline))
             .show(Str(&encoded))

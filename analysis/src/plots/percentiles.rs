@@ -133,10 +133,7 @@ fn line(series: &Series) -> Vec<(f64, f64)> {
     let points = points.filter(|(quantile, _)| (0.0..1.0).contains(quantile));
     let points = points.filter_map(|(quantile, ms)| Some((quantile, Some(sane(ms)?))));
     // This sorts the points. They are one line without gaps.
-    runs(points, f64::INFINITY)
-        .into_iter()
-        .next()
-        .unwrap_or_default()
+    runs(points, f64::INFINITY).concat()
 }
 
 /// Keeps only the first and the last point in each column that is half a pixel wide. For a line that

@@ -6,7 +6,7 @@ use super::drawing::Anchor;
 use super::legend::Symbol;
 use super::panel::Panel;
 use super::style::{Paint, Role};
-use super::text::{SIZE, decimal, fit, sane, three_digits, width};
+use super::text::{decimal, fit, sane, three_digits, width};
 
 /// The height of a lane, in pixels.
 pub(super) const HEIGHT: f64 = 2.0 * STRIP + BARS + 10.0;
@@ -107,7 +107,7 @@ pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
             &[(panel.frame.left, y), (right + 4.0, y)],
             line(Role::Grid.into(), 1.0),
         );
-        let label = fit(&decimal(entries, 0), SIZE, SCALE_WIDTH - 8.0);
+        let label = fit(&decimal(entries, 0), SCALE_WIDTH - 8.0);
         canvas.text((right + 6.0, y), &label, Anchor::Right);
     }
     let bars = replica.seconds.iter().flat_map(|it| {
@@ -132,7 +132,7 @@ pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
         let corners = ((left, top), ((right - 1.0).max(left + 1.0), top + STRIP));
         canvas.rect(corners.0, corners.1, role_paint(first.leads));
         let term = first.term.to_string();
-        if width(&term, SIZE) + 3.0 <= right - left {
+        if width(&term) + 3.0 <= right - left {
             canvas.text_on_area((f64::midpoint(left, right), top + STRIP / 2.0), &term);
         }
     }
@@ -145,7 +145,7 @@ pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
         canvas.rim(corners.0, corners.1, line(band, 1.0));
         // The letter is in the band if it fits, and else before it.
         let letter = letter.to_string();
-        let wide = width(&letter, SIZE) + 2.0;
+        let wide = width(&letter) + 2.0;
         let begins = if wide <= right - left {
             (left + right - wide) / 2.0
         } else {

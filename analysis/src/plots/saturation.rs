@@ -6,14 +6,14 @@ use super::legend::{Legend, MOST_SERIES, of_series};
 use super::panel::{Frame, HEAD, NAMED_FOOT, Panel};
 use super::scale::Scale;
 use super::style::looks;
-use super::text::{SIZE, decimal, float, list, sane, three_digits, width};
+use super::text::{decimal, float, list, sane, three_digits, width};
 use super::{Colour, Heading, Plot};
 
 /// The height of the panel, in pixels.
 const HEIGHT: f64 = 270.0;
 
 /// The horizontal axis exceeds the highest rate by this factor, which leaves room for its label.
-const ROOM: f64 = 1.1;
+const HEADROOM: f64 = 1.1;
 
 /// The configurations of one cluster, from the fewest clients.
 #[derive(Clone, Debug)]
@@ -48,20 +48,14 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     legend.draw(&canvas, 2.0);
 
     let points = || shown.iter().flat_map(Series::drawable);
-    let x = Scale::linear(points().map(|it| it.ok_per_s * ROOM), 6);
+    let x = Scale::linear(points().map(|it| it.ok_per_s * HEADROOM), 6);
     let y = Scale::log(points().map(|it| it.p50_ms));
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, top + HEIGHT), x, y);
     let y_name = "median response time (ms), logarithmic";
     panel.axes(Some("successful operations/s"), y_name);
     for (series, look) in shown.iter().zip(&looks) {
-        let line: Vec<_> = series
-            .drawable()
-            .map(|it| (it.ok_per_s, it.p50_ms))
-            .collect();
-        panel.curve(std::slice::from_ref(&line), look.line, 2.2);
-        for (x, y) in line {
-            canvas.marker(panel.at(x, y), look.shape, look.line, false, 4.6);
-        }
+        let line = series.drawable().map(|it| (it.ok_per_s, it.p50_ms));
+        panel.marked_curve(&[line.collect()], *look);
     }
     // If several points have the same number of clients, only the fastest gets a label.
     let is_slower =
@@ -69,7 +63,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     for point in points().filter(|it| !is_slower(it)) {
         let (x, y) = panel.at(point.ok_per_s, point.p50_ms);
         let label = decimal(float(point.clients), 0);
-        let x = (x + 7.0).min(WIDTH - 2.0 - width(&label, SIZE));
+        let x = (x + 7.0).min(WIDTH - 2.0 - width(&label));
         let y = (y + 9.0).min(panel.frame.bottom - 9.0);
         canvas.text((x, y), &label, Anchor::Right);
     }

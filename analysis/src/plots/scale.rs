@@ -1,6 +1,6 @@
 //! Scales convert values to positions on an axis, and choose its ticks.
 
-use super::text::{SIZE, decimal, fit, float, sane};
+use super::text::{decimal, fit, float, sane};
 
 /// How an axis maps values to positions.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -137,8 +137,7 @@ impl Scale {
 
     /// Creates a scale with a label at each of the values 0, 1, 2 and so on.
     pub(super) fn named(labels: &[String]) -> Scale {
-        let tick =
-            |(at, label): (usize, &String)| Tick::labelled(float(at), fit(label, SIZE, 200.0));
+        let tick = |(at, label): (usize, &String)| Tick::labelled(float(at), fit(label, 200.0));
         Scale {
             kind: Spacing::Linear,
             low: -0.5,
@@ -296,7 +295,7 @@ impl Scale {
     }
 
     /// Returns the suffix for the axis name if it is not linear.
-    pub(super) fn manner(&self) -> &'static str {
+    pub(super) fn suffix(&self) -> &'static str {
         match self.kind {
             Spacing::Log | Spacing::LogFromZero => ", logarithmic",
             Spacing::Linear | Spacing::Nines => "",

@@ -11,7 +11,7 @@ use super::panel::{Frame, NAMED_FOOT, Panel};
 use super::scale::Scale;
 use super::style::{Paint, Role};
 use super::text::{
-    FontStyle, LINE_HEIGHT, SIZE, decimal, fit, float, list, sane, three_digits, width, wrap,
+    FontStyle, LINE_HEIGHT, decimal, fit, float, list, sane, three_digits, width, wrap,
 };
 use super::{Colour, Heading, Plot};
 
@@ -72,7 +72,7 @@ impl StageMeans {
 
     /// The lines of the label, which has the numbers on its right.
     fn label_lines(&self) -> Vec<String> {
-        let room = WIDTH - 40.0 - width(&numbers(self), SIZE);
+        let room = WIDTH - 40.0 - width(&numbers(self));
         wrap(&self.label, room.max(80.0), FontStyle::Bold)
     }
 
@@ -136,7 +136,7 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let canvas = panel.canvas;
     let stages = configuration.stages();
     let [_, _, _, log_write] = stages;
-    let numbers = fit(&numbers(configuration), SIZE, WIDTH - 130.0);
+    let numbers = fit(&numbers(configuration), WIDTH - 130.0);
     let label = configuration.label_lines();
     canvas.lines(
         (panel.frame.left + 6.0, top + 17.0),
@@ -167,7 +167,7 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
         bar(from, from + ms, top + 55.0, 9.0, 3);
         let label_ms = format!("{} ms", formatted_ms(ms, configuration));
         let place = panel.at(from + ms, 0.0).0 + 6.0;
-        let rightmost = WIDTH - 8.0 - width(&label_ms, SIZE);
+        let rightmost = WIDTH - 8.0 - width(&label_ms);
         canvas.text((place.min(rightmost), top + 60.0), &label_ms, Anchor::Right);
     }
 }

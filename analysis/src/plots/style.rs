@@ -92,30 +92,26 @@ impl Role {
         }
     }
 
-    /// The colour on light pages, and where style sheets are not supported.
-    pub(super) fn light(self) -> &'static str {
+    /// The colour on light pages, and that on dark pages.
+    fn colours(self) -> (&'static str, &'static str) {
         match self {
-            Role::Ink => "#1a1a1a",
-            Role::Axis => "#545454",
-            Role::Grid => "#dddddd",
-            Role::Paper => "#ffffff",
-            Role::Data(Colour::Hue(at)) => LIGHT_HUES[at % HUES],
-            Role::Data(Colour::Shade(at)) => LIGHT_SHADES[at % SHADES],
-            Role::Data(Colour::Baseline) => "#666666",
+            Role::Ink => ("#1a1a1a", "#ececec"),
+            Role::Axis => ("#545454", "#b4b4b4"),
+            Role::Grid => ("#dddddd", "#3a3a3a"),
+            Role::Paper => ("#ffffff", "#161616"),
+            Role::Data(Colour::Hue(at)) => (LIGHT_HUES[at % HUES], DARK_HUES[at % HUES]),
+            Role::Data(Colour::Shade(at)) => (LIGHT_SHADES[at % SHADES], DARK_SHADES[at % SHADES]),
+            Role::Data(Colour::Baseline) => ("#666666", "#9a9a9a"),
         }
     }
 
-    /// The colour on dark pages.
+    /// The colour on light pages, and where style sheets are not supported.
+    pub(super) fn light(self) -> &'static str {
+        self.colours().0
+    }
+
     fn dark(self) -> &'static str {
-        match self {
-            Role::Ink => "#ececec",
-            Role::Axis => "#b4b4b4",
-            Role::Grid => "#3a3a3a",
-            Role::Paper => "#161616",
-            Role::Data(Colour::Hue(at)) => DARK_HUES[at % HUES],
-            Role::Data(Colour::Shade(at)) => DARK_SHADES[at % SHADES],
-            Role::Data(Colour::Baseline) => "#9a9a9a",
-        }
+        self.colours().1
     }
 
     fn all() -> impl Iterator<Item = Role> {

@@ -6,7 +6,7 @@ use super::SVG_CLASS;
 use super::canvas::WIDTH;
 use super::drawing::{Anchor, Element, Ink, Label, Position, Shape, TENTHS};
 use super::style::{Paint, sheet};
-use super::text::escape;
+use super::text::{SIZE, escape};
 
 /// Returns the complete SVG. `name` keeps its ids different from those of other plots.
 pub(super) fn svg(drawing: &[Element], height: f64, name: &str, title: &str, alt: &str) -> String {
@@ -137,7 +137,7 @@ fn written(text: &Label) -> String {
         number(text.baseline),
         text.paint.role.class(),
         text.paint.role.light(),
-        number(text.size),
+        number(SIZE),
         escape(&text.text)
     )
 }

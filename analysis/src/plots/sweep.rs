@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::canvas::{Canvas, WIDTH, line};
 use super::legend::{Legend, Symbol};
-use super::panel::{End, Frame, HEAD, NAMED_FOOT, Panel};
+use super::panel::{Frame, HEAD, NAMED_FOOT, Panel};
 use super::scale::Scale;
 use super::style::{Look, Marker, Paint, REFERENCE_DASH, Role, looks};
-use super::text::{FontStyle, LINE_HEIGHT, SIZE, float, list, sane, width, with_interval, wrap};
+use super::text::{FontStyle, LINE_HEIGHT, float, list, sane, width, with_interval, wrap};
 use super::{Colour, Heading, Plot};
 
 /// The height of the panels if they form one row, in pixels.
@@ -192,7 +192,7 @@ impl Sweep {
             return own.len();
         }
         let room = HALF_WIDTH / float(self.places.len());
-        let fit = |pair: &[String]| width(&pair.concat(), SIZE) / 2.0 + 6.0 <= room;
+        let fit = |pair: &[String]| width(&pair.concat()) / 2.0 + 6.0 <= room;
         if self.quantities.len() > 1 && self.places.windows(2).all(fit) {
             2
         } else {
@@ -292,7 +292,7 @@ fn caption(input: &Sweep) -> Vec<String> {
         ),
         (with(false), NO_WHISKER),
         (
-            any(&|_, y| !y.manner().is_empty()),
+            any(&|_, y| !y.suffix().is_empty()),
             "Axes that do not begin at 0 are logarithmic.",
         ),
         (
@@ -344,13 +344,9 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     let mut above = f64::NEG_INFINITY;
     for (label, DrawnEstimate { value, .. }) in ceilings {
         let y = panel.at(0.0, value).1;
-        let end = if y - above < 24.0 {
-            End::RightBelow
-        } else {
-            End::Right
-        };
+
         let paint = Paint::from(Role::Data(Colour::Baseline)).dashed(REFERENCE_DASH);
-        panel.level(value, label, paint, end);
+        panel.level(value, label, paint, y - above < 24.0);
         // At the upper edge, the label is below its line, so the next label must keep clear of it.
         above = if y - panel.frame.top < LINE_HEIGHT {
             y + LINE_HEIGHT

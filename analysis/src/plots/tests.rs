@@ -89,7 +89,7 @@ fn check(plot: &Plot) {
             }
             "text" => {
                 assert_eq!(number("font-size"), SIZE);
-                let wide = text::width(node.text().unwrap_or_default(), SIZE);
+                let wide = text::width(node.text().unwrap_or_default());
                 let left = match node.attribute("text-anchor").unwrap() {
                     "start" => 0.0,
                     "middle" => wide / 2.0,
@@ -434,7 +434,6 @@ proptest! {
     fn any_offered_load_can_be_drawn(
         heading in heading(),
         series in vec((label(), colour(), vec((amount(), latency(), latency(), any::<bool>()), 0..8)), 0..12),
-        slo_p99_ms in option::of(amount()),
     ) {
         let point = |(offered_per_s, p50, p99, valid)| offered::Point { offered_per_s, p50, p99, valid };
         let series = series.into_iter().map(|(label, colour, points)| offered::Series {
@@ -442,7 +441,7 @@ proptest! {
             colour,
             points: points.into_iter().map(point).collect(),
         });
-        check(&offered::draw(&Offered { heading, series: series.collect(), slo_p99_ms }));
+        check(&offered::draw(&Offered { heading, series: series.collect() }));
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub(super) fn sane(value: f64) -> Option<f64> {
 
 /// Estimates the width of a text in the plot's units. The reader's font is unknown; the estimate is
 /// based on DejaVu Sans, the widest of the common fonts, and so is usually too large.
-pub(super) fn width(text: &str, size: f64) -> f64 {
+pub(super) fn width(text: &str) -> f64 {
     let em = |c: char| match c {
         'i' | 'j' | 'l' | '.' | ',' | '\'' | ':' | ';' | '|' | ' ' | '!' => 0.33,
         'f' | 'r' | 't' | '(' | ')' | '[' | ']' | '-' | '/' => 0.42,
@@ -47,12 +47,12 @@ pub(super) fn width(text: &str, size: f64) -> f64 {
         // Letters of other scripts can be as wide as they are high.
         _ => 1.1,
     };
-    text.chars().map(em).sum::<f64>() * size
+    text.chars().map(em).sum::<f64>() * SIZE
 }
 
 /// Shortens a text that is wider than `most`, and ends it with `…`. Line breaks and characters that
 /// XML does not allow become spaces.
-pub(super) fn fit(text: &str, size: f64, most: f64) -> String {
+pub(super) fn fit(text: &str, most: f64) -> String {
     let clean = |c: char| {
         if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') {
             ' '
@@ -64,10 +64,10 @@ pub(super) fn fit(text: &str, size: f64, most: f64) -> String {
     // removes.
     let mut short: String = text.chars().take(400).map(clean).collect();
     let whole = short.chars().count() == text.chars().count();
-    if whole && width(&short, size) <= most {
+    if whole && width(&short) <= most {
         return short;
     }
-    while !short.is_empty() && width(&short, size) + width("…", size) > most {
+    while !short.is_empty() && width(&short) + width("…") > most {
         short.pop();
     }
     short.truncate(short.trim_end().len());
@@ -84,13 +84,13 @@ pub(super) fn wrap(text: &str, most: f64, font: FontStyle) -> Vec<String> {
     for word in text.split(' ').filter(|word| !word.is_empty()) {
         let is_last = lines.len() == MOST_TEXT_LINES;
         match lines.last_mut() {
-            Some(line) if is_last || width(&format!("{line} {word}"), SIZE) <= most => {
+            Some(line) if is_last || width(&format!("{line} {word}")) <= most => {
                 *line += &format!(" {word}");
             }
             _ => lines.push(word.to_owned()),
         }
     }
-    lines.iter().map(|line| fit(line, SIZE, most)).collect()
+    lines.iter().map(|line| fit(line, most)).collect()
 }
 
 /// Converts a count for computing positions.
@@ -222,10 +222,10 @@ mod tests {
 
     #[test]
     fn texts_fit_and_are_escaped() {
-        assert_eq!(fit("short", SIZE, 100.0), "short");
-        let long = fit(&"wide ".repeat(200), SIZE, 100.0);
-        assert!(long.ends_with('…') && width(&long, SIZE) <= 100.0);
-        assert_eq!(fit("a\nb\u{0}c", SIZE, 100.0), "a b c");
+        assert_eq!(fit("short", 100.0), "short");
+        let long = fit(&"wide ".repeat(200), 100.0);
+        assert!(long.ends_with('…') && width(&long) <= 100.0);
+        assert_eq!(fit("a\nb\u{0}c", 100.0), "a b c");
         assert_eq!(escape("<a & \"b\">"), "&lt;a &amp; &quot;b&quot;&gt;");
     }
 

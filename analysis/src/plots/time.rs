@@ -4,7 +4,7 @@ use super::canvas::{Canvas, WIDTH, line};
 use super::drawing::Anchor;
 use super::panel::{Panel, Runs, runs};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{SIZE, fit, float, sane, three_digits, width};
+use super::text::{fit, float, sane, three_digits, width};
 use super::{Mark, MarkKind};
 
 /// The maximum number of points of a line, which leaves two pixels for each.
@@ -121,9 +121,9 @@ impl<'a> Marks<'a> {
         let mut free = [f64::NEG_INFINITY; MOST_ROWS];
         let mut labels = Vec::new();
         for mark in &shown {
-            let label = fit(&mark.label, SIZE, 220.0);
+            let label = fit(&mark.label, 220.0);
             // The label is to the right of the symbol, or to its left near the right edge.
-            let (x, wide) = (at(mark.at_s), width(&label, SIZE) + 12.0);
+            let (x, wide) = (at(mark.at_s), width(&label) + 12.0);
             let begins = if x + wide > WIDTH - 2.0 {
                 x - wide - 2.0
             } else {

@@ -6,7 +6,7 @@ use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, runs};
 use super::scale::Scale;
 use super::style::{Colour, Look, looks};
 use super::sweep::DrawnEstimate;
-use super::text::{SIZE, float, list, not_drawn, three_digits, width};
+use super::text::{float, list, not_drawn, three_digits, width};
 use super::{Heading, MOST_LINES, Plot};
 
 /// The data for the plot of a trend.
@@ -147,9 +147,7 @@ fn across(measurements: &[Measurement], pixels: f64) -> Scale {
     let places: Vec<f64> = (0..measurements.len()).map(float).collect();
     let mut scale = Scale::places(&places);
     let room = pixels / float(measurements.len().max(1)) - 8.0;
-    let fit = measurements
-        .iter()
-        .all(|one| width(&one.name, SIZE) <= room);
+    let fit = measurements.iter().all(|one| width(&one.name) <= room);
     for tick in &mut scale.ticks {
         let at = places.iter().position(|place| *place >= tick.at);
         let measurement = at.and_then(|at| measurements.get(at));

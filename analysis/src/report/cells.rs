@@ -195,8 +195,7 @@ pub(super) fn range(values: &[f64]) -> Cell {
 
 /// The mean; unknown if there are no values.
 pub(super) fn mean(values: &[f64]) -> Cell {
-    let count = values.iter().map(|_| 1.0).sum::<f64>();
-    Cell::number((count > 0.0).then(|| values.iter().sum::<f64>() / count))
+    Cell::number((!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64))
 }
 
 /// The name and title of a plot.

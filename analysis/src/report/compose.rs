@@ -165,10 +165,7 @@ fn experiments(context: &Context<'_>) -> Section {
         .blocks
         .extend(design::extent(context).map(Block::Paragraph));
     let runs = &context.data.runs;
-    if runs
-        .iter()
-        .any(|run| !run.is_external() && !run.is_stress())
-    {
+    if !runs.iter().all(|run| run.is_external() || run.is_stress()) {
         section.paragraph(Text::parse(FRESH));
     }
     if runs.iter().any(|run| run.is_external()) {

@@ -120,7 +120,6 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
                 "Response time against offered load",
             ),
             series,
-            slo_p99_ms: None,
         };
         Figure::from_plot(plots::offered::draw(&input), what)
     };

@@ -36,8 +36,7 @@ fn write_block(block: &Block, plots: &str) -> String {
     match block {
         Block::Answer(text) => format!("**{}**\n", text.markdown()),
         Block::Paragraph(text) => format!("{}\n", text.markdown()),
-        Block::List(items) => items.iter().map(item).collect(),
-        Block::Warnings(items) => items.iter().map(item).collect(),
+        Block::List(items) | Block::Warnings(items) => items.iter().map(item).collect(),
         Block::Table(table) => table.brief().markdown_with_caption(),
         Block::Filed(table) => format!("{}\n", table.reference().markdown()),
         Block::Figure(figure) => write_figure(figure, &figure.caption, plots),

@@ -35,12 +35,13 @@ pub(super) fn is_markdown(path: &Path) -> bool {
     head(path).is_some_and(|head| {
         // An editor may have changed the line breaks.
         let head = head.replace('\r', "");
-        let title = head.lines().next().and_then(|line| {
-            let rest = line.strip_prefix("# Telegraft")?;
-            (rest.is_empty() || rest.starts_with([':', ','])).then_some(())
-        });
+        let title = head
+            .lines()
+            .next()
+            .and_then(|it| it.strip_prefix("# Telegraft"));
+        let has_title = title.is_some_and(|rest| rest.is_empty() || rest.starts_with([':', ',']));
         head.contains(MARKDOWN_MARK)
-            || title.is_some() && OLDER_SECTIONS.iter().any(|section| head.contains(section))
+            || has_title && OLDER_SECTIONS.iter().any(|section| head.contains(section))
     })
 }
 
@@ -57,18 +58,14 @@ pub(super) fn is_page(path: &Path) -> bool {
 /// the first object of a PDF names their producer.
 pub(crate) fn is_plot(path: &Path) -> bool {
     let ending = path.extension().and_then(|ending| ending.to_str());
-    let head = || head(path).unwrap_or_default();
+    let begins_with = |start: &str, mark: String, end: &str| {
+        let head = head(path).unwrap_or_default();
+        let first = head.split(end).next().unwrap_or_default();
+        first.starts_with(start) && first.contains(&mark)
+    };
     match ending {
-        Some("svg") => {
-            let head = head();
-            let first = head.split('>').next().unwrap_or_default();
-            first.starts_with("<svg ") && first.contains(&format!("class=\"{SVG_CLASS}\""))
-        }
-        Some("pdf") => {
-            let head = head();
-            let first = head.split("endobj").next().unwrap_or_default();
-            first.starts_with("%PDF-") && first.contains(&format!("/Producer ({PDF_PRODUCER})"))
-        }
+        Some("svg") => begins_with("<svg ", format!("class=\"{SVG_CLASS}\""), ">"),
+        Some("pdf") => begins_with("%PDF-", format!("/Producer ({PDF_PRODUCER})"), "endobj"),
         _ => false,
     }
 }

@@ -139,6 +139,11 @@ pub(crate) fn verb_ending(group: &Group<'_>) -> &'static str {
     if group.any().replicas > 1 { "" } else { "s" }
 }
 
+/// Names a configuration as the subject of `verb`: `one replica handles`, `three replicas handle`.
+pub(crate) fn with_verb(context: &Context<'_>, group: &Group<'_>, verb: &str) -> String {
+    format!("{} {verb}{}", replicas(context, group), verb_ending(group))
+}
+
 /// Starts a sentence with a capital letter.
 pub(crate) fn sentence(text: &str) -> String {
     let mut chars = text.chars();

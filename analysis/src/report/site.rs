@@ -36,8 +36,8 @@ pub(super) fn sentence(data: &Data, run: &Run) -> String {
         );
     }
     // Only a virtual machine can lose processor time to its host (steal time).
-    let is_robbed = |it: &Run| it.source == run.source && it.any().machine_stolen > Some(0.0);
-    let kind = if data.runs.iter().any(is_robbed) {
+    let has_steal_time = |it: &Run| it.source == run.source && it.any().machine_stolen > Some(0.0);
+    let kind = if data.runs.iter().any(has_steal_time) {
         "virtual "
     } else {
         ""

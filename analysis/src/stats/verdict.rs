@@ -24,7 +24,8 @@ pub enum Better {
 }
 
 /// The verdict on a difference.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Verdict {
     /// There is a significant difference for the better.
     Faster,

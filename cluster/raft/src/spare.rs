@@ -27,7 +27,7 @@ pub struct SparePace {
 /// leader.
 const PER_PROPOSED_BYTE: i64 = 2;
 /// A limited follower waits until its allowance reaches 1/200 of a second's bytes, because each message costs it a sync.
-const LEAST_PART: u32 = 200;
+const MIN_SEND_DIVISOR: u32 = 200;
 
 /// A token bucket for the bytes of entries that a follower may get now. One message may use the whole balance.
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +78,7 @@ impl Allowance {
             return Some(most);
         };
         let bytes = usize::try_from(bytes).ok()?;
-        let least = most.min((rate.get() / LEAST_PART) as usize);
+        let least = most.min((rate.get() / MIN_SEND_DIVISOR) as usize);
         (bytes >= least).then_some(bytes.min(most))
     }
 }

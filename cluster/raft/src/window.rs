@@ -3,8 +3,8 @@
 //! A far follower needs many bytes in flight, or new entries wait for a round trip. On a thin link, the same bytes would hold
 //! the heartbeats back. So the window follows what the follower has shown that it can store.
 //!
-//! Each message costs the follower a wake-up and a sync. So entries gather between two messages, but only for a small
-//! fraction of a round trip. Reads gather for their rounds by the same rule.
+//! Each message costs the follower a wake-up and a sync. So the leader batches entries between two messages, but only for a
+//! small fraction of a round trip. Reads are batched into rounds by the same rule.
 
 use std::collections::VecDeque;
 use std::time::Duration;

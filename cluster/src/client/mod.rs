@@ -11,13 +11,13 @@ use std::fmt::Display;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
+use futures_util::future::join_all;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use hyper::{Method, StatusCode};
 pub use pool::{ExchangeError, MAX_ANSWER_BYTES, Pool};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 pub use server::{CONNECT_TIMEOUT, Server, UrlError};
-use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::http::api::{
@@ -100,14 +100,7 @@ impl ReplicaClient {
 
     /// Asks all replicas for their status at once, and returns the answers in the order of `urls`.
     pub async fn statuses(&self, urls: &[String]) -> Vec<Result<NodeStatus, AskError>> {
-        let mut asked = JoinSet::new();
-        for (position, url) in urls.iter().cloned().enumerate() {
-            let client = self.clone();
-            asked.spawn(async move { (position, client.status(&url).await) });
-        }
-        let mut answers = asked.join_all().await;
-        answers.sort_by_key(|(position, _)| *position);
-        answers.into_iter().map(|(_, answer)| answer).collect()
+        join_all(urls.iter().map(|url| self.status(url))).await
     }
 
     /// Returns how many seconds this machine's clock is ahead of the replica's; none for a replica of an earlier version. The

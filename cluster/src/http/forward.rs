@@ -45,7 +45,7 @@ pub(super) struct Forwarder {
     unused: Mutex<Unused>,
 }
 
-/// The unused connections to one leader. The last one was used last.
+/// The idle connections to one leader. The most recently used one is at the back.
 #[derive(Debug, Default)]
 struct Unused {
     leader: String,

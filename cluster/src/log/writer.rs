@@ -341,7 +341,7 @@ impl Log {
         let bytes = self.buffer.finish(self.next_batch);
         let length = bytes.len() as u64;
         let segment = &mut self.segment;
-        self.zeros.make_way(segment.end + length);
+        self.zeros.wait_until_clear(segment.end + length);
         match segment.file.write_at(segment.end, bytes) {
             // Some file systems write to new blocks even in an allocated file.
             Err(error) if is_out_of_space(&error) => {

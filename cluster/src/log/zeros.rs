@@ -12,9 +12,9 @@ use std::thread::{Builder, JoinHandle};
 use crate::env::Disk;
 
 /// The number of bytes that one thread fills with zeros.
-const STRETCH: u64 = 4 << 20;
+const FILL_BYTES: u64 = 4 << 20;
 /// The log starts the next thread once fewer than this many bytes of zeros lie ahead of its end.
-const LEAST: u64 = 2 << 20;
+const MIN_AHEAD: u64 = 2 << 20;
 /// The thread skips this many bytes directly after the log's end, so that the log rarely has to wait for it.
 const GAP: u64 = 64 << 10;
 /// How much is written and synced at a time. The log's own sync may have to wait for this much.
@@ -50,7 +50,7 @@ impl Zeros {
     }
 
     /// Waits until no thread writes before the offset `end` any more. The log calls this before it writes there.
-    pub(super) fn make_way(&mut self, end: u64) {
+    pub(super) fn wait_until_clear(&mut self, end: u64) {
         if self.filling.as_ref().is_some_and(|it| it.start < end) {
             self.wait();
         }
@@ -59,7 +59,7 @@ impl Zeros {
     /// Fills more of the segment at `path` if the log has come close. `log_end` is the end of the log, and entries
     /// end before `limit`.
     pub(super) fn keep_ahead(&mut self, path: &Path, log_end: u64, limit: u64) {
-        if !self.enabled || self.end >= limit || self.end > log_end + LEAST {
+        if !self.enabled || self.end >= limit || self.end > log_end + MIN_AHEAD {
             return;
         }
         if self
@@ -71,7 +71,7 @@ impl Zeros {
         }
         self.wait();
         let start = self.end.max(log_end + GAP).next_multiple_of(BLOCK);
-        let end = limit.min(start + STRETCH);
+        let end = limit.min(start + FILL_BYTES);
         self.end = end;
         if start >= end {
             return;

@@ -39,7 +39,7 @@ pub const LARGE: f64 = 0.10;
 /// The smallest significant difference between the two parts, in standard deviations of the
 /// difference. It is larger than for a fixed change point, because the test searches for the
 /// largest difference. The value comes from simulations; `tests/loadgen/steady.rs` has the error rates.
-const CLEAR: f64 = 4.0;
+const MIN_SIGMAS: f64 = 4.0;
 /// The fewest values of a part. A single low second is a stall and not a part.
 const LEAST_PART: usize = 2;
 /// The largest serial correlation that is assumed. With 1, the values would have no information.
@@ -47,7 +47,7 @@ const MOST_CORRELATED: f64 = 0.9;
 /// The assumed serial correlation is the estimate plus this many standard deviations: the upper end of a
 /// one-sided 90 % interval. Without it, correlated noise would look like a trend twice as often as
 /// [`SIGNIFICANT`] says (measured at φ = 0.5).
-const CAUTION: f64 = 1.28;
+const MARGIN_SIGMAS: f64 = 1.28;
 
 /// Whether a run was steady. Changes are shares: −0.23 is a fall by 23 %.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -102,9 +102,8 @@ impl fmt::Display for Steadiness {
                 let percent = percent(change);
                 write!(
                     f,
-                    "the first {seconds} s are {percent:.0} % {side} the rest: "
-                )?;
-                write!(f, "the warm-up is too short")
+                    "the first {seconds} s are {percent:.0} % {side} the rest: the warm-up is too short"
+                )
             }
             Steadiness::Shift { seconds, change } => {
                 let (verb, percent) = (verb(change), percent(change));
@@ -215,16 +214,7 @@ fn score_variance(values: &[f64]) -> f64 {
 /// n* of Hamed and Rao 1998.
 fn score_inflation(n: usize, phi: f64) -> f64 {
     let of = |n: f64| n * (n - 1.0) * (n - 2.0);
-    let n = n as f64;
-    let mut sum = 0.0;
-    let mut power = phi;
-    let mut lag = 1.0;
-    while lag < n - 2.0 {
-        sum += of(n - lag) * power;
-        power *= phi;
-        lag += 1.0;
-    }
-    1.0 + 2.0 * sum / of(n)
+    1.0 + 2.0 * over_lags(n - 2, phi, |lag| of(n as f64 - lag)) / of(n as f64)
 }
 
 /// A change from one level to another.
@@ -254,7 +244,7 @@ fn step(values: &[f64]) -> LevelChange {
     let unexplained = unexplained(at);
 
     let (first, second) = (sorted(&values[..at]), sorted(&values[at..]));
-    let (before, after) = (of_sorted(&first), of_sorted(&second));
+    let (before, after) = (median_of_sorted(&first), median_of_sorted(&second));
     // In a part with an even number of values, take the middle value that is nearer to the other
     // part: one of two values may be a stall.
     let (low, high) = if before < after {
@@ -303,7 +293,7 @@ impl LevelChange {
             let change = (self.after - self.before) / level;
             (change, Steadiness::Shift { seconds, change })
         };
-        (self.distance > CLEAR && change.abs() > LARGE).then_some(verdict)
+        (self.distance > MIN_SIGMAS && change.abs() > LARGE).then_some(verdict)
     }
 }
 
@@ -314,30 +304,33 @@ fn running_unexplained<'a>(values: impl Iterator<Item = &'a f64>) -> Vec<f64> {
     for value in values {
         let at = sorted.partition_point(|other| other < value);
         sorted.insert(at, *value);
-        sums.push(from_middle(&sorted));
+        sums.push(deviation_sum(&sorted));
     }
     sums
 }
 
 fn unexplained(values: &[f64]) -> f64 {
-    from_middle(&sorted(values))
+    deviation_sum(&sorted(values))
 }
 
-fn from_middle(sorted: &[f64]) -> f64 {
-    let middle = of_sorted(sorted);
+fn deviation_sum(sorted: &[f64]) -> f64 {
+    let middle = median_of_sorted(sorted);
     sorted.iter().map(|value| (value - middle).abs()).sum()
 }
 
 /// Returns the factor by which the variance of a mean of `n` values grows if they are correlated by
 /// `phi`^lag.
 fn mean_inflation(n: usize, phi: f64) -> f64 {
-    let mut sum = 0.0;
-    let mut power = phi;
-    for lag in 1..n {
-        sum += (1.0 - lag as f64 / n as f64) * power;
-        power *= phi;
-    }
-    1.0 + 2.0 * sum
+    1.0 + 2.0 * over_lags(n, phi, |lag| 1.0 - lag / n as f64)
+}
+
+/// Returns the sum of `weight(lag)` times `phi`^lag, over the lags from 1 to below `end`.
+fn over_lags(end: usize, phi: f64, weight: impl Fn(f64) -> f64) -> f64 {
+    let powers = std::iter::successors(Some(phi), |power| Some(power * phi));
+    let terms = (1..end)
+        .zip(powers)
+        .map(|(lag, power)| weight(lag as f64) * power);
+    terms.sum()
 }
 
 /// Returns a cautious estimate of the serial correlation at lag 1. It uses ranks, so that a stall
@@ -345,7 +338,7 @@ fn mean_inflation(n: usize, phi: f64) -> f64 {
 ///
 /// A sample underestimates the correlation by (1 + 4φ) / n (Marriott and Pope, Biometrika 41,
 /// 1954), and by about 1 / n more after a line was fitted. The standard deviation of the corrected
-/// estimate is √((1 − φ²) / n) (Bartlett, JRSS Suppl. 8, 1946); [`CAUTION`] of these are added. A
+/// estimate is √((1 − φ²) / n) (Bartlett, JRSS Suppl. 8, 1946); [`MARGIN_SIGMAS`] of these are added. A
 /// negative correlation counts as 0, because the tests would otherwise be stricter than for
 /// independent values.
 fn correlation(residuals: &[f64]) -> f64 {
@@ -359,7 +352,7 @@ fn correlation(residuals: &[f64]) -> f64 {
     let products: f64 = ranks.windows(2).map(|pair| pair[0] * pair[1]).sum();
     let raw = products / squares;
     let phi = (raw + (2.0 + 4.0 * raw) / n).clamp(0.0, MOST_CORRELATED);
-    (phi + CAUTION * ((1.0 - phi * phi) / n).sqrt()).min(MOST_CORRELATED)
+    (phi + MARGIN_SIGMAS * ((1.0 - phi * phi) / n).sqrt()).min(MOST_CORRELATED)
 }
 
 /// Returns the ranks from 0. Equal values get the mean of their ranks.
@@ -396,7 +389,7 @@ fn median(values: &[f64]) -> f64 {
 }
 
 /// Returns the median of sorted values.
-fn of_sorted(sorted: &[f64]) -> f64 {
+fn median_of_sorted(sorted: &[f64]) -> f64 {
     let n = sorted.len();
     f64::midpoint(sorted[(n - 1) / 2], sorted[n / 2])
 }

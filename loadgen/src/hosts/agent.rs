@@ -186,16 +186,11 @@ impl Agent {
         } else {
             preparation.replicas
         };
-        let (free, needed) = (
-            space.f_bavail * space.f_frsize,
-            BYTES_PER_REPLICA * replicas as u64,
-        );
+        let free = space.f_bavail * space.f_frsize;
+        let needed = BYTES_PER_REPLICA * replicas as u64;
         if free < needed {
-            let (place, free, needed) = (
-                directory.parent().unwrap_or(directory).display(),
-                free >> 20,
-                needed >> 20,
-            );
+            let place = directory.parent().unwrap_or(directory).display();
+            let (free, needed) = (free >> 20, needed >> 20);
             return Err(format!(
                 "{place} has {free} MiB free, and the runs need {needed}. Make room, or name another data_dir"
             ));

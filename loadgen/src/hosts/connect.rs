@@ -27,7 +27,7 @@ use super::{HostError, HostIndex, Hosts, Roster, Way, at_once, lock};
 
 const SCRIPT: &str = include_str!("connect.sh");
 /// The prefix of the lines that the login script prints.
-const TOLD: &str = "telegraft: ";
+const SCRIPT_PREFIX: &str = "telegraft: ";
 /// How long a login may take.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for copying the program assumes at least this bandwidth, in bytes per second.
@@ -315,7 +315,7 @@ fn next_line(input: &mut impl BufRead) -> io::Result<String> {
 /// Returns the next line that the login script prints, without its prefix.
 fn told(input: &mut impl BufRead) -> io::Result<String> {
     loop {
-        if let Some(told) = next_line(input)?.strip_prefix(TOLD) {
+        if let Some(told) = next_line(input)?.strip_prefix(SCRIPT_PREFIX) {
             return Ok(told.to_owned());
         }
     }

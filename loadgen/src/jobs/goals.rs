@@ -22,11 +22,11 @@ pub enum GoalOutcome {
     /// All goals are met, or there are none.
     #[default]
     Passed,
-    /// A goal would be missed with the runs that do not count, and the others cannot speak for them.
+    /// A goal would be missed if the invalid runs were included, and the valid runs cannot replace them.
     Unjudged,
-    /// The runs that count miss a goal.
+    /// The valid runs miss a goal.
     Missed,
-    /// No run of a system counts.
+    /// A system has no valid run.
     NothingCounts,
 }
 
@@ -101,7 +101,7 @@ pub(crate) fn judge(
     Ok(goal_outcome)
 }
 
-/// The number of a system's runs that count, and of the others in which too many operations failed.
+/// The number of a system's valid runs, and of its invalid runs in which too many operations failed.
 #[derive(Default)]
 struct SystemRuns<'a> {
     counted: usize,

@@ -53,7 +53,7 @@ pub(crate) struct Workplace {
 }
 
 impl Machines {
-    /// Prepares for clusters of so many `replicas` at most. If one of them uses `tls`, it makes certificates.
+    /// Prepares the machines for clusters of at most `replicas` replicas. Makes certificates if any cluster uses `tls`.
     pub(crate) async fn prepare(
         binary: &Path,
         list: Option<&HostList>,
@@ -123,11 +123,7 @@ impl Machines {
         build: &BuildInfo,
         job_length: Duration,
     ) -> Result<Probed, ResultsError> {
-        match self
-            .survey
-            .as_ref()
-            .and_then(|survey| survey.generator.clone())
-        {
+        match self.survey.as_ref().and_then(|it| it.generator.clone()) {
             Some(environment) => Ok(Probed {
                 environment,
                 fdatasync_stalls: None,
@@ -171,24 +167,21 @@ impl Machines {
         };
         let request = |_| Request::Find(system, programs.clone(), durabilities.to_vec());
         let found = hosts.ask_all::<Installed>(&hosts.roster.for_replicas(), request);
-        Some(
-            found
-                .map_err(|error| error.to_string())
-                .and_then(|mut found| {
-                    found.dedup_by(|one, other| one.version == other.version);
-                    match <[Installed; 1]>::try_from(found) {
-                        Ok([installed]) => Ok(installed),
-                        Err(found) => Err(format!(
-                            "the hosts have the versions {} and {} of {system}",
-                            found[0].version, found[1].version
-                        )),
-                    }
-                })
-                .map_err(NotInstalled::OnHost),
-        )
+        let same_version = |mut found: Vec<Installed>| {
+            found.dedup_by(|one, other| one.version == other.version);
+            match &found[..] {
+                [one, other, ..] => Err(format!(
+                    "the hosts have the versions {} and {} of {system}",
+                    one.version, other.version
+                )),
+                _ => Ok(found.remove(0)),
+            }
+        };
+        let found = found.map_err(|error| error.to_string());
+        Some(found.and_then(same_version).map_err(NotInstalled::OnHost))
     }
 
-    /// Starts a cluster, and waits until it serves. `program` and `data_dir` count only on this machine.
+    /// Starts a cluster, and waits until it serves. `program` and `data_dir` are used only for a cluster on this machine.
     pub(crate) async fn start(
         &self,
         spec: Spec,
@@ -209,7 +202,7 @@ impl Machines {
         Ok(local::start(options, spec.extras(certs), spec.delay).await?)
     }
 
-    /// Returns how many of so many replicas share a machine at most.
+    /// Returns the most replicas that share one machine in a cluster of this size.
     pub(crate) fn per_machine(&self, replicas: usize) -> usize {
         let hosts = self.hosts.as_ref();
         let machines = hosts.map_or(1, |hosts| hosts.roster.for_replicas().len());

@@ -87,7 +87,7 @@ pub(crate) async fn environment(
 /// How long a run takes.
 #[derive(Clone, Copy, Debug)]
 pub struct Lengths {
-    /// The time before anything counts.
+    /// The time before the measurement begins.
     pub warmup: Duration,
     /// The measured time, without the warm-up.
     pub duration: Duration,

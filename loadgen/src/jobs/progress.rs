@@ -158,12 +158,12 @@ impl Progress {
             Display::Nowhere => {}
             Display::Lines => say!("  {summary}"),
             // The terminal may have been closed; ignore the error.
-            Display::Bars { all, .. } => drop(all.println(folded(summary))),
+            Display::Bars { all, .. } => drop(all.println(wrapped(summary))),
         }
     }
 
     /// Reports the summary of one of many short runs. A terminal does not show it, because it would scroll without pause.
-    pub(crate) fn done_in_passing(&self, summary: &str) {
+    pub(crate) fn done_briefly(&self, summary: &str) {
         if matches!(self.shown, Display::Lines) {
             self.done(summary);
         }
@@ -179,7 +179,7 @@ impl Progress {
 }
 
 /// Breaks a long line after its commas. A terminal would break it anywhere, also inside a number.
-fn folded(line: &str) -> String {
+fn wrapped(line: &str) -> String {
     let mut lines = vec![String::new()];
     for part in line.split_inclusive(", ") {
         let last = lines.last_mut().expect("there is one");
@@ -208,9 +208,9 @@ mod tests {
         let first = "telegraft-3-write-heavy-some-part-t1: 21600/s, p50 2.60 ms, p99 12.00 ms,";
         let line = format!("{first} 1234567 missed, audit ok");
         assert_eq!(
-            folded(&line),
+            wrapped(&line),
             format!("{first}\n  1234567 missed, audit ok")
         );
-        assert_eq!(folded("short, line"), "short, line");
+        assert_eq!(wrapped("short, line"), "short, line");
     }
 }

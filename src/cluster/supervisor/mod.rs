@@ -28,7 +28,7 @@ use view::{Process, ReplicaView};
 use super::{Args, print};
 use crate::exit::Failure;
 
-/// The pause between two looks at the replicas.
+/// The pause between two polls of the replicas.
 const INTERVAL: Duration = Duration::from_millis(200);
 /// The time limit for a replica's answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
@@ -38,7 +38,7 @@ pub(super) struct Supervisor<'a> {
     args: &'a Args,
     client: ReplicaClient,
     view: View,
-    /// The replicas that do not run as usual.
+    /// The replicas that are paused or down.
     halted: BTreeMap<u64, Process>,
     cut_off: BTreeSet<u64>,
     /// The replicas on one side of a partition. All other replicas are on the other side.
@@ -91,7 +91,7 @@ impl<'a> Supervisor<'a> {
             if !self.args.page && self.halted.len() == self.cluster.replicas().len() {
                 return Failure::failed("no replica is left");
             }
-            self.look().await;
+            self.poll().await;
             published.send_replace(self.view.clone());
             self.promote().await;
             if let Err(error) = self.follow_members().await
@@ -102,7 +102,7 @@ impl<'a> Supervisor<'a> {
             }
             tokio::select! {
                 () = sleep(INTERVAL) => {}
-                // Whoever pressed the button may have left since.
+                // The page may have been closed since; ignore the error.
                 Some((action, done)) = orders.recv() => drop(done.send(self.carry_out(action).await)),
             }
         }
@@ -126,8 +126,8 @@ impl<'a> Supervisor<'a> {
         answers
     }
 
-    /// Renews the view, and tells what the replicas have done since the last look.
-    async fn look(&mut self) {
+    /// Updates the view, and reports what the replicas have done since the last poll.
+    async fn poll(&mut self) {
         let answers = self.ask_replicas().await;
         let answer_of = |id| answers.iter().find(|full| full.answer.status.id == id);
         let replicas = self
@@ -169,12 +169,12 @@ impl<'a> Supervisor<'a> {
 
     /// Starts the replicas that the cluster adds, and stops those that it removes.
     async fn follow_members(&mut self) -> Result<(), LocalError> {
-        // It would wait for the answer of a paused replica.
+        // Following the members would hang on the answer of a paused replica.
         if self.halted.values().any(|it| *it == Process::Paused) {
             return Ok(());
         }
         let followed = self.cluster.follow_members().await?;
-        // Whoever read the first lines may have closed the output since. That must not end the cluster.
+        // The reader of the output may have closed it after the first lines. That must not end the cluster.
         let _ = print(&followed.started, self.args.format);
         for new in &followed.started {
             self.view
@@ -214,7 +214,7 @@ impl<'a> Supervisor<'a> {
             voter: leader.members.iter().any(|member| member.id == new.id),
             replaces: None,
         };
-        // The leader refuses until the replica has caught up, so this is tried at each look.
+        // The leader refuses until the replica has caught up, so this is tried at each poll.
         let put = self.client.put_member(url, new.id, &wanted).await;
         if put.is_ok() && wanted.voter {
             self.view.joining = None;

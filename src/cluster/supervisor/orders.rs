@@ -48,7 +48,7 @@ pub(in crate::cluster) enum Action {
     Add,
 }
 
-/// An action, and who waits for its outcome.
+/// An action, and the channel for its outcome.
 pub(in crate::cluster) type Order = (Action, oneshot::Sender<Result<(), Refused>>);
 
 /// Why an action was not done.

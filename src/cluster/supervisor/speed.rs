@@ -6,7 +6,7 @@ use telegraft_cluster::node::ElectionTimeout;
 
 const TIMEOUT_OPTION: &str = "--election-timeout=";
 const HEARTBEAT_OPTION: &str = "--heartbeat=";
-/// A leader that is cut off leads for so long, which is enough to send it a message by hand.
+/// In slow motion, a leader that is cut off keeps leading for this long, which is enough to send it a message by hand.
 const SLOW_SHORTEST: Duration = Duration::from_secs(5);
 const SLOW_LONGEST: Duration = Duration::from_secs(8);
 

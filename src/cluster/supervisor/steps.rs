@@ -1,4 +1,4 @@
-//! Finds the steps of Raft in what the replicas report. A step that is over between two looks may be missed, but none is made up.
+//! Finds the steps of Raft in what the replicas report. A step that is over between two polls may be missed, but none is made up.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -26,7 +26,7 @@ impl Step {
         }
     }
 
-    /// Sorts the steps of one look so that causes come before their effects.
+    /// Sorts the steps of one poll so that causes come before their effects.
     fn order(self) -> (u64, u8) {
         match self {
             Step::Votes { id, vote } => (vote.term, u8::from(vote.candidate != id)),
@@ -76,7 +76,7 @@ impl fmt::Display for Step {
 
 /// The steps of one replica that the page has shown already.
 #[derive(Debug, Default)]
-struct Told {
+struct Shown {
     /// The term in which it leads.
     leads: Option<u64>,
     /// The term in which it has asked for pre-votes since it last knew a leader. It asks again and again.
@@ -87,7 +87,7 @@ struct Told {
 
 /// Remembers the steps that the page has shown, so that each appears only once.
 #[derive(Debug, Default)]
-pub(super) struct Steps(BTreeMap<u64, Told>);
+pub(super) struct Steps(BTreeMap<u64, Shown>);
 
 impl Steps {
     /// Returns the steps that are new in these answers.
@@ -96,29 +96,29 @@ impl Steps {
         for full in answers {
             let (status, raft) = (&full.answer.status, &full.details.raft);
             let (id, term) = (status.id, status.term);
-            let told = self.0.entry(id).or_default();
+            let shown = self.0.entry(id).or_default();
             let leads = (status.role == "leader").then_some(term);
-            if leads != told.leads {
+            if leads != shown.leads {
                 // A re-elected leader has stepped down before its new term.
-                steps.extend(told.leads.map(|old| Step::StepsDown {
+                steps.extend(shown.leads.map(|old| Step::StepsDown {
                     id,
                     term: if leads.is_some() { old } else { term },
                 }));
                 steps.extend(leads.map(|_| Step::Leads { id, term }));
-                told.leads = leads;
+                shown.leads = leads;
             }
             if status.leader.is_some() {
-                told.asks = None;
-            } else if raft.pre_vote && told.asks.replace(term) != Some(term) {
+                shown.asks = None;
+            } else if raft.pre_vote && shown.asks.replace(term) != Some(term) {
                 steps.push(Step::AsksForPreVotes { id, term });
             }
             if let Some(vote) = raft.vote
-                && told.vote.replace(vote) != Some(vote)
+                && shown.vote.replace(vote) != Some(vote)
             {
                 steps.push(Step::Votes { id, vote });
             }
             if let Some(entries) = raft.discarded
-                && told.discarded.replace(entries) != Some(entries)
+                && shown.discarded.replace(entries) != Some(entries)
             {
                 steps.push(Step::Discards { id, entries });
             }
@@ -129,8 +129,8 @@ impl Steps {
 
     /// Records that a replica's process starts anew. It then has no role, but still its vote.
     pub(super) fn restart(&mut self, id: u64) {
-        let told = self.0.entry(id).or_default();
-        (told.leads, told.asks) = (None, None);
+        let shown = self.0.entry(id).or_default();
+        (shown.leads, shown.asks) = (None, None);
     }
 }
 

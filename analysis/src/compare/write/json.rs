@@ -7,7 +7,7 @@ use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::{MetricRow, Sample};
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::Trend;
-use crate::stats::{ALPHA, CONFIDENCE, Estimate, Verdict, confidence};
+use crate::stats::{ALPHA, CONFIDENCE, Estimate, confidence};
 
 /// The version of the JSON format.
 const SCHEMA_VERSION: u32 = 1;
@@ -79,7 +79,7 @@ impl Comparison {
             "p": row.difference.and_then(|it| it.p()),
             "p_adjusted": row.difference.and_then(|it| it.adjusted_p()),
             "noise": row.difference.map_or(self.noise, |it| it.noise),
-            "verdict": row.verdict().map_or("untestable", key),
+            "verdict": row.verdict().map_or("untestable", <&str>::from),
             "why": row.why(self.letters),
         })
     }
@@ -102,7 +102,7 @@ impl Comparison {
             "paired": found.is_paired,
             "p": found.p(),
             "p_adjusted": found.adjusted_p(),
-            "verdict": key(found.verdict()),
+            "verdict": <&str>::from(found.verdict()),
         })
     }
 }
@@ -123,7 +123,7 @@ fn trend(trend: &Trend) -> Value {
                 "at": letter(step.at),
                 "ratio": estimate(step.change.ratio),
                 "p_adjusted": step.change.adjusted_p(),
-                "verdict": key(step.change.verdict()),
+                "verdict": <&str>::from(step.change.verdict()),
             })
         });
         json!({
@@ -140,16 +140,6 @@ fn trend(trend: &Trend) -> Value {
         "sides": sides.collect::<Vec<Value>>(),
         "rows": rows.collect::<Vec<Value>>(),
     })
-}
-
-fn key(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Faster => "faster",
-        Verdict::Slower => "slower",
-        Verdict::NoDifferenceSeen => "no-difference-seen",
-        Verdict::WithinNoise => "within-noise",
-        Verdict::TooFewTrials => "too-few-trials",
-    }
 }
 
 fn side(sample: &Sample) -> Value {

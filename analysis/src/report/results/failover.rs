@@ -12,7 +12,7 @@ use crate::report::context::{Context, USUAL_REPLICAS, of_first_directory};
 use crate::report::document::Figure;
 use crate::report::facets::Facets;
 use crate::report::lists::{distinct, listed};
-use crate::report::phrases::{self, ended, replicas, verb_ending};
+use crate::report::phrases::{self, ended, replicas};
 use crate::report::results::systems::side_by_side;
 use crate::report::sweep_figures;
 use crate::report::table::{Cell, Column, Table};
@@ -208,11 +208,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         })
     };
     let stops = match set.len() {
-        1 => format!(
-            "{} accept{} no write",
-            replicas(context, first),
-            verb_ending(first)
-        ),
+        1 => format!("{} no write", phrases::with_verb(context, first, "accept")),
         _ => "writes stop".to_owned(),
     };
     let text = format!(

@@ -1,5 +1,6 @@
 //! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how long that takes.
 
+use strum::IntoEnumIterator as _;
 use telegraft_formats::results::{EventKind, EventRow, LatencyUs};
 
 use crate::groups::group::Group;
@@ -30,7 +31,7 @@ const COLUMNS: [Column; 10] = [
 ];
 
 /// Additional work that the cluster does during the load.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumIter)]
 enum Task {
     #[strum(to_string = "a follower restarts")]
     Restart,
@@ -40,10 +41,6 @@ enum Task {
     Join,
     #[strum(to_string = "a replica is replaced")]
     Replace,
-}
-
-impl Task {
-    const ALL: [Task; 4] = [Task::Restart, Task::Checkpoint, Task::Join, Task::Replace];
 }
 
 /// A part of a run in which the cluster does one thing.
@@ -172,7 +169,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("growth", CAPTION, &groups, &COLUMNS);
     for (group, run) in all {
         let usual = measured(run, None);
-        for task in [None].into_iter().chain(Task::ALL.map(Some)) {
+        for task in [None].into_iter().chain(Task::iter().map(Some)) {
             let Some(measured) = measured(run, task) else {
                 continue;
             };

@@ -284,10 +284,9 @@ fn within(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         _ => return None,
     };
     Some(format!(
-        "{load} ({}), {} answer{} {times}",
+        "{load} ({}), {} {times}",
         group.any().workload,
-        phrases::replicas(context, group),
-        phrases::verb_ending(group)
+        phrases::with_verb(context, group, "answer")
     ))
 }
 

@@ -178,9 +178,8 @@ pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
         let not_synced = not_synced(context, usual)?;
         let found = difference(not_synced, usual, phrases::whole(usual), Metric::OkPerS)?;
         let text = format!(
-            "Without syncs, {} handle{} {}",
-            phrases::replicas(context, usual),
-            phrases::verb_ending(usual),
+            "Without syncs, {} {}",
+            phrases::with_verb(context, usual, "handle"),
             phrases::operations(found)
         );
         let mut common = phrases::load(context, usual, &[]);

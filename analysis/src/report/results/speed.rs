@@ -9,8 +9,7 @@ use crate::report::cells::{self, estimate, rounded};
 use crate::report::context::Context;
 use crate::report::lists::listed;
 use crate::report::phrases::{
-    self, PER_SECOND, ended_comparison, ended_with_extent, mix, replicas, several, share_of_sends,
-    verb_ending, whole,
+    self, PER_SECOND, ended_comparison, ended_with_extent, mix, several, share_of_sends, whole,
 };
 use crate::report::results::transports;
 use crate::report::summary::percent;
@@ -86,20 +85,22 @@ pub(crate) fn own_figures(share: Difference) -> String {
     }
 }
 
-/// Whether two groups differ only in their workloads.
-fn is_similar(context: &Context<'_>, one: &Group<'_>, other: &Group<'_>) -> bool {
-    let [one, other] = [one, other].map(|it| {
+/// Returns the usual closed loops that differ from the first one only in their workloads.
+fn similar_closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let key = |it: &Group<'_>| {
         let load = phrases::load(context, it, &[]);
         (it.any().replicas, it.any().system.to_string(), load)
-    });
-    one == other
+    };
+    let mut groups = context.usual_closed();
+    let first = groups.first().map(|it| key(it));
+    groups.retain(|it| Some(key(it)) == first);
+    groups
 }
 
 /// Names the throughput of the usual cluster.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let mut groups = context.usual_closed();
+    let mut groups = similar_closed(context);
     let first = *groups.first()?;
-    groups.retain(|group| is_similar(context, group, first));
     groups.truncate(MAX_WORKLOADS);
     let mixes: Vec<String> = groups.iter().map(|group| mix(context, group)).collect();
     let name = |nth: usize| match mixes.iter().filter(|mix| **mix == mixes[nth]).count() {
@@ -113,9 +114,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         Some(format!("{}{unit} ({})", rate(group)?, name(nth)))
     });
     let text = format!(
-        "{} handle{} {}",
-        replicas(context, first),
-        verb_ending(first),
+        "{} {}",
+        phrases::with_verb(context, first, "handle"),
         listed(&parts.collect::<Vec<_>>(), "and")
     );
     Some(match transports::on_socket(context, first).and_then(rate) {
@@ -130,9 +130,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Compares the workload that has the fewest sends with the similar one that has the most.
 pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
-    let mut groups = context.usual_closed();
-    let first = *groups.first()?;
-    groups.retain(|group| is_similar(context, group, first));
+    let mut groups = similar_closed(context);
     groups.sort_by(|one, other| {
         share_of_sends(context, one).total_cmp(&share_of_sends(context, other))
     });
@@ -140,9 +138,8 @@ pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
     let [of_reads, of_sends] = [reads, sends].map(|group| mix(context, group));
     let found = difference(reads, sends, ALL, Metric::OkPerS).filter(|_| of_reads != of_sends)?;
     let text = format!(
-        "With {of_reads} instead of {of_sends}, {} handle{} {}",
-        replicas(context, reads),
-        verb_ending(reads),
+        "With {of_reads} instead of {of_sends}, {} {}",
+        phrases::with_verb(context, reads, "handle"),
         phrases::operations(found)
     );
     let load = phrases::load(context, reads, &[]);
@@ -163,10 +160,9 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
         format!(" That is {} % of the ceiling{own}.", percent(share.ratio))
     });
     Some(Text::plain(format!(
-        "In {}, {} handle{} {} {} a second{}.{share}",
+        "In {}, {} {} {} a second{}.{share}",
         group.any().workload,
-        replicas(context, group),
-        verb_ending(group),
+        phrases::with_verb(context, group, "handle"),
         rounded(group.throughput(op)?),
         several(op),
         phrases::with(&phrases::load(context, group, &[])),

@@ -42,7 +42,7 @@ pub(crate) fn beside<'c, 'a>(
 
 /// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this key does not depend on the
 /// order of the runs.
-fn plainness<'a>(group: &Group<'a>) -> (usize, &'a str) {
+fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
     let unusual = Setting::further().filter(|it| it.is_unusual(group.any()));
     (unusual.count(), &group.any().config_hash)
 }
@@ -51,7 +51,7 @@ fn plainness<'a>(group: &Group<'a>) -> (usize, &'a str) {
 /// setting that the other system lacks, such as the transport.
 fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&'c Group<'a>> {
     let ours = beside(context, group).filter(|it| is_default(it.any()));
-    ours.min_by_key(|it| plainness(it))
+    ours.min_by_key(|it| plainest_first(it))
 }
 
 /// Sorts by workload, and puts configurations that differ only in the system next to each other.
@@ -62,7 +62,7 @@ pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Grou
     let mut groups = groups.to_vec();
     for of_workload in groups.chunk_by_mut(|one, other| one.any().workload == other.any().workload)
     {
-        of_workload.sort_by_key(|group| (!is_default(group.any()), plainness(group).0));
+        of_workload.sort_by_key(|group| (!is_default(group.any()), plainest_first(group).0));
     }
     grouped_by_fit(groups, |set, group| {
         set.iter().all(|it| same_but_system(it, group))

@@ -15,7 +15,7 @@ use crate::raft::Payload;
 const SHORT_BYTES: u64 = 64 << 10;
 /// A short segment is also at most 1/8 of a usual one. On a small disk, its unused end would otherwise take the space that
 /// dropping messages needs.
-const SHORT_PART: u64 = 8;
+const SHORT_DIVISOR: u64 = 8;
 
 impl Log {
     /// Gives the log a ballast file. Entries may use the ballast's space only if `drops_messages` is set. That function
@@ -45,7 +45,7 @@ impl Log {
             return Ok(false);
         }
         let segment = self.make_short(&self.next_header(), bytes)?;
-        Ok(segment.map(|segment| self.go_on_in(segment)).is_some())
+        Ok(segment.map(|segment| self.switch_to(segment)).is_some())
     }
 
     /// Begins a usual segment with space for a batch of `bytes`. If the disk is full, it first removes the dropped segments.
@@ -56,10 +56,10 @@ impl Log {
             && self.oldest_file < self.oldest
             && let Some(short) = self.make_short(&self.next_header(), 0)?
         {
-            self.go_on_in(short);
+            self.switch_to(short);
             segment = self.make_usual(&self.next_header(), bytes)?;
         }
-        Ok(segment.map(|segment| self.go_on_in(segment)).is_some())
+        Ok(segment.map(|segment| self.switch_to(segment)).is_some())
     }
 
     /// Makes a usual segment; none if it does not fit next to the ballast.
@@ -91,7 +91,7 @@ impl Log {
     }
 
     fn short_bytes(&self) -> u64 {
-        SHORT_BYTES.min(self.options.segment_bytes / SHORT_PART)
+        SHORT_BYTES.min(self.options.segment_bytes / SHORT_DIVISOR)
     }
 
     fn make(
@@ -120,7 +120,7 @@ impl Log {
     }
 
     /// Seals the current segment, and appends to a new one from now on.
-    fn go_on_in(&mut self, segment: Segment) {
+    fn switch_to(&mut self, segment: Segment) {
         let id = self.segment.id;
         let sealed = Sealed {
             id,

@@ -139,7 +139,7 @@ pub(super) async fn connect(
         status: None,
     };
     let full = Hello {
-        status: Some(member_status::towards(local, peer)),
+        status: Some(member_status::status_for(local, peer)),
         ..plain.clone()
     };
     match introduce(local, address, &full).await {
@@ -172,7 +172,7 @@ async fn introduce(
         .await
         .map_err(|_| ConnectError::HandshakeTimeout)??;
     if let Some(theirs) = welcome.status()
-        && !member_status::heed(local, theirs, Dialler::ThisReplica)
+        && !member_status::act_on(local, theirs, Dialler::ThisReplica)
     {
         // The node is ending.
         return std::future::pending().await;
@@ -217,14 +217,14 @@ pub(super) async fn welcome(
     let checked = match &hello.status {
         Some(theirs)
             if hello.to == local.context.id
-                && !member_status::heed(local, theirs, Dialler::Peer) =>
+                && !member_status::act_on(local, theirs, Dialler::Peer) =>
         {
             Err(Refusal::Lost(hello.to))
         }
         _ => check(local, &hello),
     };
     let understands = hello.status.is_some();
-    let status = understands.then(|| member_status::towards(local, hello.from));
+    let status = understands.then(|| member_status::status_for(local, hello.from));
     let answer = match checked {
         Ok(()) => Welcome::Accepted {
             directory_id: local.identity.directory_id.clone(),

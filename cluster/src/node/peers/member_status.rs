@@ -43,7 +43,7 @@ struct Contact {
 }
 
 /// What this replica says about itself and about `peer`.
-pub(super) fn towards(local: &Local, peer: NodeId) -> MemberStatus {
+pub(super) fn status_for(local: &Local, peer: NodeId) -> MemberStatus {
     let roster = local.context.shared.roster();
     MemberStatus {
         newest_kind: NEWEST_KIND,
@@ -82,7 +82,7 @@ fn role(members: &Members, id: NodeId) -> MemberRole {
 }
 
 /// Acts on what a peer says. Returns false if this replica ends because of it.
-pub(super) fn heed(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> bool {
+pub(super) fn act_on(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> bool {
     let context = &local.context;
     let (id, peer, roster) = (context.id, theirs.sender, context.shared.roster());
     let contact = Contact {

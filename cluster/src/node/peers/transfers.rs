@@ -16,7 +16,6 @@ use tokio::time::timeout;
 use super::outbox::Outboxes;
 use super::wire::{Frame, Piece, Transfer};
 use crate::chat::{Chat, SessionLimits};
-use crate::env::blocking;
 use crate::log::{Ballast, CheckpointFile, Durability, LogReader, NewCheckpoint, is_out_of_space};
 use crate::node::mailboxes::consensus::Input;
 use crate::node::shared::context::Context;
@@ -109,7 +108,7 @@ impl Transfers {
         self.arriving = None;
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
         let ballast = found_no_space.then(|| self.ballast.clone());
-        let discarded = self.blocking(move || {
+        let discarded = self.context.blocking(move || {
             ballast.inspect(Ballast::release);
             NewCheckpoint::discard_received(disk.as_ref(), &directory)
         });
@@ -209,13 +208,14 @@ impl Transfers {
                 let durability = self.durability;
                 tracing::info!(leader, index = piece.index, "receiving a checkpoint");
                 let receive = move || NewCheckpoint::receive(disk, &directory, at, durability);
-                (self.blocking(receive).await?, Window::default())
+                (self.context.blocking(receive).await?, Window::default())
             }
         };
         // A piece may arrive twice. Only the first one leads to the next.
         if file.received() == piece.offset {
             let (index, length) = (piece.index, piece.length);
             file = self
+                .context
                 .blocking(move || file.append(&piece.bytes).map(|()| file))
                 .await?;
             if file.received() >= length {
@@ -246,6 +246,7 @@ impl Transfers {
         let observer = self.context.env.observer.clone();
         let committed = self.committed();
         let index = self
+            .context
             .blocking(move || {
                 let checkpoint = file.verify().map_err(io::Error::other)?;
                 let chat = Chat::restore(checkpoint.state, sessions).map_err(io::Error::other)?;
@@ -266,17 +267,5 @@ impl Transfers {
             self.context.fatal.start_again(reason);
         }
         Ok(())
-    }
-
-    /// Runs blocking work on another thread.
-    async fn blocking<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> io::Result<T> + Send + 'static,
-    ) -> io::Result<T> {
-        match blocking(self.context.env.spawner.as_ref(), work).await {
-            Some(done) => done,
-            // The node is stopping, which ends this actor too.
-            None => std::future::pending().await,
-        }
     }
 }

@@ -25,6 +25,17 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    /// Runs an actor's blocking work on another thread. It never returns if the node stops first, which ends the actor too.
+    pub(crate) async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        match blocking(self.env.spawner.as_ref(), work).await {
+            Some(done) => done,
+            None => std::future::pending().await,
+        }
+    }
+
     pub(crate) fn new(id: NodeId, env: Env, lanes: Lanes, lasting: LastingCounters) -> Self {
         Context {
             id,

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use super::drops::{Drops, SPACE_CHECK_INTERVAL};
 use crate::chat::{Chat, Image, SessionLimits};
-use crate::env::{Disk, blocking};
+use crate::env::Disk;
 use crate::log::{
     Ballast, Checkpoint, CheckpointError, Durability, Log, LogReader, NewCheckpoint,
     is_out_of_space,
@@ -101,7 +101,10 @@ impl Checkpoints {
     /// Publishes how much space the disk has left. Returns whether another segment fits.
     async fn measure_free_space(&self) -> bool {
         let ballast = self.ballast.clone();
-        let space = self.blocking(move || ballast.measure_free_space()).await;
+        let space = self
+            .context
+            .blocking(move || ballast.measure_free_space())
+            .await;
         self.context.shared.set_free_space(space);
         space.beside_ballast.is_some()
     }
@@ -120,12 +123,12 @@ impl Checkpoints {
         let begun = self.context.now();
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
         let (durability, image) = (self.durability, image.clone());
-        let written = self.blocking(move || {
+        let written = self.context.blocking(move || {
             let mut new = NewCheckpoint::create(disk, &directory, at, durability)?;
             image.encode(|piece| new.write(piece)).map(|()| new)
         });
         let new = written.await?;
-        self.blocking(move || new.publish()).await?;
+        self.context.blocking(move || new.publish()).await?;
         self.written = at.0;
         let metrics = &self.context.metrics;
         metrics.checkpoint_index.set(gauge_value(at.0));
@@ -150,7 +153,7 @@ impl Checkpoints {
 
     async fn log_holds(&self, entry: (LogIndex, Term)) -> io::Result<bool> {
         let reader = self.reader.clone();
-        let holds = self.blocking(move || reader.holds(entry));
+        let holds = self.context.blocking(move || reader.holds(entry));
         holds.await.map_err(io::Error::other)
     }
 
@@ -159,21 +162,13 @@ impl Checkpoints {
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
         let ballast =
             (found_no_space && self.drops.retention.is_on()).then(|| self.ballast.clone());
-        self.blocking(move || {
-            // If this fails too, the next checkpoint replaces the file.
-            let _ = NewCheckpoint::discard(disk.as_ref(), &directory);
-            ballast.inspect(Ballast::release);
-        })
-        .await;
-    }
-
-    /// Runs blocking work on another thread.
-    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
-        match blocking(self.context.env.spawner.as_ref(), work).await {
-            Some(done) => done,
-            // The node is stopping, which ends this actor too.
-            None => std::future::pending().await,
-        }
+        self.context
+            .blocking(move || {
+                // If this fails too, the next checkpoint replaces the file.
+                let _ = NewCheckpoint::discard(disk.as_ref(), &directory);
+                ballast.inspect(Ballast::release);
+            })
+            .await;
     }
 }
 

@@ -43,16 +43,8 @@ impl ResultDir {
         suite_name: &str,
         started_at: SystemTime,
     ) -> Result<Self, ResultsError> {
-        let suite: String = suite_name
-            .chars()
-            .map(|c| {
-                if c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-') {
-                    c
-                } else {
-                    '-'
-                }
-            })
-            .collect();
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+        let suite = suite_name.replace(|c| !is_plain(c), "-");
         let name = format!("{}-{suite}", utc::compact(started_at));
         fs::create_dir_all(root).map_err(ResultsError::io("make", root))?;
         for attempt in 1..=MAX_SAME_SECOND {

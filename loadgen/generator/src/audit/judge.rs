@@ -186,8 +186,8 @@ impl MessageSink for ReplicaAudit<'_> {
 }
 
 impl ReplicaAudit<'_> {
-    /// The first message of a client that the replica must have. A client sends one message after the other, so its
-    /// messages are dropped in the order of their numbers.
+    /// Returns the number of a client's first message that the replica must still have. A client sends one message at a time,
+    /// so retention drops its messages in the order of their numbers.
     fn first_kept(&self, ledger: &Ledger, seen: &Bitmap) -> u32 {
         if self.kept_from == 0 {
             return 0;

@@ -20,8 +20,8 @@ use crate::engine::findings::Findings;
 pub const CATCH_UP: Duration = Duration::from_secs(30);
 /// The time between two status requests.
 const POLL: Duration = Duration::from_millis(10);
-/// How often the replicas are read at most. They are read again if a write with an unknown outcome was
-/// applied meanwhile, and there are only a few such writes.
+/// The most times that the audit reads the replicas. It reads them again if a write with an unknown outcome was applied in the
+/// meantime, and there are only a few such writes.
 const MAX_ROUNDS: usize = 5;
 
 /// The result of an audit.
@@ -176,7 +176,7 @@ async fn read_and_compare(
     Ok(findings)
 }
 
-/// All replicas have applied the whole log.
+/// The state of a cluster in which all replicas have applied the whole log.
 struct Settled {
     /// The log's last index.
     index: u64,
@@ -204,7 +204,7 @@ async fn settle(
         let settled = answers.iter().all(Result::is_ok)
             && all().next().is_some()
             && all().all(|applied| applied.index == index);
-        // Two equal answers in a row, because a write in a mailbox is not in the log yet.
+        // Wait for two equal answers in a row, because a write that is still in a mailbox is not in the log yet.
         if settled && before == Some(index) {
             let replicas = (1..).zip(urls).zip(answers);
             let readable = replicas.filter_map(|((number, url), answer)| {

@@ -1,5 +1,5 @@
-//! The driver of a user's own program. That speaks a part of Telegraft's HTTP interface, so this uses the parts of Telegraft's
-//! driver.
+//! The driver for a user's own program. Such a program implements a part of Telegraft's HTTP interface, so this driver reuses
+//! the parts of Telegraft's driver.
 
 use std::ffi::{OsStr, OsString};
 use std::io;

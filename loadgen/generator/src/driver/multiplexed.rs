@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::select_ok;
@@ -23,6 +23,7 @@ use super::{
     Endpoint, Failed, InboxRead, Limits, MessageSink, NewMessage, Page, Pool, Populated, Sent,
     Session, SetUpError, SetUpParams, Tries, Trouble,
 };
+use crate::locked;
 
 /// How long a near server may take to say whether it leads.
 const LEADS_LIMIT: Duration = Duration::from_millis(250);
@@ -231,10 +232,6 @@ impl RoomSeqs {
             newest: newest.back().copied().unwrap_or(0),
         }
     }
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Where an attempt goes.

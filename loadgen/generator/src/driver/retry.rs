@@ -22,36 +22,27 @@ const FIRST_PAUSE: Duration = Duration::from_millis(2);
 const LONGEST_PAUSE: Duration = Duration::from_millis(64);
 
 /// Why one try failed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error)]
 pub enum Trouble {
     /// The connection could not be opened, so the request was not sent.
+    #[error("refused")]
     Refused,
     /// The connection broke.
+    #[error("reset")]
     Reset,
     /// No answer came in time.
+    #[error("timeout")]
     Timeout,
     /// The answer cannot be parsed.
+    #[error("malformed")]
     Malformed,
     /// The answer contradicts an earlier one.
+    #[error("wrong")]
     Wrong,
     /// The answer is an error, with the HTTP status of the same meaning.
+    #[error("{0}")]
     Status(u16),
 }
-
-impl fmt::Display for Trouble {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Trouble::Refused => f.write_str("refused"),
-            Trouble::Reset => f.write_str("reset"),
-            Trouble::Timeout => f.write_str("timeout"),
-            Trouble::Malformed => f.write_str("malformed"),
-            Trouble::Wrong => f.write_str("wrong"),
-            Trouble::Status(status) => write!(f, "{status}"),
-        }
-    }
-}
-
-impl std::error::Error for Trouble {}
 
 impl Trouble {
     /// Whether the cluster may have applied the write all the same.

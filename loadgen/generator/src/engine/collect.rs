@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use crate::engine::recorder::{ByKind, Counts, Second, Window, add};
 
 /// The measurements of all threads.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Collected {
     /// The counts of each kind over the whole window.
     pub total: Box<ByKind>,
@@ -67,12 +67,7 @@ impl Collector {
             window,
             pending: BTreeMap::new(),
             hlog,
-            collected: Collected {
-                total: Box::default(),
-                rows: Vec::new(),
-                ok: Vec::new(),
-                p50_us: Vec::new(),
-            },
+            collected: Collected::default(),
         }
     }
 

@@ -1,16 +1,17 @@
 //! The operation `seen`: the time from a send's due time until an online member of its room has the message.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use telegraft_formats::workload::Workload;
 use tokio::time::Instant;
 
+use super::locked;
 use super::recorder::{Counts, Window, put};
 use crate::body::MessageId;
 use crate::plan::People;
 
-/// The most messages that wait for a member; about 200 MB. Further ones count as never seen.
+/// The most messages that wait for a member, which take about 200 MB. Further messages are counted as never seen.
 const MAX_OPEN: usize = 4_000_000;
 
 /// The messages that some online member does not have yet, and the times of all deliveries so far.
@@ -20,7 +21,7 @@ pub struct Deliveries {
     window: Window,
     /// The number of users whose polls are measured. These are the users with the lowest numbers.
     pollers: usize,
-    /// For each room, its members who poll, plus those who listen and read.
+    /// For each room, the number of members who get its messages by polling or by a subscription that they read.
     online: Vec<u32>,
     state: Mutex<Delivering>,
 }
@@ -36,7 +37,7 @@ struct OpenMessage {
     due: Instant,
     /// The number of members that have not received the message yet.
     missing: u32,
-    /// Whether it is in its room for certain: it was acknowledged, or a member has it.
+    /// Whether the message is known to be in its room: it was acknowledged, or a member has received it.
     exists: bool,
 }
 
@@ -61,7 +62,7 @@ impl Deliveries {
         }
     }
 
-    /// Whether this user's reads of its inbox are polls that count.
+    /// Whether this user's reads of its inbox are measured as deliveries.
     pub(crate) fn is_poller(&self, user: u32) -> bool {
         (user as usize) < self.pollers
     }
@@ -72,7 +73,7 @@ impl Deliveries {
         if missing == 0 || !self.window.contains(due) {
             return;
         }
-        let mut state = self.state();
+        let mut state = locked(&self.state);
         if state.open.len() >= MAX_OPEN {
             state.counts.unfinished += u64::from(missing);
             return;
@@ -89,7 +90,7 @@ impl Deliveries {
     }
 
     pub(crate) fn acknowledged(&self, id: MessageId) {
-        if let Some(message) = self.state().open.get_mut(&id) {
+        if let Some(message) = locked(&self.state).open.get_mut(&id) {
             message.exists = true;
         }
     }
@@ -97,7 +98,7 @@ impl Deliveries {
     /// Notes that one member has got these messages just now.
     pub(crate) fn arrived(&self, ids: &[MessageId]) {
         let now = Instant::now();
-        let Delivering { open, counts } = &mut *self.state();
+        let Delivering { open, counts } = &mut *locked(&self.state);
         for id in ids {
             let Some(message) = open.get_mut(id) else {
                 continue;
@@ -116,20 +117,19 @@ impl Deliveries {
 
     /// Whether a member still lacks a message that exists.
     pub(crate) fn is_waiting(&self) -> bool {
-        self.state().open.values().any(|message| message.exists)
+        locked(&self.state)
+            .open
+            .values()
+            .any(|message| message.exists)
     }
 
-    /// Returns the counts. What has not arrived is unfinished, unless the message may not exist.
+    /// Returns the counts. A missing delivery is counted as unfinished, unless its message may never have been stored.
     pub fn counts(&self) -> Counts {
-        let state = self.state();
+        let state = locked(&self.state);
         let mut counts = state.counts.clone();
         let open = state.open.values().filter(|message| message.exists);
         counts.unfinished += open.map(|it| u64::from(it.missing)).sum::<u64>();
         counts
-    }
-
-    fn state(&self) -> MutexGuard<'_, Delivering> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

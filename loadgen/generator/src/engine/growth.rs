@@ -64,7 +64,7 @@ impl Growth {
             let began = Instant::now();
             timed.push((clients[0].another(0, &pool).await?, began.elapsed()));
         }
-        // The median counts: one may meet a stall, and one may come just before a server's tick.
+        // Take the median of three tries: one may hit a stall, and one may come just before a server's tick.
         timed.sort_by_key(|(_, time)| *time);
         let (template, idle) = timed.swap_remove(1);
         let state = State {

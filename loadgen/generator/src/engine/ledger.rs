@@ -28,6 +28,20 @@ impl Bitmap {
         self.0.get(word).is_some_and(|bits| bits & bit != 0)
     }
 
+    /// Adds all members of `other`.
+    pub(super) fn add(&mut self, other: &Bitmap) {
+        self.0.resize(self.0.len().max(other.0.len()), 0);
+        for (word, more) in self.0.iter_mut().zip(&other.0) {
+            *word |= more;
+        }
+    }
+
+    /// The highest member.
+    pub(super) fn last(&self) -> Option<u64> {
+        let word = self.0.iter().rposition(|bits| *bits != 0)?;
+        Some(word as u64 * 64 + u64::from(self.0[word].ilog2()))
+    }
+
     /// The number of members.
     pub fn len(&self) -> u64 {
         self.0.iter().map(|bits| u64::from(bits.count_ones())).sum()

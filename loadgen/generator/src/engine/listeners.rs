@@ -2,7 +2,7 @@
 //! fails. They have threads of their own, so that many deliveries do not delay the sends.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{io, thread};
 
@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::findings::Findings;
 use super::inbox::InboxSoFar;
+use super::locked;
 use super::world::World;
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes, RoutesError};
 use crate::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
@@ -49,12 +50,12 @@ pub enum ListenError {
 #[derive(Debug)]
 pub struct Listeners {
     runtime: Option<Runtime>,
-    shared: Arc<Listened>,
+    shared: Arc<Shared>,
 }
 
 /// What the listeners share.
 #[derive(Debug)]
-struct Listened {
+struct Shared {
     world: Arc<World>,
     routes: Routes,
     connecting: Semaphore,
@@ -80,7 +81,7 @@ impl Listeners {
         if replicas.is_empty() {
             return Err(ListenError::NoReplica(listening.on));
         }
-        let shared = Arc::new(Listened {
+        let shared = Arc::new(Shared {
             world: Arc::clone(world),
             routes: Routes::to(endpoints, Targets::Any)?,
             connecting: Semaphore::new(CONNECTING),
@@ -110,15 +111,14 @@ impl Listeners {
         Ok(listeners)
     }
 
-    /// Waits until all messages have arrived, for `limit` at most. Returns the wrong pages.
+    /// Waits until all messages have arrived, for `limit` at most. Returns the findings about wrong pages.
     pub async fn finish(&self, limit: Duration) -> Findings {
         let deadline = Instant::now() + limit;
         let deliveries = self.shared.world.deliveries.get();
         while deliveries.is_some_and(|it| it.is_waiting()) && Instant::now() < deadline {
             sleep(POLL).await;
         }
-        let findings = self.shared.findings.lock();
-        findings.unwrap_or_else(PoisonError::into_inner).clone()
+        locked(&self.shared.findings).clone()
     }
 }
 
@@ -131,9 +131,10 @@ impl Drop for Listeners {
     }
 }
 
-/// Runs one listener. It reports its first page to `ready`. After that, it either `reads` or leaves its socket alone.
+/// Runs one listener. It reports its first page to `ready`. After that it reads further pages if `reads` is set, and otherwise
+/// keeps its socket open without reading.
 async fn listen(
-    shared: Arc<Listened>,
+    shared: Arc<Shared>,
     user: u32,
     at: ReplicaIndex,
     reads: bool,
@@ -166,13 +167,10 @@ async fn listen(
                 listener.at = (listener.at + 1) % shared.routes.count();
                 sleep(RECONNECT_PAUSE).await;
             }
-            // The cluster has dropped messages. Those that follow count as unfinished.
+            // The cluster has dropped messages that this listener needs. Its later deliveries are counted as unfinished.
             Err(failed) if failed.trouble == Trouble::Status(410) => return,
             Err(failed) => {
-                let mut findings = shared
-                    .findings
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner);
+                let mut findings = locked(&shared.findings);
                 return findings.add(|| format!("listener {user} was told: {}", failed.detail));
             }
         }
@@ -180,7 +178,7 @@ async fn listen(
 }
 
 struct Listener<'a> {
-    shared: &'a Listened,
+    shared: &'a Shared,
     inbox: InboxSoFar<'a>,
     at: ReplicaIndex,
     cursor: Option<String>,
@@ -190,7 +188,7 @@ struct Listener<'a> {
 impl Listener<'_> {
     /// Takes the next page, and subscribes first if it must. After an error there is no subscription.
     async fn next_page(&mut self) -> Result<(), Failed> {
-        let Listened { world, routes, .. } = self.shared;
+        let Shared { world, routes, .. } = self.shared;
         let next = async {
             let mut subscription = match self.subscription.take() {
                 Some(subscription) => subscription,

@@ -22,7 +22,7 @@ mod thread;
 pub mod world;
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 pub use set_up::set_up;
@@ -38,20 +38,17 @@ use self::thread::ThreadLoad;
 use crate::driver::{OPERATION_DEADLINE, Pool};
 use crate::engine::client::Client;
 use crate::engine::recorder::{Second, Timing, Window, Writes};
+use crate::locked;
 use crate::plan::{ClientPlan, Timeline};
 pub use crate::stop::Stop;
 
 /// How long open operations may take after the window: each has an outcome by its deadline.
 pub const DRAIN: Duration = OPERATION_DEADLINE.saturating_add(Duration::from_secs(1));
-/// The highest number of seconds, of all threads together, that wait to be collected. Each thread
-/// keeps its further ones.
+/// The capacity of the channel that carries each thread's per-second measurements to the collector. If it is full, a thread
+/// keeps its measurements until there is space.
 pub const SECONDS_CAPACITY: usize = 64;
 /// The most connections that are opened at a time before the load. More could overflow a replica's queue of new connections.
 const CONNECTING: usize = 64;
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Why the generator failed.
 #[derive(Debug, thiserror::Error)]
@@ -205,10 +202,9 @@ impl Load {
         let plans: Vec<LoadPlan> = match self.work {
             LoadPlan::Closed(plans) => {
                 let mut dealt = Vec::from_iter((0..count).map(|_| Vec::new()));
-                plans
-                    .into_iter()
-                    .enumerate()
-                    .for_each(|(nth, plan)| dealt[nth % count].push(plan));
+                for (nth, plan) in plans.into_iter().enumerate() {
+                    dealt[nth % count].push(plan);
+                }
                 dealt.into_iter().map(LoadPlan::Closed).collect()
             }
             LoadPlan::Open {

@@ -22,6 +22,7 @@ use telegraft_formats::results::{LatencyUs, Operation, RunRow, SCHEMA_VERSION, T
 use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
+use super::ledger::Bitmap;
 use crate::driver::{Tries, Trouble};
 use crate::engine::backlog::Backlog;
 use crate::engine::client::Ending;
@@ -43,17 +44,17 @@ pub struct Window {
 }
 
 impl Window {
-    /// Whether an operation that is due at `moment` counts.
+    /// Whether an operation that is due at `moment` belongs to the measured time.
     pub fn contains(&self, moment: Instant) -> bool {
         self.from <= moment && moment < self.to
     }
 
-    /// Whether a time of waiting overlaps the window.
+    /// Whether the time from `due` to `done` overlaps the window.
     fn overlaps(&self, due: Instant, done: Instant) -> bool {
         self.contains(due.max(self.from)) && done >= self.from
     }
 
-    /// Returns the share of a time of waiting that lies in the window.
+    /// Returns the share of the time from `due` to `done` that lies in the window.
     fn part_of(&self, due: Instant, done: Instant) -> f64 {
         if self.from <= due && done < self.to {
             1.0
@@ -70,8 +71,8 @@ impl Window {
         (whole + usize::from(length.subsec_nanos() > 0)).max(1)
     }
 
-    /// Returns the number of the second that has the moment `since` its beginning. Operations that complete while the run drains
-    /// count in the last second.
+    /// Returns the number of the second that contains the time `since` the window's start. Operations that complete while the
+    /// run drains belong to the last second.
     fn second_at(&self, since: Duration) -> usize {
         let last = self.seconds() - 1;
         usize::try_from(since.as_secs()).map_or(last, |second| second.min(last))
@@ -170,7 +171,7 @@ impl Counts {
         let service_at = |per_mille| LatencyUs::at(service, per_mille, self.missed());
         let mut ok_per_s = self.completed / seconds;
         if self.completed.fract() > 0.0 {
-            // The parts of operations are an estimate, for which six digits are plenty.
+            // With fractions of operations the rate is an estimate, so round it to six digits.
             ok_per_s = format!("{ok_per_s:.5e}").parse().expect("it is a number");
         }
         RunRow {
@@ -276,7 +277,7 @@ pub struct Timing {
     pub queue: Histogram<u64>,
     /// How late the runtime's timers fired.
     pub delay: Histogram<u64>,
-    /// The share of the time in which the busiest thread had a processor.
+    /// The share of the time in which the busiest thread was running on a processor.
     pub busy: f64,
     /// The most operations of an open loop that were open at a time. It is the sum over the threads.
     pub most_open: usize,
@@ -307,44 +308,30 @@ impl Timing {
 
 /// The milliseconds since the start of the window in which a write succeeded, as a bitmap.
 #[derive(Clone, Debug, Default)]
-pub struct Writes(Vec<u64>);
+pub struct Writes(Bitmap);
 
 impl Writes {
     fn insert(&mut self, since: Duration) {
-        let milli = usize::try_from(since.as_millis()).expect("runs are bounded");
-        let word = milli / 64;
-        if self.0.len() <= word {
-            self.0.resize(word + 1, 0);
-        }
-        self.0[word] |= 1 << (milli % 64);
+        let milli = u32::try_from(since.as_millis()).expect("runs are bounded");
+        self.0.insert(milli);
     }
 
     /// Adds the writes of another thread.
     pub fn add(&mut self, other: &Writes) {
-        let words = self.0.len().max(other.0.len());
-        self.0.resize(words, 0);
-        for (word, more) in self.0.iter_mut().zip(&other.0) {
-            *word |= more;
-        }
+        self.0.add(&other.0);
     }
 
     /// Returns the last millisecond in which a write succeeded.
     pub fn last(&self) -> Option<u64> {
-        let word = self.0.iter().rposition(|bits| *bits != 0)?;
-        Some(word as u64 * 64 + u64::from(self.0[word].ilog2()))
+        self.0.last()
     }
 
     /// Returns the longest time without a successful write that begins between `lost` and `until`. It lasts until the next
     /// write, or until `until` if none follows. All times are in milliseconds.
     pub fn longest_gap(&self, lost: u64, until: u64) -> u64 {
-        let written = |at: &u64| {
-            let word = usize::try_from(at / 64).expect("runs are bounded");
-            self.0
-                .get(word)
-                .is_some_and(|bits| bits >> (at % 64) & 1 == 1)
-        };
+        let written = |at: &u64| u32::try_from(*at).is_ok_and(|at| self.0.contains(at));
         let (mut last, mut longest) = (lost, 0);
-        let next = (until..self.0.len() as u64 * 64).find(written);
+        let next = (until..=self.last().unwrap_or(0)).find(written);
         for at in (lost..until).filter(written).chain([next.unwrap_or(until)]) {
             longest = longest.max(at.saturating_sub(last));
             last = at;
@@ -424,14 +411,14 @@ impl Recorder {
     }
 
     /// Removes and returns the next second that is over.
-    pub fn take_over(&mut self) -> Option<Second> {
+    pub fn pop_finished(&mut self) -> Option<Second> {
         self.over.pop_front()
     }
 
     /// Records the outcome of an operation.
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         self.started = self.started.saturating_sub(1);
-        // An answer such as 404 or a wrong one does not show that the cluster has too much to do.
+        // A final error such as 404, or a wrong answer, is no sign of overload, so it does not add to the backlog.
         let is_final = |it: &Trouble| !it.is_transient() && *it != Trouble::Status(429);
         if let Some(backlog) = &mut self.backlog
             && (outcome == Ending::Ok || !tries.troubles.last().is_some_and(is_final))
@@ -481,7 +468,7 @@ impl Recorder {
         self.count(carried.kind, carried.times, Ending::Ok, &carried.tries);
     }
 
-    /// Goes on to the second in which an operation ended, and counts a success for the rate.
+    /// Advances to the second in which an operation ended, and adds a success to the throughput.
     fn complete(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
         let since = times.done - window.from;
         self.reach(window.second_at(since));
@@ -494,13 +481,9 @@ impl Recorder {
             None => window.part_of(times.due, times.done),
         };
         if window.contains(times.done) {
-            // If its second was passed on already, it counts at the start of the next one.
-            let is_late = since.as_secs() < self.second as u64;
-            counts.ok_per_100ms.0[if is_late {
-                0
-            } else {
-                since.subsec_millis() as usize / 100
-            }] += 1;
+            // If the operation's second was already passed on, the operation is counted at the start of the current one.
+            let in_second = since.saturating_sub(Duration::from_secs(self.second as u64));
+            counts.ok_per_100ms.0[in_second.subsec_millis() as usize / 100] += 1;
         }
         if kind == Kind::Send && times.done >= window.from {
             self.writes.insert(since);

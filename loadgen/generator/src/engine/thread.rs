@@ -94,8 +94,8 @@ impl Shared {
     }
 }
 
-/// Runs a thread. It connects so many of its clients at a time, until the given moment at most. Then it drops `connecting`, and
-/// waits for its `load`.
+/// Runs a thread. It connects `together` clients at a time, but not beyond `until`. Then it drops `connecting` to signal that
+/// it is ready, and waits for its `load`.
 pub(super) fn main(
     mut clients: Vec<Client>,
     pool: Pool,
@@ -223,14 +223,11 @@ impl Shared {
             }
         }
         recorder.finish();
-        while let Some(second) = recorder.take_over() {
+        while let Some(second) = recorder.pop_finished() {
             // The receiver may have been dropped; ignore the error.
             let _ = seconds.send(second).await;
         }
-        let recording = self
-            .recording
-            .into_inner()
-            .unwrap_or_else(PoisonError::into_inner);
+        let recording = locked(&self.recording).take();
         Loaded {
             clients,
             writes: recorder.writes,
@@ -368,7 +365,7 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
         tokio::select! {
             waited = timer.until(shared.moment(due)) => {
                 if let Err(error) = waited {
-                    // Tokio's timer is too coarse, but not wrong. The recorded lag will show it.
+                    // Fall back to tokio's timer, which is coarse but correct. The recorded lag will show the difference.
                     tracing::warn!(%error, "the high-resolution timer failed");
                     sleep_until(shared.moment(due)).await;
                 }
@@ -386,7 +383,7 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
     locked(queue).end_at(end, |place| shared.wake[place].notify_one());
 }
 
-/// Adds clients while the thread lacks some, and passes each to `added` when it has its connection. It has `clients` at first.
+/// Adds clients while the thread has too few, and passes each to `added` once it is connected. `clients` is the initial number.
 async fn add_clients(
     shared: Arc<Shared>,
     growth: Arc<Growth>,
@@ -395,7 +392,7 @@ async fn add_clients(
     added: mpsc::Sender<Client>,
 ) {
     let queue = shared.queue.as_ref().expect("an open load has a queue");
-    // Sessions are opened on other connections than those of the load, so that no operation finds its connection taken.
+    // Sessions are opened on separate connections, so that they never occupy a connection that an operation needs.
     let (mut for_sessions, mut opening) = (Pool::default(), JoinSet::new());
     while !shared.stop.is_stopped() {
         let before = shared.waiting(Instant::now());
@@ -437,7 +434,7 @@ async fn send_seconds(shared: Arc<Shared>, seconds: mpsc::Sender<Second>) {
         // Reserve room first: if this task is cancelled while it waits, the second is still in the
         // recorder.
         while let Ok(place) = seconds.reserve().await {
-            let Some(second) = locked(&shared.recorder).take_over() else {
+            let Some(second) = locked(&shared.recorder).pop_finished() else {
                 break;
             };
             place.send(second);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use telegraft_cluster::http::Consistency;
 use telegraft_formats::systems::{Promise, Promises};
@@ -70,7 +70,7 @@ pub struct World {
     pub rooms: Vec<u64>,
     /// Whether clients of other machines act for the same users.
     pub users_are_shared: bool,
-    /// Who still waits for which message; set when a load begins that measures this.
+    /// Tracks which members still wait for which message. It is set at the start of a load that measures deliveries.
     pub deliveries: OnceLock<Deliveries>,
     /// For each room, the highest `seq` that any client has read or that was acknowledged to it.
     seen: Vec<AtomicU64>,
@@ -128,7 +128,6 @@ impl World {
 
     /// Locks what a user has read. Callers hold the lock for moments only, never across a request.
     pub fn state(&self, user: u32) -> MutexGuard<'_, UserState> {
-        let state = &self.states[user as usize];
-        state.lock().unwrap_or_else(PoisonError::into_inner)
+        crate::locked(&self.states[user as usize])
     }
 }

@@ -228,7 +228,7 @@ impl Bench {
         if run.duration >= SHORTEST_LISTED || done.judgement.flaw.is_some() {
             progress.done(&summary);
         } else {
-            progress.done_in_passing(&summary);
+            progress.done_briefly(&summary);
         }
         Ok(Some(done))
     }

@@ -1,7 +1,7 @@
 //! The replicas' data that killed runs of a suite have left behind.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirEntry, FileType};
+use std::fs::{self, DirEntry};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
@@ -32,10 +32,8 @@ impl Leftovers {
         let data = results.path().join(DATA);
         let (mut runs, mut probes) = (Vec::new(), Vec::new());
         // Do not follow symbolic links: a run makes none.
-        match kind(&data)? {
-            None => return Ok(Leftovers { data, runs, probes }),
-            Some(kind) if !kind.is_dir() => return Err(ResumeError::NotOurs(data)),
-            Some(_) => {}
+        if !is_directory(&data)? {
+            return Ok(Leftovers { data, runs, probes });
         }
         for entry in fs::read_dir(&data).map_err(ResultsError::io("read", &data))? {
             let entry = entry.map_err(ResultsError::io("read", &data))?;
@@ -45,13 +43,9 @@ impl Leftovers {
         }
         for run in missing {
             let path = data.join(run);
-            match kind(&path)? {
-                None => {}
-                Some(kind) if !kind.is_dir() => return Err(ResumeError::NotOurs(path)),
-                Some(_) => {
-                    check_run(&path)?;
-                    runs.push(path);
-                }
+            if is_directory(&path)? {
+                check_run(&path)?;
+                runs.push(path);
             }
         }
         Ok(Leftovers { data, runs, probes })
@@ -85,13 +79,13 @@ fn check_run(path: &Path) -> Result<(), ResumeError> {
     Ok(())
 }
 
-/// Returns the type of the entry at `path`, without following a symbolic link; none if there is no
-/// entry.
-fn kind(path: &Path) -> Result<Option<FileType>, ResultsError> {
+/// Whether there is a directory at `path`. Anything else there, a symbolic link too, is an error.
+fn is_directory(path: &Path) -> Result<bool, ResumeError> {
     match fs::symlink_metadata(path) {
-        Ok(found) => Ok(Some(found.file_type())),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(ResultsError::io("look at", path)(error)),
+        Ok(found) if found.is_dir() => Ok(true),
+        Ok(_) => Err(ResumeError::NotOurs(path.to_owned())),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(ResultsError::io("look at", path)(error).into()),
     }
 }
 

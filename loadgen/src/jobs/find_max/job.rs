@@ -117,13 +117,10 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
         return Err(SearchError::Faults(own.name).into());
     }
     let max_per_s = job.max_per_s.unwrap_or(MAX_RATE_PER_S);
-    let start_per_s = match job.start_per_s {
-        Some(start) => start,
-        None => {
-            let start = own.arrival.peak().unwrap_or(START_PER_S);
-            start.max(MIN_RATE_PER_S).min(max_per_s)
-        }
-    };
+    let usual = own.arrival.peak().unwrap_or(START_PER_S);
+    let start_per_s = job
+        .start_per_s
+        .unwrap_or(usual.max(MIN_RATE_PER_S).min(max_per_s));
     let options = Options {
         start_per_s,
         max_per_s,

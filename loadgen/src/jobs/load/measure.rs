@@ -54,7 +54,7 @@ pub(crate) fn run_on(
     }
 }
 
-/// Returns where a run on the cluster is done.
+/// Returns the context of a run on a cluster that is already up.
 pub(crate) fn context_on<'a>(
     cluster: &'a TargetCluster,
     results: &'a ResultDir,

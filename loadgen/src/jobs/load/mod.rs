@@ -29,8 +29,8 @@ use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_di
 
 /// The longest time until `--start-at`. A later start is taken for a mistake.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3600);
-/// A shard notes that its clock differs from the cluster's from the first of these on, in seconds. From the second on, the user
-/// cannot have meant the cluster's clock.
+/// Two thresholds for the offset between a shard's clock and the cluster's, in seconds. From the first, the shard prints a
+/// note. From the second, it uses its own clock for `--start-at`, because the user cannot have meant the cluster's.
 const CLOCK_OFFSETS_S: (f64, f64) = (0.1, 60.0);
 
 /// What to load, and how.
@@ -142,7 +142,7 @@ pub async fn run(
     Ok(run_and_judge(job, interrupt).await?.0)
 }
 
-/// Does the same as [`run`], and says how the run stands with its goals.
+/// Does the same as [`run`], and also returns whether the run met its goals.
 ///
 /// # Errors
 /// See [`run`].

@@ -92,13 +92,13 @@ impl Run {
         })
     }
 
-    /// Whether its clients need no open file each.
+    /// Whether the run's clients share connections, so that they do not need an open file each.
     fn shares_sockets(&self, workload: &Workload) -> bool {
         let files = workload.open_files(self.promises().has(Promise::Socket));
         files == workload.listeners() || driver::of(self.system).package().is_some()
     }
 
-    /// Notes how many connections an open loop used and lacked, if it could have so many.
+    /// Records how many connections an open loop used, and how many it needed beyond the `allowed` ones.
     pub(super) fn note_connections(
         &self,
         scenario: &Scenario,
@@ -111,23 +111,15 @@ impl Run {
         let total = &measured.collected.total;
         let due = all(total).due().max(1) as f64;
         let of_kind = |kind: Kind| {
-            Some(
-                backlog
-                    .fastest(kind)?
-                    .mul_f64(total[kind.index()].due() as f64 / due),
-            )
+            let share = total[kind.index()].due() as f64 / due;
+            Some(backlog.fastest(kind)?.mul_f64(share))
         };
         let idle: Duration = Kind::ALL.into_iter().filter_map(of_kind).sum();
         let needed = scenario.most_due_within(idle * SLOW) / self.share.of as usize;
-        for (measure, count) in [
-            (MeasuredColumn::ConnectionsUsed, measured.timing.most_open),
-            (
-                MeasuredColumn::ConnectionsLacking,
-                needed.saturating_sub(allowed),
-            ),
-            (MeasuredColumn::ConnectionsAllowed, allowed),
-        ] {
-            measured.measures.set(measure, Some(count as f64));
-        }
+        let lacking = needed.saturating_sub(allowed);
+        let mut set = |column, count: usize| measured.measures.set(column, Some(count as f64));
+        set(MeasuredColumn::ConnectionsUsed, measured.timing.most_open);
+        set(MeasuredColumn::ConnectionsLacking, lacking);
+        set(MeasuredColumn::ConnectionsAllowed, allowed);
     }
 }

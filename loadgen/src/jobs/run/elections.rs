@@ -25,7 +25,7 @@ use crate::launch::pauses::Pauses;
 const POLL: Duration = Duration::from_millis(1);
 /// How often they are asked whether they have caught up.
 const SLOW_POLL: Duration = Duration::from_millis(10);
-/// An election is given so many of the longest timeouts.
+/// An election's time limit is this multiple of the longest election timeout.
 const TIMEOUTS_IN_LIMIT: u32 = 10;
 /// The lower bound for the time limit of an election.
 const LEAST_LIMIT: Duration = Duration::from_millis(1_500);
@@ -37,10 +37,10 @@ const MESSAGE_BYTES: usize = 128;
 const STREAM: u64 = 0xe1ec;
 
 /// A leader's number in the [`Inspector`], and its term.
-type Reign = (u64, u64);
+type Leadership = (u64, u64);
 
 /// A cluster whose leaders are killed.
-struct Series<'a> {
+struct ElectionRunner<'a> {
     run_id: &'a str,
     members: &'a [Replica],
     inspector: Inspector,
@@ -74,7 +74,7 @@ impl Run {
         let timing = self.added.timing().expect("the suite has checked it");
         // The client's connections have ended with the threads of the load.
         let client = measured.clients.remove(0).moved_to(&Pool::default());
-        let mut series = Series {
+        let mut series = ElectionRunner {
             run_id: &self.id,
             members,
             inspector: inspector_of(members),
@@ -87,7 +87,7 @@ impl Run {
         while measured.elections.len() < count && !stop.is_stopped() {
             let (held, began) = (measured.elections.len(), Instant::now());
             progress.stage(&format!("election {} of {count}", held + 1));
-            let calm = timeout(CATCH_UP + series.limit, series.random_calm_moment());
+            let calm = timeout(CATCH_UP + series.limit, series.wait_for_kill_time());
             let row = match stop.unless_stopped(calm).await {
                 Some(Ok(old)) => series.replace(old, cluster, stop).await?,
                 _ => None,
@@ -124,9 +124,9 @@ impl Run {
     }
 }
 
-impl Series<'_> {
+impl ElectionRunner<'_> {
     /// Returns the leader, if all members are in its term and have applied its whole log.
-    async fn calm_reign(&self) -> Option<Reign> {
+    async fn stable_leader(&self) -> Option<Leadership> {
         let statuses = self.inspector.statuses().await;
         let (number, term) = leader(&statuses)?;
         let last_index = statuses[&number].last_index;
@@ -137,16 +137,16 @@ impl Series<'_> {
     }
 
     /// Waits until all members have caught up, and then for a random point between two heartbeats.
-    async fn random_calm_moment(&mut self) -> Reign {
+    async fn wait_for_kill_time(&mut self) -> Leadership {
         loop {
-            let Some(reign) = self.calm_reign().await else {
+            let Some(leadership) = self.stable_leader().await else {
                 sleep(SLOW_POLL).await;
                 continue;
             };
             // After one interval, the last message to each follower is the same heartbeat.
             sleep(self.heartbeat.mul_f64(1.0 + self.draws.unit())).await;
-            if self.calm_reign().await == Some(reign) {
-                return reign;
+            if self.stable_leader().await == Some(leadership) {
+                return leadership;
             }
         }
     }
@@ -154,18 +154,18 @@ impl Series<'_> {
     /// Kills the leader, times its replacement, and starts it again. Returns `None` if the run is stopped meanwhile.
     async fn replace(
         &mut self,
-        old: Reign,
+        old: Leadership,
         cluster: &mut dyn Launcher,
         stop: &Stop,
     ) -> Result<Option<ElectionRow>, FaultError> {
         let mut others = self.members.to_vec();
         let id = others.remove(index_of(old.0)).id;
-        // A question to the dying leader could hang, and would delay the other answers.
+        // A request to the dying leader could hang, and would delay the other answers.
         let survivors = Survivors {
             ids: others.iter().map(|it| it.id).collect(),
             inspector: inspector_of(&others),
         };
-        // This opens the connections before the clock runs.
+        // This opens the connections before the timing begins.
         let opened = stop.unless_stopped(survivors.inspector.statuses()).await;
         if opened.is_none() {
             return Ok(None);
@@ -206,8 +206,8 @@ impl Series<'_> {
             if killed_at.elapsed() > self.limit {
                 return row;
             }
-            if let Some(reign) = leader(&statuses).filter(|(_, term)| *term > old_term) {
-                break reign;
+            if let Some(leadership) = leader(&statuses).filter(|(_, term)| *term > old_term) {
+                break leadership;
             }
             let begun = statuses.values().map(|it| it.term.saturating_sub(old_term));
             row.terms = begun.fold(row.terms, u64::max);

@@ -64,7 +64,7 @@ pub enum RunError {
     /// `--start-at` has passed.
     #[error("--start-at was {:.1} s ago: all shards must set up before it", .0.as_secs_f64())]
     StartPassed(Duration),
-    /// The run was set up so long after `--start-at`.
+    /// The set-up ended this long after `--start-at`.
     #[error("setting up took until {:.1} s after --start-at: choose a later --start-at", .0.as_secs_f64())]
     SetUpTooLong(Duration),
     /// The replicas' addresses cannot be used.

@@ -1,6 +1,5 @@
 //! The steps of a run in their order. They are the same for every system, and for a cluster that is already up.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::thread::available_parallelism;
 use std::time::Duration;
@@ -134,10 +133,8 @@ impl Run {
         if let Some(deliveries) = first.world().deliveries.get() {
             measured.seen = deliveries.counts();
             // The rate of deliveries follows from that of sends. It leaves out the end of the run, in which nobody polls any more.
-            let (sends, length) = (
-                &measured.collected.total[Kind::Send.index()],
-                measured.window.length(),
-            );
+            let sends = &measured.collected.total[Kind::Send.index()];
+            let length = measured.window.length();
             let polled = length
                 .saturating_sub(scenario.workload().unpolled())
                 .max(Duration::from_millis(1));
@@ -148,19 +145,12 @@ impl Run {
         let overflows = listen_overflows().zip(overflows_before);
         let first_fault = steered.as_ref().and_then(|it| Some(it.hits.first()?.0));
         let is_overloaded = is_overloaded(scenario, &measured, first_fault);
-        for (measure, value) in [
-            (MeasuredColumn::Overloaded, Some(f64::from(is_overloaded))),
-            (
-                MeasuredColumn::PausedMs,
-                Some(pauses.since(start).as_millis() as f64),
-            ),
-            (
-                MeasuredColumn::ListenOverflows,
-                overflows.map(|(now, before)| now.saturating_sub(before) as f64),
-            ),
-        ] {
-            measured.measures.set(measure, value);
-        }
+        let overflows = overflows.map(|(now, before)| now.saturating_sub(before) as f64);
+        let paused_ms = pauses.since(start).as_millis() as f64;
+        let measures = &mut measured.measures;
+        measures.set(MeasuredColumn::Overloaded, Some(f64::from(is_overloaded)));
+        measures.set(MeasuredColumn::PausedMs, Some(paused_ms));
+        measures.set(MeasuredColumn::ListenOverflows, overflows);
         let facts = match launcher.zip(steered) {
             Some((launcher, steered)) => {
                 self.check_proxies(launcher, &measured)?;
@@ -174,7 +164,7 @@ impl Run {
                     )
                     .await?;
                 measured.notes.extend(steered.notes);
-                // Only here is the time of all replicas known, and are they on this machine.
+                // The share of other programs needs the processor time of all replicas, and all of them on this machine.
                 if self.hosts.is_empty() {
                     let others = share_of_others(&measured, steered.used.cpu_s);
                     measured.measures.set(MeasuredColumn::MachineOthers, others);
@@ -194,7 +184,7 @@ impl Run {
                 events: Vec::new(),
                 faults: Vec::new(),
                 audit: if steps.audited {
-                    self.audit_awake(&measured, context, (progress, &pauses))
+                    self.audit_with_retry(&measured, context, (progress, &pauses))
                         .await
                 } else {
                     self.without_audit(&measured, audit::Verdict::Skipped)
@@ -266,12 +256,12 @@ impl Run {
             ..*context
         };
         Ok(self
-            .audit_awake(measured, &context, (progress, pauses))
+            .audit_with_retry(measured, &context, (progress, pauses))
             .await)
     }
 
     /// Audits the replicas, once more if this process has slept through the time that they had for their answers.
-    async fn audit_awake(
+    async fn audit_with_retry(
         &self,
         measured: &Measured,
         context: &RunContext<'_>,
@@ -322,10 +312,7 @@ fn share_of_others(measured: &Measured, cluster_cpu_s: f64) -> Option<f64> {
 
 /// Returns the cluster's processor time within the window, in seconds, from the scrapes.
 fn scraped_cpu_s(rows: &[ClusterRow], window: Window) -> f64 {
-    let mut by_replica: BTreeMap<u64, f64> = BTreeMap::new();
-    for row in rows {
-        *by_replica.entry(row.replica).or_default() += row.cpu_cores.unwrap_or(0.0);
-    }
+    let cores = rows.iter().filter_map(|row| row.cpu_cores);
     // Each row covers one second, or all of a shorter window.
-    by_replica.values().sum::<f64>() * window.length().as_secs_f64().min(1.0)
+    cores.fold(0.0, |sum, cores| sum + cores) * window.length().as_secs_f64().min(1.0)
 }

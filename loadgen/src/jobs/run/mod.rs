@@ -198,11 +198,11 @@ pub struct Done {
     pub measured: Measured,
     /// What happened to the cluster.
     pub facts: ClusterFacts,
-    /// Whether the run counts.
+    /// Whether the run is valid.
     pub judgement: Judgement,
     /// The line of `runs.csv` for all operations.
     pub line: RunLine,
-    /// How the run was not steady, if it was not. It counts all the same.
+    /// How the run was not steady, if it was not. An unsteady run is still valid.
     pub unsteady: Option<Flaw>,
     /// Whether all replicas stopped as requested. Always true for a cluster that this run did not start.
     pub stopped: bool,
@@ -264,7 +264,7 @@ impl Run {
         set_up(driver::of(self.system), params, endpoints, self.checks).await
     }
 
-    /// Returns its places, if it has any.
+    /// Returns the run's simulated sites and disks, if it has any.
     pub(crate) fn places(&self) -> Option<Places> {
         Places::of(&self.added, self.replicas).ok()?
     }
@@ -279,7 +279,7 @@ impl Run {
         self.client_rtt + self.entry(targets).unwrap_or_default().1
     }
 
-    /// Whether its sends have ids.
+    /// Whether the run's sends have ids, by which the system recognises a retry.
     fn has_ids(&self) -> bool {
         self.added.value(Setting::Ids) != Some(Value::Word("off"))
     }
@@ -308,13 +308,10 @@ impl Run {
         let timeline = scenario.timeline(self.seed, self.warmup, self.duration)?;
         let targets = scenario.workload().targets;
         let is_spread = targets == Targets::Any && self.entry(targets).is_none();
+        let replicas = context.endpoints.len();
         Ok(LoadPlan::Open {
             timeline: timeline.of_machine(self.share),
-            targets: if is_spread {
-                context.endpoints.len()
-            } else {
-                1
-            },
+            targets: if is_spread { replicas } else { 1 },
             growth: clients.growth.clone(),
         })
     }
@@ -349,13 +346,8 @@ impl Run {
         let until_start = start.saturating_duration_since(Instant::now());
         let began = SystemTime::now() + until_start + self.warmup;
         let (threads, allowed) = (clients.threads.count(), clients.allowed());
-        let (recording, parts) = match record {
-            Some(path) => {
-                let begun = Recording::begin(path, threads)?;
-                (Some(begun.0), begun.1)
-            }
-            None => (None, Vec::new()),
-        };
+        let begun = record.map(|path| Recording::begin(path, threads));
+        let (recording, parts) = begun.transpose()?.unzip();
         let (seconds, collected) = mpsc::channel(SECONDS_CAPACITY);
         let load = Load {
             work: self.work(scenario, context, &clients)?,
@@ -365,7 +357,7 @@ impl Run {
             drain: self.drain,
             stop: context.stop.clone(),
             seconds,
-            recording: parts,
+            recording: parts.unwrap_or_default(),
         };
         let hlog = context.results.create_interval_hlog(&self.id, began)?;
         let kinds = scenario.kinds().to_vec();
@@ -385,10 +377,9 @@ impl Run {
         };
         let scraping = async {
             let ended = async {
-                let stop = context.stop.clone();
                 tokio::select! {
                     () = sleep_until(window.to) => {}
-                    () = stop.stopped() => {}
+                    () = context.stop.stopped() => {}
                     _ = is_over => {}
                 }
             };
@@ -549,7 +540,7 @@ fn wrong_answers(measured: &Measured) -> Findings {
     findings
 }
 
-/// Waits for a stop during the audit. A stop before it does not count, because an interrupted run
+/// Waits for a stop during the audit. It ignores an earlier stop, because an interrupted run
 /// is audited too.
 async fn interrupted(stop: &Stop) {
     if stop.is_stopped() {

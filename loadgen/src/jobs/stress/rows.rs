@@ -50,7 +50,7 @@ pub(super) async fn pass_seconds(
             } else {
                 recorder.pass(Instant::now(), 0);
             }
-            passed.extend(std::iter::from_fn(|| recorder.take_over()));
+            passed.extend(std::iter::from_fn(|| recorder.pop_finished()));
         }
         for second in passed {
             // The receiver has been dropped only if a file could not be written. Its own error says so.

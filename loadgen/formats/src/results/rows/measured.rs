@@ -1,6 +1,7 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
-//! A new column needs a variant of [`MeasuredColumn`], its place in `column.rs`, the code that sets it, and a line in `docs/files.md`.
+//! A new column needs a variant of [`MeasuredColumn`], its place in `column.rs`, the code that sets it, and a line in
+//! `docs/files.md`.
 
 use std::collections::BTreeMap;
 
@@ -22,8 +23,8 @@ pub enum MeasuredColumn {
     ListenOverflows,
     /// The fixed number of an open loop's connections, or their bound.
     ConnectionsAllowed,
-    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack it, and so do earlier versions, whose
-    /// rate is `ok` divided by `duration_s`.
+    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack it, and so do earlier versions,
+    /// whose rate is `ok` divided by `duration_s`.
     Overloaded,
 }
 

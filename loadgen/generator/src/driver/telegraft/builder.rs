@@ -27,8 +27,7 @@ pub struct Opened {
     window: Option<u64>,
 }
 
-/// Creates users, rooms and memberships through a session of its own. It becomes a client of the
-/// load later.
+/// Creates users, rooms and memberships through its own session. After the set-up, the session serves a client of the load.
 pub struct Builder {
     pub(super) caller: Caller,
     /// The source of idempotency keys; none if the system has no sessions.
@@ -79,7 +78,7 @@ impl Builder {
         Ok(made.room_id)
     }
 
-    /// Looks up what another machine creates, again and again until it is there.
+    /// Polls `path` until another machine has created the user or room there.
     pub(super) async fn look_up<T: DeserializeOwned>(
         &mut self,
         path: &str,

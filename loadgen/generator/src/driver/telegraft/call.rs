@@ -22,7 +22,8 @@ use crate::driver::{Failed, Limits, Tries, Trouble};
 
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
-/// With round robin, so many clients connect to every replica before the load. The others share these connections, and add one each.
+/// With round robin, this many clients connect to every replica before the load. Each further client adds one connection, and
+/// shares the others.
 const CONNECTED_TO_ALL: usize = 64;
 
 /// A failed try, with the replica's answer.
@@ -111,7 +112,7 @@ pub fn key(session_id: u64, sequence: u64) -> SessionKey {
 pub struct Keys {
     /// The id of the session.
     pub session: u64,
-    /// How many of its newest writes the cluster remembers; none for all.
+    /// How many of the session's newest writes the cluster remembers; none if it remembers all.
     pub window: Option<u64>,
     /// The sequence number of the next write.
     next: u64,
@@ -141,7 +142,7 @@ pub struct Caller {
     pub connections: Connections,
     /// The replicas' addresses.
     pub routes: Arc<Routes>,
-    /// The client's number, from which its routes follow.
+    /// The client's number, which decides the replicas that it sends to.
     pub client: usize,
     /// The number of operations so far.
     pub operations: u64,
@@ -183,7 +184,7 @@ impl Caller {
             if self.transport == Transport::WebSocket {
                 self.connections.sockets.open(routes, place, client).await;
             } else {
-                // The first request tries again.
+                // Ignore a failure: the first request connects again.
                 let _ = self.connections.pool.open(routes.server(place)).await;
             }
         }
@@ -207,7 +208,8 @@ impl Caller {
                 Ok(body) => return Ok(body),
                 Err(failed) => failed,
             };
-            // Writes without a body open a session or add a member. A second one does no harm.
+            // A write without a body opens a session or adds a member, and is safe to repeat. Any other write without a key is
+            // not.
             if failed.failed.maybe && request.body.is_some() && request.key.is_none() {
                 // The next operation must not go to the same replica.
                 self.routes.after_failure(place, failed.names_leader);
@@ -256,7 +258,8 @@ impl Caller {
         let (sockets, routes) = (&self.connections.sockets, &self.routes);
         let send = |operation| sockets.send(routes, place, self.client, operation, retry.until());
         let reply = match on_socket.flatten() {
-            // Each layer of futures costs a miss of the processor's cache, so the usual request on a socket has no further one.
+            // Each nested future costs a cache miss, so the common case, a request on a socket without a delay, is awaited
+            // directly.
             Some(operation) if self.delay.is_zero() => match send(operation).await {
                 Ok(answer) => answer.await.map(|it| self.reply_on_socket(place, it)),
                 Err(trouble) => Err(trouble),

@@ -21,7 +21,7 @@ pub(super) struct Answer {
 }
 
 impl Answer {
-    /// Returns `None` for a frame of the WebSocket protocol itself.
+    /// Parses a frame. Returns `None` for a ping or a pong.
     pub(super) fn of(frame: Option<Result<Message, Error>>) -> Result<Option<Answer>, Trouble> {
         #[derive(Deserialize)]
         struct Head {
@@ -62,11 +62,12 @@ fn take_number(text: &mut &[u8], field: &str) -> Option<u64> {
             .iter()
             .fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0'))
     };
-    // Longer numbers may not fit.
+    // A number of more than 19 digits may overflow a `u64`.
     (1..=19).contains(&length).then(number)
 }
 
-/// Takes the id and the status from the front of a leader's answer to a request that succeeded. The client parses the rest.
+/// The fast path for a leader's answer to a successful request: takes the id and the status from the front of the text. The
+/// client parses the rest.
 fn take_usual_head(text: &mut &[u8]) -> Option<(u64, u16)> {
     let id = take_number(text, r#"{"id":"#)?;
     let status = take_number(text, r#","status":"#)?.try_into().ok()?;
@@ -88,7 +89,7 @@ pub(super) fn usual_sent(mut text: &[u8]) -> Option<MessageSent> {
     (text == b"}").then_some(sent)
 }
 
-/// A request of a route that sockets have too.
+/// A request that can also be sent on a WebSocket.
 #[derive(Debug)]
 pub(super) struct Operation<'a> {
     /// The text of the frame between its id and the id of its room or user.

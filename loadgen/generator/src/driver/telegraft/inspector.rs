@@ -11,7 +11,7 @@ use telegraft_cluster::http::api::{DigestAnswer, MemberStatus};
 
 use crate::driver::ReadBackError;
 
-/// The time limit of a request on a near network. A replica that takes longer does not know the leader, either.
+/// The time limit of a request on a near network. A replica that takes longer is treated as not knowing the leader.
 const ANSWER: Duration = Duration::from_millis(400);
 
 /// Asks replicas at the same time, and leaves out those that do not answer in time. It numbers them from 1, in the order of
@@ -29,9 +29,9 @@ pub struct Status {
     pub role: String,
     /// The replica's current term.
     pub term: u64,
-    /// The last entry that it has applied.
+    /// The last entry that the replica has applied.
     pub applied_index: u64,
-    /// The last entry of its log.
+    /// The last entry of the replica's log.
     pub last_index: u64,
 }
 

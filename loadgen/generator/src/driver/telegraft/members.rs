@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use super::inspector::{Inspector, leader};
 
-/// How long a replica may take to answer a change. It gives up after 5 s itself.
+/// The time limit for the answer to a change of members. The replica itself gives up after 5 s.
 const ANSWER: Duration = Duration::from_secs(8);
 
 /// How often to ask again.
@@ -46,7 +46,8 @@ impl Member {
         self.client.remove_member(url, self.id).await.is_ok()
     }
 
-    /// Makes the replica a voter, however far its removal has come. It takes the place of `replaced`, if there is one.
+    /// Makes the replica a voter, whether it is a learner now or no member at all. It takes the place of `replaced`, if that is
+    /// given.
     pub async fn join(&self, replaced: Option<NodeId>) {
         loop {
             if let Some((leader, _)) = leader(&self.inspector.statuses().await)

@@ -26,14 +26,15 @@ pub(in crate::driver) async fn populate(
     let connections = Connections::default();
     let params = Arc::new(params.clone());
     let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
-    // A session is opened over HTTP, but clients that share sockets must not need a file each.
+    // Sessions are opened over HTTP. With WebSockets, limit how many are opened at once, so that not every client needs a file
+    // descriptor.
     let most = match params.transport {
         Transport::WebSocket => MAX_OPENED_TOGETHER,
         _ => usize::MAX,
     };
     let callers = params.clients().map(caller).collect();
     let (mut builders, together) = paced(callers, most, |it| Builder::open(it, promises)).await?;
-    // The cluster takes the population no faster than it took the sessions.
+    // Create the population with only as many parallel requests as the cluster handled well for the sessions.
     let idle = builders.split_off(together.min(builders.len()));
 
     let (users, rooms, unused_room);

@@ -10,7 +10,7 @@ use telegraft_formats::systems::{Promise, Promises};
 use super::inspector::{self, Status};
 use crate::driver::{Applied, MessageSink, ReadBackError};
 
-/// How long a replica may take to answer one request. It has nothing else to do.
+/// The time limit for one request of the audit. The replica has no other load at that time.
 const ANSWER: Duration = Duration::from_secs(20);
 
 /// The error for a page whose JSON does not follow the HTTP interface.
@@ -53,7 +53,8 @@ pub(in crate::driver) async fn read_back(
     } else {
         String::new()
     };
-    // Another program may have a lower limit for its pages. Its messages must not count as lost for that.
+    // Another program may cap its pages below the requested limit. So read on until a page is empty, or its remaining messages
+    // would seem lost.
     let full_page = if promises.has(Promise::Metrics) {
         MAX_LIMIT
     } else {

@@ -99,9 +99,9 @@ impl Routes {
         }
     }
 
-    /// Learns which replica leads: the one that the replica at `place` has `named` by its URL.
+    /// Records which replica leads: the replica at `place` has `named` the leader by its URL.
     pub fn learn(&self, place: ReplicaIndex, named: &[u8]) {
-        // Almost always nothing changes.
+        // The fast path: the leader has not changed.
         if named == self.advertised[self.leader()].as_bytes() {
             return;
         }
@@ -133,8 +133,8 @@ impl Routes {
             return next;
         }
         if !named_leader {
-            // The first client whose request fails moves the leader on for all clients. The
-            // exchange of the others fails, since the leader is no longer `place`.
+            // The first client whose request fails advances the assumed leader for all clients. For the others, the
+            // compare-and-exchange fails, because the leader is no longer `place`.
             let _ = self
                 .leader
                 .compare_exchange(place, next, Ordering::Relaxed, Ordering::Relaxed);

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use bytes::BytesMut;
@@ -28,15 +28,16 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use super::frame::{Answer, Operation};
 use super::routes::{ReplicaIndex, Routes};
 use crate::driver::{OPERATION_DEADLINE, Trouble};
+use crate::locked;
 
 /// The most clients that share a socket. A replica serves each socket on one thread.
 const CLIENTS_PER_SOCKET: usize = 1024;
 /// The most bytes that wait to be written: the longest request of each client. Further requests are refused.
 const MAX_UNWRITTEN_BYTES: usize = CLIENTS_PER_SOCKET * (64 << 10);
-/// How much of the answers is read at once, in bytes. The WebSocket crate clears as many before each read.
+/// How much of the answers is read at once, in bytes. The WebSocket crate zeroes this many bytes before each read.
 const READ_BYTES: usize = 16 << 10;
-/// The remainder of a request's id by this is its place among the open requests. A client has only a few open.
-const PLACES: u64 = 100_000;
+/// A request's id modulo this number is its slot among the open requests. Each client has only a few open.
+const SLOTS: u64 = 100_000;
 
 pub(super) type Stream = WebSocketStream<Box<dyn env::Stream>>;
 
@@ -71,10 +72,6 @@ pub(super) async fn open(
     }
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 fn wake(waker: &mut Option<Waker>) {
     waker.take().into_iter().for_each(Waker::wake);
 }
@@ -84,7 +81,7 @@ fn wake(waker: &mut Option<Waker>) {
 struct Slot {
     /// The replica's address.
     address: String,
-    /// Which of the sockets to that replica it is.
+    /// The number of this socket among those to the same replica.
     number: usize,
     socket: OnceCell<(Arc<Mutex<Socket>>, AbortHandle)>,
 }
@@ -127,7 +124,7 @@ impl Sockets {
     /// Opens the socket of a client to a replica, unless it is open.
     pub(super) async fn open(&self, routes: &Routes, to: ReplicaIndex, client: usize) {
         if let Err(slot) = self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
-            // The first request tries again.
+            // Ignore a failure: the first request connects again.
             let _ = slot.socket.get_or_try_init(|| start(routes, to)).await;
         }
     }
@@ -173,7 +170,7 @@ async fn start(
         next_timeout: Instant::now(),
         task: None,
     }));
-    let served = Served(Arc::clone(&socket));
+    let served = CloseGuard(Arc::clone(&socket));
     let task = tokio::spawn(async move {
         let mut timer = pin!(sleep_until(Instant::now()));
         poll_fn(
@@ -189,9 +186,9 @@ async fn start(
 }
 
 /// Closes a socket when its task ends for any reason, and tells the open requests.
-struct Served(Arc<Mutex<Socket>>);
+struct CloseGuard(Arc<Mutex<Socket>>);
 
-impl Drop for Served {
+impl Drop for CloseGuard {
     fn drop(&mut self) {
         let mut socket = locked(&self.0);
         socket.has_ended = true;
@@ -229,13 +226,10 @@ impl Future for AwaitedAnswer {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let request = &mut locked(&self.socket).open[self.place];
-        request.answer.take().map_or_else(
-            || {
-                request.client = Some(context.waker().clone());
-                Poll::Pending
-            },
-            Poll::Ready,
-        )
+        if request.answer.is_none() {
+            request.client = Some(context.waker().clone());
+        }
+        request.answer.take().map_or(Poll::Pending, Poll::Ready)
     }
 }
 
@@ -253,9 +247,9 @@ struct Socket {
     unwritten: BytesMut,
     lengths: VecDeque<usize>,
     open: Slab<OpenRequest>,
-    /// The number of requests so far. It is part of each id, so that a late answer fits no later request.
+    /// The number of requests so far. It is part of each id, so that a late answer cannot match a later request.
     sent: u64,
-    /// No open request times out earlier.
+    /// A lower bound for the deadlines of all open requests.
     next_timeout: Instant,
     /// Wakes the task; none if it is woken already.
     task: Option<Waker>,
@@ -269,7 +263,7 @@ impl Socket {
             return Err(Trouble::Refused);
         }
         self.sent += 1;
-        let id = self.sent * PLACES + self.open.vacant_key() as u64;
+        let id = self.sent * SLOTS + self.open.vacant_key() as u64;
         operation.write(id, &mut self.unwritten);
         self.lengths.push_back(self.unwritten.len() - before);
         wake(&mut self.task);
@@ -292,7 +286,7 @@ impl Socket {
         while let Poll::Ready(frame) = stream.poll_next_unpin(context) {
             // The client may have given up.
             if let Some(answer) = Answer::of(frame).ok()?
-                && let Some(request) = self.open.get_mut((answer.id % PLACES) as usize)
+                && let Some(request) = self.open.get_mut((answer.id % SLOTS) as usize)
                 && request.id == answer.id
             {
                 request.end(Ok(answer));

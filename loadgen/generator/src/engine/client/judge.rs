@@ -10,20 +10,16 @@ impl Client {
     pub(super) fn check_sent(&mut self, room: u32, seen: u64, sent: &Sent) -> Result<(), Failed> {
         let room_id = self.world.rooms[room as usize];
         if sent.room_id != room_id {
-            return Err(self.wrong(|| {
-                format!(
-                    "a message to room {room_id} was put into room {}",
-                    sent.room_id
-                )
-            }));
+            return Err(self.wrong(format!(
+                "a message to room {room_id} was put into room {}",
+                sent.room_id
+            )));
         }
         if sent.seq <= seen && self.world.checked() {
-            return Err(self.wrong(|| {
-                format!(
+            return Err(self.wrong(format!(
                     "a new message of room {room_id} got seq {}, but a client had already seen seq {seen}",
                     sent.seq
-                )
-            }));
+                )));
         }
         self.world.see(room, sent.seq);
         Ok(())
@@ -41,7 +37,7 @@ impl Client {
             Checks::Ascending { fresh } => {
                 self.check_ascending(page, if fresh { seen } else { 0 }, seqs)
             }
-            _ => self.check_numbered(page, seen, seqs.iter().copied()),
+            _ => self.check_numbered(page, seen, seqs),
         }
     }
 
@@ -53,80 +49,64 @@ impl Client {
             .chain(seqs)
             .is_sorted_by(|a, b| a < b);
         if seqs.len() > limit || !ascends {
-            return Err(self.wrong(|| {
-                format!(
-                    "a page of room {room_id} is out of order, or has more than {limit} messages"
-                )
-            }));
+            return Err(self.wrong(format!(
+                "a page of room {room_id} is out of order, or has more than {limit} messages"
+            )));
         }
         if seqs.is_empty() && known > after {
-            return Err(self.wrong(|| {
-                format!(
+            return Err(self.wrong(format!(
                     "room {room_id} has nothing after seq {after}, but a client had already seen seq {known}"
-                )
-            }));
+                )));
         }
         Ok(seqs.last().copied().unwrap_or(after))
     }
 
     /// Checks a page whose `seqs` must have no gaps.
-    fn check_numbered(
-        &mut self,
-        page: Page,
-        seen: u64,
-        seqs: impl ExactSizeIterator<Item = u64> + Clone,
-    ) -> Result<u64, Failed> {
+    fn check_numbered(&mut self, page: Page, seen: u64, seqs: &[u64]) -> Result<u64, Failed> {
         let Page {
             room_id,
             after,
             limit,
         } = page;
         let count = seqs.len();
-        let first = seqs.clone().next();
-        let gapless = |first: u64| {
-            seqs.clone()
-                .zip(first..=u64::MAX)
-                .all(|(seq, next)| seq == next)
-        };
-        if count > limit || !first.is_none_or(gapless) {
-            return Err(self.wrong(|| {
-                format!("a page of room {room_id} has a gap or more than {limit} messages")
-            }));
+        let first = seqs.first().copied();
+        if count > limit || !seqs.is_sorted_by(|one, next| one.checked_add(1) == Some(*next)) {
+            return Err(self.wrong(format!(
+                "a page of room {room_id} has a gap or more than {limit} messages"
+            )));
         }
         let begins = match after {
             Some(after) => first.is_none_or(|first| first == after.saturating_add(1)),
             None => first.is_none_or(|first| first == 1 || count == limit),
         };
         if !begins && self.world.checked() {
-            return Err(self.wrong(|| {
-                format!("a page of room {room_id} after {after:?} begins with seq {first:?}")
-            }));
+            return Err(self.wrong(format!(
+                "a page of room {room_id} after {after:?} begins with seq {first:?}"
+            )));
         }
         let last = first.map_or(after.unwrap_or(0), |first| {
             first.saturating_add(count as u64 - 1)
         });
         let complete = after.is_none() || count < limit;
         if self.world.fresh() && complete && last < seen {
-            return Err(self.wrong(|| {
-                format!(
+            return Err(self.wrong(format!(
                     "a page of room {room_id} ends with seq {last}, but a client had already seen seq {seen}"
-                )
-            }));
+                )));
         }
         Ok(last)
     }
 
     /// Notes a finding: an answer that contradicts an earlier one. Returns the failure of the operation.
-    pub(super) fn wrong(&mut self, text: impl Fn() -> String) -> Failed {
+    pub(super) fn wrong(&mut self, text: String) -> Failed {
         self.tries.troubles.push(Trouble::Wrong);
         let client = self.number;
         self.findings
-            .add(|| format!("client {client} was told: {}", text()));
+            .add(|| format!("client {client} was told: {text}"));
         Failed {
             trouble: Trouble::Wrong,
             // If the answer acknowledges a write, the ledger has it already.
             maybe: false,
-            detail: text(),
+            detail: text,
         }
     }
 }

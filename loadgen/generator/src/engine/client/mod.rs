@@ -278,17 +278,15 @@ impl Client {
         let mut ids = Vec::new();
         if world.checked() {
             let checked = inbox.next(&page.messages);
-            ids = checked.map_err(|why| self.wrong(|| why.clone()))?;
+            ids = checked.map_err(|why| self.wrong(why))?;
             for (room, seen) in own.iter().zip(seen) {
                 let room_id = world.rooms[*room as usize];
                 let last = inbox.lasts.get(&room_id).copied().unwrap_or(0);
                 if world.fresh() && complete && last < seen {
-                    return Err(self.wrong(|| {
-                        format!(
-                            "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
+                    return Err(self.wrong(format!(
+                        "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
                              but a client had already seen seq {seen}"
-                        )
-                    }));
+                    )));
                 }
                 world.see(*room, last);
             }

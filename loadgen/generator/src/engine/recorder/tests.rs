@@ -19,7 +19,7 @@ fn times(due: Instant, done: Instant) -> Times {
 }
 
 fn all(recorder: &mut Recorder) -> Vec<Second> {
-    std::iter::from_fn(|| recorder.take_over()).collect()
+    std::iter::from_fn(|| recorder.pop_finished()).collect()
 }
 
 fn total(seconds: &[Second]) -> ByKind {

@@ -1,12 +1,12 @@
-//! Picking one of n: by weights, by a Zipf law, or from a hot set.
+//! Picks one of n items: by weights, by a Zipf law, or with a hot set.
 
 use super::Draws;
 
-/// Items that one choice may have: what fits the index of a column.
+/// The most items of one distribution. An item's index must fit into a `u32`.
 const MOST_ITEMS: usize = u32::MAX as usize;
 
-/// Picks places of a list with probabilities in proportion to weights, in constant time and
-/// exactly (but for the rounding of `f64`).
+/// Picks an index of a list, with a probability in proportion to its weight. A pick takes constant time, and is exact except
+/// for the rounding of `f64`.
 ///
 /// The alias method (Walker, ACM TOMS 3(3), 1977), its table made as by Vose ("A linear algorithm
 /// for generating random numbers with a given distribution", IEEE TSE 17(9), 1991): n columns of
@@ -18,14 +18,14 @@ pub struct Weighted {
 
 #[derive(Clone, Copy, Debug)]
 struct Column {
-    /// The probability that the column gives its own item.
+    /// The probability that this column yields its own item.
     own: f64,
-    /// What it gives otherwise.
+    /// The item that the column yields otherwise.
     alias: u32,
 }
 
 impl Weighted {
-    /// A choice by `weights`. An item of weight 0 is never picked.
+    /// Builds the table for `weights`. An item of weight 0 is never picked.
     ///
     /// # Errors
     /// Says what is wrong: no weights, one that is negative or not finite, or nothing above 0.
@@ -53,11 +53,11 @@ impl Weighted {
         })
     }
 
-    /// One item's place.
+    /// Draws the index of one item.
     pub fn pick(&self, draws: &mut Draws) -> usize {
         let own = draws.place(self.columns.len());
         let column = self.columns[own];
-        // Drawn in [0, 1): a column with 0 never gives its own item, one with 1 always does.
+        // The draw is in [0, 1), so a column with probability 0 never yields its own item, and one with 1 always does.
         if draws.unit() < column.own {
             own
         } else {
@@ -68,7 +68,7 @@ impl Weighted {
 
 fn columns(weights: &[f64], total: f64) -> Vec<Column> {
     let n = weights.len();
-    // What each item still has to get, in columns.
+    // The probability that each item still needs, in units of one column.
     let mut left: Vec<f64> = weights
         .iter()
         .map(|weight| weight / total * n as f64)
@@ -91,20 +91,19 @@ fn columns(weights: &[f64], total: f64) -> Vec<Column> {
             small.push(giver);
         }
     }
-    // Whatever has no partner left is a whole column but for rounding, and stays one.
+    // An item that is left without a partner needs exactly one column, except for rounding. It keeps its own column whole.
     columns
 }
 
-/// Ranks 0, 1, … n − 1 with probabilities in proportion to 1 / (rank + 1)^exponent: 0 is even, 1 is
-/// Zipf's own law. A table of 16 bytes for each rank: exact for every exponent, and a draw costs
-/// one look into it.
+/// Draws ranks 0, 1, … n − 1 with probabilities in proportion to 1 / (rank + 1)^exponent. The exponent 0 is uniform, and 1 is
+/// Zipf's original law. The table takes 16 bytes per rank. It is exact for every exponent, and a draw costs one look-up.
 #[derive(Clone, Debug)]
 pub struct Zipf {
     ranks: Weighted,
 }
 
 impl Zipf {
-    /// The law over `n` ranks.
+    /// Creates the distribution over `n` ranks.
     ///
     /// # Errors
     /// Says what is wrong: no ranks, or an exponent that is negative or not finite.
@@ -122,20 +121,20 @@ impl Zipf {
         })
     }
 
-    /// What the ranks weigh, the first of them 1.
+    /// Returns the weight of each rank. The first rank has the weight 1.
     pub fn weights(n: usize, exponent: f64) -> Vec<f64> {
         (0..n)
             .map(|rank| ((rank + 1) as f64).powf(-exponent))
             .collect()
     }
 
-    /// One rank.
+    /// Draws one rank.
     pub fn rank(&self, draws: &mut Draws) -> usize {
         self.ranks.pick(draws)
     }
 }
 
-/// A share of the draws falls evenly on the first items, the rest evenly on the others.
+/// A hot-set distribution: a share of the draws is spread evenly over the first items, and the rest evenly over the others.
 #[derive(Clone, Copy, Debug)]
 pub struct Hot {
     n: usize,
@@ -144,7 +143,7 @@ pub struct Hot {
 }
 
 impl Hot {
-    /// `share` (0 to 1) of the draws falls on the first `hot` of `n` items.
+    /// Creates a distribution in which `share` (0 to 1) of the draws goes to the first `hot` of `n` items.
     ///
     /// # Errors
     /// Says what is wrong: a share outside of 0 to 1, or a part of the draws that has no items to
@@ -172,9 +171,9 @@ impl Hot {
         Ok(Hot { n, hot, share })
     }
 
-    /// One item's place.
+    /// Draws the index of one item.
     pub fn pick(&self, draws: &mut Draws) -> usize {
-        // Drawn in [0, 1): a share of 0 never wins, one of 1 always.
+        // The draw is in [0, 1), so a share of 0 never picks a hot item, and a share of 1 always does.
         if draws.unit() < self.share {
             draws.place(self.hot)
         } else {

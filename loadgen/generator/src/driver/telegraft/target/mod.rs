@@ -29,9 +29,9 @@ pub enum TargetError {
         if *is_only_one { "" } else { ". Remove it from --target to load the other replicas" }
     )]
     Unusable {
-        /// The target.
+        /// The target's URL.
         url: String,
-        /// Why it reports none.
+        /// Why the target did not report its status.
         reason: StatusError,
         /// Whether there is no other target.
         is_only_one: bool,
@@ -55,7 +55,7 @@ pub enum TargetError {
         urls: Box<[String; 2]>,
         /// The replica.
         id: u64,
-        /// Its cluster.
+        /// The id of the replica's cluster.
         cluster: String,
     },
     /// The target is the null system, and the user wants to measure a cluster.
@@ -109,8 +109,8 @@ pub struct TargetCluster {
     others: Vec<String>,
     /// The leader, if it is not a target.
     outside_leader: Option<LeaderInfo>,
-    /// The target with the lowest id. Its clock is that of the cluster.
-    timekeeper: String,
+    /// The URL of the target with the lowest id. Its clock serves as the cluster's clock.
+    clock_url: String,
 }
 
 impl TargetCluster {
@@ -161,7 +161,7 @@ impl TargetCluster {
         let others = first.members.iter().filter(|member| !is_target(member.id));
         let lowest = answers.iter().min_by_key(|(_, status)| status.id);
         Ok(TargetCluster {
-            timekeeper: lowest.expect("there is a target").0.clone(),
+            clock_url: lowest.expect("there is a target").0.clone(),
             endpoints: endpoints.collect(),
             system,
             replicas: if system.promises().has(Promise::Stores) {
@@ -177,7 +177,7 @@ impl TargetCluster {
     /// Returns how many seconds this machine's clock is ahead of the cluster's; none if the cluster does not tell its time.
     pub async fn clock_offset_s(&self) -> Option<f64> {
         ReplicaClient::new(STATUS_TIMEOUT)
-            .clock_offset_s(&self.timekeeper)
+            .clock_offset_s(&self.clock_url)
             .await
             .ok()?
     }
