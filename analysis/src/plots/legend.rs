@@ -2,7 +2,7 @@
 
 use super::canvas::{Canvas, WIDTH, line};
 use super::style::{Look, Marker, Paint, Role};
-use super::text::{FontStyle, SIZE, float, width, wrap};
+use super::text::{FontStyle, float, width, wrap};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
 pub(super) const MOST_SERIES: usize = 10;
@@ -66,8 +66,7 @@ pub(super) struct Legend {
     pub(super) height: f64,
 }
 
-/// Returns an entry for each series with a look and, if there are others, a last entry with their
-/// number.
+/// Returns a legend entry for each series that is drawn. If some are not drawn, a last entry gives their number.
 pub(super) fn of_series<'a>(
     labels: impl Iterator<Item = &'a str>,
     looks: &[Look],
@@ -95,7 +94,7 @@ impl Legend {
             let lines = wrap(&label, most, FontStyle::Normal);
             let wide = match lines.as_slice() {
                 [] => symbol.width(),
-                [only] => symbol.width() + width(only, SIZE),
+                [only] => symbol.width() + width(only),
                 _ => WIDTH,
             };
             if x > MARGIN && x + wide > WIDTH - MARGIN {

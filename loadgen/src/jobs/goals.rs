@@ -22,11 +22,11 @@ pub enum GoalOutcome {
     /// All goals are met, or there are none.
     #[default]
     Passed,
-    /// A goal would be missed with the runs that do not count, and the others cannot speak for them.
+    /// A goal would be missed if the invalid runs were included, and the valid runs cannot replace them.
     Unjudged,
-    /// The runs that count miss a goal.
+    /// The valid runs miss a goal.
     Missed,
-    /// No run of a system counts.
+    /// A system has no valid run.
     NothingCounts,
 }
 
@@ -101,12 +101,12 @@ pub(crate) fn judge(
     Ok(goal_outcome)
 }
 
-/// The number of a system's runs that count, and of the others in which too many operations failed.
+/// The number of a system's valid runs, and of its invalid runs in which too many operations failed.
 #[derive(Default)]
 struct SystemRuns<'a> {
     counted: usize,
     failed: usize,
-    /// The verdicts of the runs that do not count.
+    /// The verdicts of the invalid runs.
     verdicts: BTreeSet<&'a str>,
 }
 
@@ -188,7 +188,8 @@ impl Configuration<'_> {
                 self.workload.name
             ));
         }
-        // A late generator says nothing about the cluster, so as many other trials can speak for it. Failed operations do.
+        // A trial that is invalid because the generator was late says nothing about the cluster, so as many valid trials can
+        // replace it. Failed operations do say something about the cluster.
         let has_failed = all(&left_out.total).missed() > 0 || left_out.seen.missed() > 0;
         if counted.trials >= left_out.trials && !has_failed {
             return GoalOutcome::Passed;

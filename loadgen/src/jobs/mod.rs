@@ -87,9 +87,9 @@ pub(crate) async fn environment(
 /// How long a run takes.
 #[derive(Clone, Copy, Debug)]
 pub struct Lengths {
-    /// The time before anything counts.
+    /// The time before the measurement begins.
     pub warmup: Duration,
-    /// The time that counts.
+    /// The measured time, without the warm-up.
     pub duration: Duration,
 }
 

@@ -12,7 +12,7 @@ use crate::report::context::{Context, USUAL_REPLICAS, of_first_directory};
 use crate::report::document::Figure;
 use crate::report::facets::Facets;
 use crate::report::lists::{distinct, listed, span};
-use crate::report::phrases::{self, ended, replicas, verb_ending};
+use crate::report::phrases::{self, ended, replicas};
 use crate::report::results::systems::side_by_side;
 use crate::report::sweep_figures;
 use crate::report::table::{Cell, Column, Table};
@@ -54,7 +54,7 @@ pub(crate) fn unended(group: &Group<'_>) -> usize {
         .len()
 }
 
-/// Returns the words before a time of the group.
+/// Returns `more than ` if the group's outage times are only lower bounds.
 fn bound(group: &Group<'_>) -> &'static str {
     if unended(group) > 0 { "more than " } else { "" }
 }
@@ -214,11 +214,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         })
     };
     let stops = match set.len() {
-        1 => format!(
-            "{} accept{} no write",
-            replicas(context, first),
-            verb_ending(first)
-        ),
+        1 => format!("{} no write", phrases::with_verb(context, first, "accept")),
         _ => "writes stop".to_owned(),
     };
     let text = format!(

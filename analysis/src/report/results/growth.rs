@@ -1,5 +1,6 @@
 //! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how long that takes.
 
+use strum::IntoEnumIterator as _;
 use telegraft_formats::results::{EventKind, EventRow, LatencyUs};
 
 use crate::groups::group::Group;
@@ -29,8 +30,8 @@ const COLUMNS: [Column; 10] = [
     Column::number("worst_p99_ms", "p99 of the worst second", "ms"),
 ];
 
-/// What the cluster does besides its usual work.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+/// Additional work that the cluster does during the load.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumIter)]
 enum Task {
     #[strum(to_string = "a follower restarts")]
     Restart,
@@ -42,16 +43,12 @@ enum Task {
     Replace,
 }
 
-impl Task {
-    const ALL: [Task; 4] = [Task::Restart, Task::Checkpoint, Task::Join, Task::Replace];
-}
-
 /// A part of a run in which the cluster does one thing.
 #[derive(Clone, Copy, Debug)]
 struct Phase {
     task: Task,
     from_s: f64,
-    /// None if the run ended first.
+    /// When the task ended, in seconds; none if the run ended first.
     to_s: Option<f64>,
 }
 
@@ -78,7 +75,7 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
                 let took: f64 = event.detail.strip_suffix(" s")?.parse().ok()?;
                 return Some(Phase {
                     task: Task::Checkpoint,
-                    // It ended up to a second before the replica was asked.
+                    // Replicas are polled once a second, so the checkpoint may have ended up to a second before the event.
                     from_s: event.at_s - 1.0 - took,
                     to_s: Some(event.at_s),
                 });
@@ -94,7 +91,7 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
     phases.collect()
 }
 
-/// Whether the cluster did only this task in a second, or none at all.
+/// Whether `task` was the only additional work in this second. For `None`, whether there was no additional work.
 fn shows(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
     let mut overlapping = phases.iter().filter(|phase| phase.overlaps(second));
     // A larger cluster is slower, and would make all tasks look cheaper.
@@ -107,12 +104,12 @@ fn shows(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
     }
 }
 
-/// What was measured while the cluster did one thing, or nothing else.
+/// The measurements during one task, or during the time without any task.
 #[derive(Clone, Copy, Debug)]
 struct PhaseResult {
-    /// The length of the log when it began.
+    /// The length of the log when the task began.
     entries: Option<u64>,
-    /// None if the run ended first, and for the usual time.
+    /// How long the task took; none if the run ended first, or if there was no task.
     took_s: Option<f64>,
     p50_ms: f64,
     p99_ms: f64,
@@ -172,7 +169,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("growth", CAPTION, &groups, &COLUMNS);
     for (group, run) in all {
         let usual = measured(run, None);
-        for task in [None].into_iter().chain(Task::ALL.map(Some)) {
+        for task in [None].into_iter().chain(Task::iter().map(Some)) {
             let Some(measured) = measured(run, task) else {
                 continue;
             };

@@ -13,12 +13,13 @@ use crate::raft::Payload;
 
 /// The longest short segment, in bytes, unless its first batch needs more.
 const SHORT_BYTES: u64 = 64 << 10;
-/// It is also at most this fraction of a usual one. On a small disk, its unused end would take the space for the drop.
-const SHORT_PART: u64 = 8;
+/// A short segment is also at most 1/8 of a usual one. On a small disk, its unused end would otherwise take the space that
+/// dropping messages needs.
+const SHORT_DIVISOR: u64 = 8;
 
 impl Log {
-    /// Lets the log keep a ballast. Entries get its space only with `drops_messages`, which recognises the commands that can
-    /// free the disk.
+    /// Gives the log a ballast file. Entries may use the ballast's space only if `drops_messages` is set. That function
+    /// recognises the commands that free disk space.
     pub(crate) fn keep_ballast(&mut self, ballast: Ballast, drops_messages: Option<DropsMessages>) {
         self.ballast = Some(ballast);
         self.drops_messages = drops_messages;
@@ -32,7 +33,7 @@ impl Log {
         let (Some(ballast), Some(drops_messages)) = (&self.ballast, self.drops_messages) else {
             return Ok(false);
         };
-        // Nothing is dropped without a leader, which needs votes and a no-op.
+        // Dropping messages needs a leader, so votes and a leader's no-op may use the ballast too.
         let mut entries = self.waiting.iter().flat_map(|w| w.entries.as_slice());
         let leads_to_space = self.waiting.is_empty()
             || entries.any(|entry| match &entry.payload {
@@ -44,7 +45,7 @@ impl Log {
             return Ok(false);
         }
         let segment = self.make_short(&self.next_header(), bytes)?;
-        Ok(segment.map(|segment| self.go_on_in(segment)).is_some())
+        Ok(segment.map(|segment| self.switch_to(segment)).is_some())
     }
 
     /// Begins a usual segment with space for a batch of `bytes`. If the disk is full, it first removes the dropped segments.
@@ -55,10 +56,10 @@ impl Log {
             && self.oldest_file < self.oldest
             && let Some(short) = self.make_short(&self.next_header(), 0)?
         {
-            self.go_on_in(short);
+            self.switch_to(short);
             segment = self.make_usual(&self.next_header(), bytes)?;
         }
-        Ok(segment.map(|segment| self.go_on_in(segment)).is_some())
+        Ok(segment.map(|segment| self.switch_to(segment)).is_some())
     }
 
     /// Makes a usual segment; none if it does not fit next to the ballast.
@@ -90,7 +91,7 @@ impl Log {
     }
 
     fn short_bytes(&self) -> u64 {
-        SHORT_BYTES.min(self.options.segment_bytes / SHORT_PART)
+        SHORT_BYTES.min(self.options.segment_bytes / SHORT_DIVISOR)
     }
 
     fn make(
@@ -119,7 +120,7 @@ impl Log {
     }
 
     /// Seals the current segment, and appends to a new one from now on.
-    fn go_on_in(&mut self, segment: Segment) {
+    fn switch_to(&mut self, segment: Segment) {
         let id = self.segment.id;
         let sealed = Sealed {
             id,

@@ -43,16 +43,8 @@ impl ResultDir {
         suite_name: &str,
         started_at: SystemTime,
     ) -> Result<Self, ResultsError> {
-        let suite: String = suite_name
-            .chars()
-            .map(|c| {
-                if c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-') {
-                    c
-                } else {
-                    '-'
-                }
-            })
-            .collect();
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+        let suite = suite_name.replace(|c| !is_plain(c), "-");
         let name = format!("{}-{suite}", utc::compact(started_at));
         fs::create_dir_all(root).map_err(ResultsError::io("make", root))?;
         for attempt in 1..=MAX_SAME_SECOND {
@@ -403,7 +395,7 @@ impl ResultDir {
         self.write(file, text.as_bytes())
     }
 
-    /// Does the same as [`append_run`](ResultDir::append_run), with all columns.
+    /// Appends rows like [`append_run`](ResultDir::append_run), but also writes the columns that `RunRow` has no fields for.
     ///
     /// # Errors
     /// The file cannot be written.

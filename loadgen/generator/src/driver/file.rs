@@ -1,5 +1,5 @@
-//! The driver of a user's own program. That speaks a part of Telegraft's HTTP interface, so this uses the parts of Telegraft's
-//! driver.
+//! The driver for a user's own program. Such a program implements a part of Telegraft's HTTP interface, so this driver reuses
+//! the parts of Telegraft's driver.
 
 use std::ffi::{OsStr, OsString};
 use std::io;
@@ -55,7 +55,7 @@ impl Program for FileProgram {
         let mut words = self.0.command.iter().map(|word| fill(word, &values));
         let mut command = Command::new(words.next().expect("the command is not empty"));
         command.args(words).current_dir(&self.0.directory);
-        // Otherwise a killed replica takes its last lines of `print` with it.
+        // With buffered output, a killed Python replica would lose the last lines that it printed.
         command.env("PYTHONUNBUFFERED", "1");
         Ok(command)
     }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::select_ok;
@@ -20,9 +20,10 @@ use tokio::time::{sleep, timeout};
 
 use super::retry::{Retry, travel};
 use super::{
-    Endpoint, Failed, Limits, MessageSink, NewMessage, Page, Pool, Populated, Sent, Session,
-    SetUpError, SetUpParams, Tries, Trouble,
+    Endpoint, Failed, InboxRead, Limits, MessageSink, NewMessage, Page, Pool, Populated, Sent,
+    Session, SetUpError, SetUpParams, Tries, Trouble,
 };
+use crate::locked;
 
 /// How long a near server may take to say whether it leads.
 const LEADS_LIMIT: Duration = Duration::from_millis(250);
@@ -50,7 +51,7 @@ pub(super) trait Connection: Debug + Send + Sync + Sized + 'static {
 #[derive(Debug)]
 pub(super) struct Outgoing {
     pub(super) message: NewMessage,
-    /// Its `seq`, for a system that gives none.
+    /// The `seq` that the message gets in a system that assigns none.
     pub(super) number: u64,
     /// Whether the system shall recognise a repeated attempt.
     pub(super) has_id: bool,
@@ -233,10 +234,6 @@ impl RoomSeqs {
     }
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Where an attempt goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Destination {
@@ -407,6 +404,25 @@ impl<C: Connection> Session for MultiplexedSession<C> {
         _: &'a mut Tries,
     ) -> BoxFuture<'a, Result<u64, Failed>> {
         Box::pin(async move { Ok(self.cluster.rooms.len() as u64) })
+    }
+
+    fn inbox<'a>(
+        &'a mut self,
+        _: u64,
+        _: Option<&'a str>,
+        _: usize,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<InboxRead, Failed>> {
+        Box::pin(async { Err(tries.unsupported()) })
+    }
+
+    fn join<'a>(
+        &'a mut self,
+        _: u64,
+        _: u64,
+        tries: &'a mut Tries,
+    ) -> BoxFuture<'a, Result<(), Failed>> {
+        Box::pin(async { Err(tries.unsupported()) })
     }
 }
 

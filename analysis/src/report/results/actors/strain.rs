@@ -10,7 +10,7 @@ use crate::input::run::Run;
 use crate::number::sig3;
 use crate::report::lists::listed;
 
-/// A depth below this share of the mailbox's size seems to leave room.
+/// A mailbox counts as nearly full from this share of its size on.
 const NEARLY_FULL: f64 = 0.9;
 
 /// Says how large the batches are, with the fewest and the most clients of one series.

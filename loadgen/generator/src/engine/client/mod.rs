@@ -25,11 +25,11 @@ const MAX_PAGES: usize = 100;
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// It succeeded, and its answer is right.
+    /// The operation succeeded, and its answer is right.
     Ok,
-    /// It certainly had no effect.
+    /// The operation certainly had no effect.
     Failed,
-    /// It may have had an effect.
+    /// The operation may have had an effect.
     Unknown,
 }
 
@@ -278,17 +278,15 @@ impl Client {
         let mut ids = Vec::new();
         if world.checked() {
             let checked = inbox.next(&page.messages);
-            ids = checked.map_err(|why| self.wrong(|| why.clone()))?;
+            ids = checked.map_err(|why| self.wrong(why))?;
             for (room, seen) in own.iter().zip(seen) {
                 let room_id = world.rooms[*room as usize];
                 let last = inbox.lasts.get(&room_id).copied().unwrap_or(0);
                 if world.fresh() && complete && last < seen {
-                    return Err(self.wrong(|| {
-                        format!(
-                            "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
+                    return Err(self.wrong(format!(
+                        "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
                              but a client had already seen seq {seen}"
-                        )
-                    }));
+                    )));
                 }
                 world.see(*room, last);
             }
