@@ -37,7 +37,6 @@ async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
     ] {
         assert!(report.contains(text), "{text}: {report}");
     }
-    assert!(!report.contains("Ailijiang"), "{report}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,11 +77,11 @@ async fn only_a_share_that_the_user_gave_is_refused() {
         ),
         (
             "send-only --cpus 0.1 --elections 2",
-            "cannot be used with --elections",
+            "cannot be used with timed elections",
         ),
         (
             "send-only --cpus 1000",
-            "needs 3001.00 processors for 3 replicas",
+            "for each of 3 replicas, beside the generator",
         ),
         (
             "send-only --cpus 0.01",

@@ -233,7 +233,7 @@ impl<'a> Panel<'a> {
         lines.iter().any(|runs| !runs.is_empty())
     }
 
-    /// Draws a horizontal line at a value, with a label at its right end. `is_crowded` puts the label below the line,
+    /// Draws a horizontal line at a value, with a label at its right end. `is_crowded` puts the label below its left end,
     /// because another line is close above it.
     pub(super) fn level(&self, value: f64, label: &str, paint: Paint, is_crowded: bool) {
         let Frame {
@@ -244,7 +244,6 @@ impl<'a> Panel<'a> {
         let label = fit(label, right - left - 8.0);
         let below = is_crowded || y - top < 16.0;
         let y = if below { y + 11.0 } else { y - 10.0 };
-        // Below the upper edge, the other line's label is below that line too.
         if is_crowded {
             self.canvas.text((left + 6.0, y), &label, Anchor::Right);
         } else {

@@ -27,6 +27,10 @@ const SPREAD: f64 = 1.1;
 const SIMULATED: &str = "\
 Slow networks, far sites and slow disks are delays that Telegraft adds. These lack the congestion and the stalls of real ones.";
 
+const SHARES: &str = "\
+A replica with a share of a processor is stopped whenever it has used that up, and all its measured times include these stops. \
+No run on separate machines has confirmed the ratios that follow.";
+
 /// A title, and the sentences below it. A threat without sentences does not apply to the results.
 type Threat = (&'static str, Vec<String>);
 
@@ -54,6 +58,9 @@ fn machines(context: &Context<'_>) -> Threat {
     let has_local = runs.iter().any(is_local);
     if has_local {
         found.push("So the numbers do not predict a cluster on several machines.".to_owned());
+    }
+    if runs.iter().any(|run| run.any().cpus().is_some()) {
+        found.push(SHARES.to_owned());
     }
     found.extend(generator(runs));
     found.extend(generator_delay(&context.all()));

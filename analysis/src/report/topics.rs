@@ -39,8 +39,6 @@ enum Rank {
         follows: bool,
     },
     Usual,
-    /// The answer only explains another answer.
-    Aside,
     /// Only the topic's section has the answer.
     Detail,
 }
@@ -61,9 +59,7 @@ const TOPICS: [Topic; 11] = [
             section.list(speed::findings(context));
             section.table(transports::table(context));
             section.table(speed::throughput(context));
-            if replicas::shared_machine(context).is_none() {
-                section.table(efficiency::table(context));
-            }
+            section.table(efficiency::table(context));
             section.table(find_max::table(context));
             let timelines = blocks(over_time::timelines(context));
             section.folded("Throughput over time, run by run", timelines);
@@ -99,21 +95,13 @@ const TOPICS: [Topic; 11] = [
         anchor: "replicas",
         title: "What do more replicas change?",
         answers: |context| {
-            let (rank, question) = (swept(context, Setting::Replicas), Question::Replicas);
-            [
-                ranked(rank, question, replicas::answer(context)),
-                ranked(Rank::Aside, question, replicas::shared_machine(context)),
-            ]
-            .concat()
+            let rank = swept(context, Setting::Replicas);
+            ranked(rank, Question::Replicas, replicas::answer(context))
         },
         content: |context, section| {
             section.figures(plots(context, |it| it.setting == Setting::Replicas));
             section.list(replicas::findings(context));
             section.table(replicas::table(context));
-            // The answer quotes the leader's processor time.
-            if replicas::shared_machine(context).is_some() {
-                section.table(efficiency::table(context));
-            }
         },
     },
     Topic {

@@ -46,6 +46,13 @@ pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec
     found.extend(imprecise.map(|it| phrases::sentence(&it.text) + "."));
     found.extend(runs.iter().filter_map(apart));
     found.extend(no_fail_over(runs));
+    let has_elected = |run: &&Run| run.any().cpus().is_some() && run.leader_changes() > 0;
+    if let elected @ 1.. = runs.iter().filter(has_elected).count() {
+        found.push(format!(
+            "In {elected} of {total} runs, replicas with a share of a processor changed their leader, which lowers the rate. \
+             Take a larger --cpus or fewer --clients."
+        ));
+    }
     found.extend(delivery::missed(context));
     let judged = slos::judged(context);
     let missed = judged.iter().filter(|it| !it.misses.is_empty()).count();

@@ -147,10 +147,10 @@ fn rates_of_an_earlier_rule_are_named_if_the_rule_matters() {
             words(&compare::sides(sides[0], sides[1], NOISE).unwrap())
         };
         assert!(!text().contains("two rules"));
-        // The last but one column is `overloaded`, which only the current rule fills.
+        // The third column from the end is `overloaded`, which only the current rule fills.
         let path = current[0].join("runs.csv");
         let rows = fs::read_to_string(&path).unwrap();
-        fs::write(path, rows.replace(",,\n", ",0,\n")).unwrap();
+        fs::write(path, rows.replace(",,,\n", ",0,,\n")).unwrap();
         assert_eq!(
             [text(), text()].map(|it| it.contains("two rules")),
             [is_named; 2]

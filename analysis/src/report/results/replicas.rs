@@ -136,15 +136,6 @@ fn steps<'c, 'a>(sizes: &[&'c Group<'a>]) -> Vec<[&'c Group<'a>; 2]> {
     stops.windows(2).map(|it| [*it[1].1, *it[0].1]).collect()
 }
 
-/// Estimates how much of the first loss comes from sharing one machine, unless that was measured.
-pub(crate) fn shared_machine(context: &Context<'_>) -> Option<String> {
-    let [sizes] = &curves(context)[..] else {
-        return None;
-    };
-    let [more, fewer] = *steps(sizes).first()?;
-    sharing::sentence(more, fewer)
-}
-
 /// Says what each step to a larger cluster changes, and whether the replicas competed for processors.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);

@@ -1,8 +1,4 @@
-//! How much of the cost of more replicas comes from sharing one machine.
-//!
-//! On machines of their own, replicas are limited by the leader, which does the most work for each
-//! operation (Ailijiang, Charapko and Demirbas, 2019). On one machine, the followers also take
-//! processor time from the leader.
+//! How much of the cost of more replicas comes from sharing one machine, where the followers take processor time from the leader.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +8,12 @@ use crate::groups::group::Group;
 use crate::groups::limit::has_busy_processors;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
-use crate::number::{Number, percent_off, sig3};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
 use crate::report::cells::heading;
 use crate::report::context::Context;
 use crate::report::document::Figure;
-use crate::report::phrases::{basis, number, whole};
+use crate::report::phrases::whole;
 use crate::report::results::replicas;
 use crate::report::text::Text;
 use crate::report::{phrases, site, sweep_figures, trials};
@@ -38,33 +33,6 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
 /// Whether the replicas competed for the processors of one machine.
 pub(crate) fn competed(group: &Group<'_>) -> bool {
     site::is_local(group.runs[0]) && has_busy_processors(&group.counted)
-}
-
-/// Says what a larger cluster would lose on separate machines. Returns `None` unless a loss is seen, and the replicas
-/// competed for the processors of one machine.
-pub(crate) fn sentence(more: &Group<'_>, fewer: &Group<'_>) -> Option<String> {
-    let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
-    // Use the rounded values, so that readers who recompute the ratio get the same result.
-    let shown = |group| Some(Number::sig3(leader_us(group)?).rounded());
-    let (from, to) = (shown(fewer)?, shown(more)?);
-    let (measured, modelled) = (percent_off(found.ratio.value), from / to);
-    if !competed(more) || !found.is_seen() || found.ratio.value > 1.0 {
-        return None;
-    }
-    let separate = match modelled {
-        1.0.. => "nothing".to_owned(),
-        ratio => format!("{} %", percent_off(ratio)),
-    };
-    Some(format!(
-        "The leader needs {} µs of processor time for an operation with {} replicas, and {} µs with {}. If this time \
-         limits a cluster (Ailijiang et al., 2019), separate machines would lose {separate}, where one shared machine loses \
-         {measured} %{}.",
-        sig3(to),
-        number(more.any().replicas),
-        sig3(from),
-        number(fewer.any().replicas),
-        basis(found),
-    ))
 }
 
 /// Plots the relative throughput of replicas with a share each, beside that on the whole machine.

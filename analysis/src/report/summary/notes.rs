@@ -9,6 +9,7 @@ use crate::input::system::has_system_file;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
 use crate::report::results::latency::{GENERATOR_DELAY, generator_delay};
+use crate::report::results::replicas;
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems::synced;
 use crate::report::{phrases, trials, warnings};
@@ -19,6 +20,8 @@ pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensu
 const SHARED: &str = "Shares of the ceiling come from paired trials only.";
 
 const SEEN: &str = "Seen: from a send until a member has the message. The other times are those of single requests.";
+
+const WHOLE_MACHINE: &str = "All rows use the whole machine.";
 
 const SYNCED: &str = "Synced before the answer";
 
@@ -43,6 +46,9 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
         .filter_map(|it| share_of_ceiling(it, phrases::whole(it), context));
     if shares.any(|it| it.has_own_figures) {
         notes.push(SHARED.to_owned());
+    }
+    if replicas::curves(context).len() > 1 && groups.iter().all(|it| it.any().cpus().is_none()) {
+        notes.push(WHOLE_MACHINE.to_owned());
     }
     notes.extend(intervals(&groups));
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);

@@ -18,7 +18,7 @@ const TICK: Duration = Duration::from_millis(1);
 /// An idle replica saves the share of so many seconds at most. It makes up for a late tick.
 const SAVED_S: f64 = 0.05;
 /// A replica runs for a tick after a stop of this length, however deep its debt. So a late tick causes no election.
-const LONGEST_STOP: Duration = Duration::from_millis(40);
+const LONGEST_STOP: Duration = Duration::from_millis(80);
 /// The time between two searches for the processes of other programs. A search reads all of `/proc`.
 const SEARCH: Duration = Duration::from_millis(500);
 

@@ -17,6 +17,8 @@ pub const SCARCE: f64 = 0.7;
 const MUCH_STOLEN: f64 = 0.1;
 /// Other programs disturb a run if they take this share while the processors are scarce. The kernel's own threads take up to a tenth.
 const MUCH_OF_OTHERS: f64 = 0.2;
+/// A replica has kept to its share of a processor unless it has used this fraction more. Short trials end in the middle of a stop.
+const MUCH_EXCESS: f64 = 0.2;
 /// TCP tries a connection again after this time, if the listen queue had no place for it.
 const RECONNECT_US: u64 = 1_000_000;
 /// A wait for a connection matters from this time on, if it is also a tenth of the response time.
@@ -40,6 +42,8 @@ pub enum Cause {
     Generator(f64),
     /// Other programs took this share of the processors' time.
     OtherPrograms(f64),
+    /// A replica used this fraction more than its share of a processor.
+    OverShare(f64),
     /// The host of the virtual machine took this share.
     Host(f64),
     /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up.
@@ -110,6 +114,9 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
         measured(MeasuredColumn::MachineOthers)
             .filter(|share| is_scarce && *share >= MUCH_OF_OTHERS)
             .map(Cause::OtherPrograms),
+        measured(MeasuredColumn::CpusExceeded)
+            .filter(|excess| *excess > MUCH_EXCESS)
+            .map(Cause::OverShare),
         line.machine_stolen
             .filter(|share| *share > MUCH_STOLEN)
             .map(Cause::Host),
@@ -262,6 +269,7 @@ impl Cause {
             Cause::ListenQueue(_) => {
                 "Raise net.core.somaxconn, and the backlog of your own server."
             }
+            Cause::OverShare(_) => "Take a larger --cpus or a longer --duration.",
             Cause::OtherPrograms(_) => "Close the other programs, and measure again.",
             Cause::Host(_) | Cause::Stall(_) => "Measure again, or on a quieter machine.",
             Cause::Backlog(..) if is_trace => "Take a lower --speed.",
@@ -314,6 +322,7 @@ impl fmt::Display for Cause {
             Cause::ListenQueue(count) => format!("a full listen queue made {most}{count} connections wait a second or more"),
             Cause::Generator(share) => format!("a thread of the generator was busy for {} of the time", percent(share)),
             Cause::OtherPrograms(share) => format!("other programs took {} of the processors' time", percent(share)),
+            Cause::OverShare(excess) => format!("a replica used {} more than its share of a processor", percent(excess)),
             Cause::Host(share) => format!("the virtual machine's host took {} of the time", percent(share)),
             Cause::Backlog(us, count) => format!("the cluster fell behind, and {} for one of {count} busy connections", wait(us)),
             Cause::FullMachine(share) => format!("the generator's processors were busy for {} of the time", percent(share)),

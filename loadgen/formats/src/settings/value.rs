@@ -18,7 +18,7 @@ pub(crate) const DEFAULT: &str = "default";
 
 /// The share of replicas that may use the whole machine.
 pub(crate) const ALL_CPUS: &str = "all";
-/// The processors of one replica. The limiter lets a replica run for a millisecond in forty, so it cannot give much less.
+/// The processors of one replica. The limiter lets a replica run for a millisecond after each of its longest stops, so it cannot give much less.
 pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
 
 /// The unit and the bounds of a setting.

@@ -31,11 +31,14 @@ impl Suite {
             let why = if on_hosts {
                 "cannot be used with --hosts".to_owned()
             } else if !each.workload.faults.is_empty() {
-                format!("cannot be used with the faults of {}", each.workload.name)
+                format!(
+                    "cannot be used with the faults of the workload {}",
+                    each.workload.name
+                )
             } else {
                 misfit(cpus, added, each.replicas.max(1), processors)?
             };
-            Some(format!("--cpus {cpus} {why}"))
+            Some(format!("cpus {cpus} {why}"))
         });
         let Some(why) = refused else {
             return Ok(None);
@@ -50,15 +53,17 @@ fn misfit(cpus: f64, added: &Added, replicas: usize, processors: usize) -> Optio
     let timeout = added.election_timeout().unwrap_or_default().shortest();
     let least_ms = (LEAST_PER_TIMEOUT_S / cpus * 1e3).round();
     // The generator needs about as much time as the leader, and rarely more than one processor.
-    let needed = replicas as f64 * cpus + cpus.min(1.0);
+    let (all, count) = (processors as f64, replicas as f64);
+    let most = (all / (count + 1.0)).max((all - 1.0) / count);
     if added.elections() > 0 {
-        Some("cannot be used with --elections".to_owned())
+        Some("cannot be used with timed elections".to_owned())
     } else if (timeout.as_millis() as f64) < least_ms {
         Some(format!("needs an election timeout of {least_ms}ms or more"))
     } else {
-        (needed > processors as f64 + 1e-9).then(|| {
+        (cpus > most).then(|| {
             let replicas = counted(replicas, "replica");
-            format!("needs {needed:.2} processors for {replicas} and the generator, and this machine has {processors}")
+            let most = (most * 100.0).floor() / 100.0;
+            format!("is too much: this machine has at most {most} for each of {replicas}, beside the generator")
         })
     }
 }
@@ -77,7 +82,7 @@ mod tests {
         );
         assert_eq!(
             why(0.125, 9, 1).unwrap(),
-            "needs 1.25 processors for 9 replicas and the generator, and this machine has 1"
+            "is too much: this machine has at most 0.1 for each of 9 replicas, beside the generator"
         );
     }
 

@@ -101,6 +101,9 @@ pub(super) fn title(suite: &Suite, system: System, replicas: usize) -> String {
         many => format!(", {many} replicas"),
     };
     let mut title = format!("{} on {system}{of}", workload.name);
+    if let Some(cpus) = suite.sweep.added().cpus() {
+        title.push_str(&format!(", cpus {cpus}"));
+    }
     if let Some(polling) = &workload.polling {
         let polls = polling.rate(&workload.population);
         title.push_str(&format!(

@@ -29,9 +29,6 @@ use crate::launch::pauses::Pauses;
 /// How long the listeners may take for their last pages after an interruption.
 const LAST_PAGES: Duration = Duration::from_millis(200);
 
-/// A replica has kept to its share of a processor unless it has used this fraction more.
-const MUCH_EXCESS: f64 = 0.2;
-
 /// The steps that not every run has.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Steps<'a> {
@@ -142,13 +139,7 @@ impl Run {
         }
         if let Some((mut limiter, cpus)) = limiter.zip(self.added.cpus()) {
             let excess = limiter.finish() / cpus / start.elapsed().as_secs_f64();
-            let note = format!(
-                "a replica used {:.0} % more than --cpus allows: take a larger share or a longer --duration",
-                excess * 100.0
-            );
-            measured
-                .notes
-                .extend((excess > MUCH_EXCESS).then_some(note));
+            (measured.measures).set(MeasuredColumn::CpusExceeded, Some(excess));
         }
         if let Some(deliveries) = first.world().deliveries.get() {
             measured.seen = deliveries.counts();

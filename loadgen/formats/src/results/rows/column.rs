@@ -33,6 +33,7 @@ pub(super) const LATER_COLUMNS: &[Column] = &[
     Column::Measured(MeasuredColumn::ConnectionsAllowed),
     Column::Measured(MeasuredColumn::Overloaded),
     Column::Setting(Setting::Cpus),
+    Column::Measured(MeasuredColumn::CpusExceeded),
 ];
 
 impl Column {

@@ -26,6 +26,8 @@ pub enum MeasuredColumn {
     /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack it, and so do earlier versions,
     /// whose rate is `ok` divided by `duration_s`.
     Overloaded,
+    /// The fraction by which a replica exceeded its share of a processor.
+    CpusExceeded,
 }
 
 impl MeasuredColumn {
@@ -42,6 +44,7 @@ impl MeasuredColumn {
             MeasuredColumn::MachineOthers
             | MeasuredColumn::PausedMs
             | MeasuredColumn::ListenOverflows
+            | MeasuredColumn::CpusExceeded
             | MeasuredColumn::Overloaded => one.max(other),
         }
     }
