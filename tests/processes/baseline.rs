@@ -115,8 +115,8 @@ async fn every_configuration_of_telegraft_runs_with_both_builds() {
         names.map(str::to_owned).collect::<Vec<_>>()
     };
     let mut expected = listed(&[]).await;
-    // An older baseline would lack the options of these parts.
-    let left_out = ["-places-", "-timeouts-", "-overload-"];
+    // An older baseline would lack the options of these parts, and builds are compared on the whole machine.
+    let left_out = ["-places-", "-timeouts-", "-overload-", "-shares"];
     expected.retain(|name| !left_out.iter().any(|part| name.contains(part)));
     assert!(expected.len() > 20, "{expected:?}");
     let with_builds = listed(&["--baseline-bin", BINARY]).await;

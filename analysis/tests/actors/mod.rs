@@ -134,7 +134,7 @@ fn each_control_is_compared_with_what_differs_only_in_it() {
     };
     let section = report_of(&[USUAL, single, small, fifo]);
     for sentence in [
-        "Group commit pays off: with batches of 1,024 instead of 1 (64 clients), the cluster handles 2,960 operations a second instead of 295.",
+        "Group commit pays off: with batches of up to 1,024 instead of 1 (64 clients), the cluster handles 2,960 operations a second instead of 295.",
         "A small mailbox backfires: with a mailbox of 64 instead of 4,096 (64 clients), the cluster handles 1,480 operations",
         "A mailbox with lanes pays off: with lanes instead of one queue (64 clients), the delay of heartbeats is 2.00 ms instead of 8.00.",
         "operations a second instead of 2,960, which is no difference that matters (0 to 0 %).",
@@ -242,7 +242,7 @@ fn without_controls_and_reasons_the_section_claims_neither() {
         "in one batch: 20.0 on average with 64 clients.",
         "It refuses none in 2 of 3 trials",
         "These results do not record the reason.",
-        "In 3 of 3 runs, a replica fell far behind",
+        "In 3 of 3 trials of",
         "one lacked 5,000 entries",
     ] {
         assert!(section.contains(sentence), "{sentence}\n{section}");

@@ -55,7 +55,7 @@ fn each_transport_has_its_own_ceiling() {
         ("speed-table", "tab:transports"),
         (
             "conclusions",
-            "over HTTP (90\\,\\% sends), consensus lowers the throughput by 50\\,\\%.",
+            "over HTTP (90\\,\\% sends), consensus with its log lowers the throughput by 50\\,\\%.",
         ),
         ("method", "& 64 clients & HTTP, WebSocket & 93\\,\\% sends"),
     ] {
@@ -161,8 +161,8 @@ fn the_data_select_the_lessons() {
             replicas(3, 930),
             "to three shows no clear effect on the throughput (0 to 0",
         ),
-        (3, ceiling(9_300), "consensus lowers the throughput by 90"),
-        (3, ceiling(930), "consensus shows no clear effect"),
+        (3, ceiling(9_300), "consensus with its log lowers the throughput by 90"),
+        (3, ceiling(930), "consensus with its log shows no clear effect"),
         (
             3,
             outage(1_020.0),

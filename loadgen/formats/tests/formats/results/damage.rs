@@ -93,7 +93,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         ),
         (
             // Empty fields at the end of a row would not count.
-            "listen_overflows",
+            "cpus_exceeded",
             "2,1,2,3",
             "it has 96 fields, but the header has 93",
         ),

@@ -271,7 +271,7 @@ fn overrides_of_systems_replicas_or_workloads_leave_the_parts_out() {
         replicas: Some(vec![3]),
         ..none()
     };
-    let (_, note) = suite::load_with_note("default", &overrides).unwrap();
+    let (_, note) = suite::load_with_note("send-only", &overrides).unwrap();
     assert_eq!(note, None);
 }
 
