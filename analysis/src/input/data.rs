@@ -92,7 +92,7 @@ impl Data {
             };
             let machine = machines.into_iter().find(|it| it.has_shared_folder())?;
             Some(format!(
-                "The replicas of {} kept their logs in a shared folder ({}), where a sync is not that of a disk. MeasuredColumn in a directory on the machine's own disk.",
+                "The replicas of {} kept their logs in a shared folder ({}), where a sync is not that of a disk. Measure in a directory on the machine's own disk.",
                 source.name, machine.file_system
             ))
         };

@@ -7,7 +7,6 @@ use telegraft_formats::systems::Promise;
 use super::context::Context;
 use super::lists::{distinct, listed};
 use super::phrases::counted;
-use super::results::latency::generator_delay;
 use super::results::stress::effective_faults;
 use super::site::{self, is_local};
 use super::text::Text;
@@ -63,7 +62,6 @@ fn machines(context: &Context<'_>) -> Threat {
         found.push(SHARES.to_owned());
     }
     found.extend(generator(runs));
-    found.extend(generator_delay(&context.all()));
     found.extend(stalling_disk(context));
     found.extend(hosts::limits(data));
     found.extend(directories(runs).map(str::to_owned));

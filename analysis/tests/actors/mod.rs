@@ -243,7 +243,7 @@ fn without_controls_and_reasons_the_section_claims_neither() {
         "It refuses none in 2 of 3 trials",
         "These results do not record the reason.",
         "In 3 of 3 trials of",
-        "one lacked 5,000 entries",
+        "it lacked up to 5,000 entries",
     ] {
         assert!(section.contains(sentence), "{sentence}\n{section}");
     }

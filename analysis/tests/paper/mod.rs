@@ -161,8 +161,16 @@ fn the_data_select_the_lessons() {
             replicas(3, 930),
             "to three shows no clear effect on the throughput (0 to 0",
         ),
-        (3, ceiling(9_300), "consensus with its log lowers the throughput by 90"),
-        (3, ceiling(930), "consensus with its log shows no clear effect"),
+        (
+            3,
+            ceiling(9_300),
+            "consensus with its log lowers the throughput by 90",
+        ),
+        (
+            3,
+            ceiling(930),
+            "consensus with its log shows no clear effect",
+        ),
         (
             3,
             outage(1_020.0),
@@ -286,5 +294,39 @@ fn a_comparison_names_its_change_once() {
         "1 client in a closed loop",
     ] {
         assert!(markdown.contains(expected), "{expected} in {markdown}");
+    }
+}
+
+#[test]
+fn a_figure_takes_its_caveat_into_the_answer_the_lesson_and_the_abstract() {
+    let disturbed = |replicas, sends| -> Variant {
+        let load = load(replicas, 64, sends, 1.0);
+        Box::new(move |row| {
+            load(row);
+            row.machine_stolen = Some(if replicas == 3 { 0.4 } else { 0.0 });
+        })
+    };
+    let generated = paper_of(3, &[disturbed(1, 930), disturbed(3, 465)]);
+    let caveat = "In 3 of 3 trials of write-heavy (three replicas, 64 clients), the virtual machine's host took up to 40";
+    for name in ["speed-answer", "replicas-answer", "conclusions"] {
+        let text = generated(name);
+        assert!(text.contains(caveat), "{name}: {text}");
+    }
+    assert!(generated("abstract").contains("have caveats"));
+}
+
+#[test]
+fn the_paper_credits_telegraft_and_names_the_questions_without_data() {
+    let generated = paper_of(3, &[load(3, 64, 930, 1.0)]);
+    let values = generated("values");
+    assert!(
+        values.contains("\\TelegraftVersion}{0.1.0, revision "),
+        "{values}"
+    );
+    assert!(!values.contains("IsOwnProgram"), "{values}");
+    assert!(generated("abstract").contains("Telegraft, an existing chat"));
+    for name in ["actors-answer", "consistency-answer", "latency-answer"] {
+        let text = generated(name);
+        assert!(text.contains("telegraft bench exam"), "{name}: {text}");
     }
 }

@@ -176,7 +176,7 @@ fn trials(summary: &report::Summary) -> Vec<usize> {
 fn a_disturbed_trial_counts_and_gets_one_warning() {
     let summary = with_first_trial(|row| row.machine_stolen = Some(0.33));
     assert_eq!(trials(&summary), [10, 10]);
-    let expected = "⚠ In 1 of 20 runs, the virtual machine's host took up to 33 % of the time. MeasuredColumn again, or on a quieter machine.";
+    let expected = "⚠ In 1 of 20 runs, the virtual machine's host took up to 33 % of the time. Measure again, or on a quieter machine.";
     assert_eq!(summary.warnings, [expected]);
     // The intervals of both clusters are wide, but the pairs agree.
     let expected =

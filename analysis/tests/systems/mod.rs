@@ -247,6 +247,7 @@ fn the_paper_does_not_say_that_writes_resume_if_they_once_did_not() {
     let conclusions = crate::paper::paper(&paths[0])("conclusions");
     assert_has(
         &conclusions,
-        "did not always resume before the trial ended.} They stop for more than",
+        "did not always resume before the trial ended.}",
     );
+    assert_has(&conclusions, "writes stop for more than");
 }

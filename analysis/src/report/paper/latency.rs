@@ -5,7 +5,7 @@ use crate::groups::group::Group;
 use crate::report::cells;
 use crate::report::context::{Context, of_first_directory};
 use crate::report::phrases::mix;
-use crate::report::results::latency::of_group;
+use crate::report::results::latency::{generator_delay, of_group};
 use crate::report::table::{Cell, Column, Table};
 
 const CAPTION: &str = "Percentiles of the response time, over all trials together.";
@@ -42,6 +42,7 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
 pub(super) fn table(context: &Context<'_>) -> Table {
     let groups = loads(context);
     let mut table = context.table("latency", CAPTION, &groups, &COLUMNS);
+    table.caveats.extend(generator_delay(&groups));
     for group in groups {
         for op in group.operations() {
             let pooled = group.latencies(op, "");
