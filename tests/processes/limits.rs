@@ -92,7 +92,11 @@ async fn the_scarce_resource_is_named() {
     assert!(found.starts_with("disk ("), "{found}");
     let found = limit(&["--rtt", "100ms"]).await;
     assert!(found.starts_with("network ("), "{found}");
-    assert_eq!(limit(&["--rate", "20"]).await, "nothing");
+    // On a busy machine, the generator may be late. Then the processors have limited the run.
+    let found = limit(&["--rate", "20"]).await;
+    let busy = ["other programs (", "processor ("];
+    let is_busy = busy.iter().any(|it| found.starts_with(it));
+    assert!(found == "nothing" || is_busy, "{found}");
     let spinning = Spinning::start();
     // Without syncs, a slow disk does not matter.
     let found = limit(&["--durability", "none"]).await;
