@@ -30,10 +30,8 @@ pub(super) struct Matches {
 /// configurations that found no base before them, in the order of [`Setting::rank`].
 pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Matches {
     let rank = |at: &usize| {
-        configurations[*at]
-            .row
-            .as_ref()
-            .map_or(0.0, |row| setting.rank(row))
+        let row = configurations[*at].row.as_ref();
+        row.map_or(0.0, |row| setting.rank(row))
     };
     let mut order: Vec<usize> = (0..configurations.len()).collect();
     if setting == Setting::System {
@@ -91,16 +89,10 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
         .filter(|pair| pair.iter().all(|at| value(*at).is_some()));
     let compared: BTreeSet<usize> = compared.flatten().copied().collect();
     let other = setting.name();
-    let gap = |at: usize| {
-        format!(
-            "{}: the other {other} has no runs",
-            configurations[at].name()
-        )
-    };
-    clusters
-        .filter(|at| !compared.contains(at))
-        .map(gap)
-        .collect()
+    let alone = clusters.filter(|at| !compared.contains(at));
+    let names = alone.map(|at| configurations[at].name());
+    let gap = |name| format!("{name}: the other {other} has no runs");
+    names.map(gap).collect()
 }
 
 /// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order. Without it, the first

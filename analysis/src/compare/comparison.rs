@@ -139,12 +139,8 @@ impl Comparison {
         let is_theirs = |one: &&Invalid| {
             self.what.is_inside() || empty.iter().any(|at| self.letters[*at] == one.side)
         };
-        let reasons = distinct(
-            self.invalid
-                .iter()
-                .filter(is_theirs)
-                .map(|one| one.why.as_str()),
-        );
+        let theirs = self.invalid.iter().filter(is_theirs);
+        let reasons = distinct(theirs.map(|one| one.why.as_str()));
         let whose = match (empty.as_slice(), self.what) {
             ([], _) | (_, Compared::Halves) => return None,
             ([side], Compared::Setting(_)) => self.letters[*side].to_owned(),
@@ -179,10 +175,8 @@ impl Comparison {
         if is_corrected {
             rows::correct_together(&mut rows);
         }
-        (
-            rows,
-            Stalls::of_all(&self.pairs, selection, self.noise, is_corrected),
-        )
+        let stalls = Stalls::of_all(&self.pairs, selection, self.noise, is_corrected);
+        (rows, stalls)
     }
 
     pub(super) fn take_unpaired(&mut self, side: &'static str, names: Vec<String>) {

@@ -5,7 +5,7 @@
 use super::comparison::{Compared, Comparison};
 use super::rows::MetricRow;
 use super::trial::Statistic;
-use crate::stats::Better;
+use crate::stats::{Better, Interval};
 
 /// A change of `null`.
 #[derive(Clone, Copy, Debug)]
@@ -32,12 +32,8 @@ impl Comparison {
             .filter(|row| row.differs() && (row.measure == Statistic::OkPerS || !has_rate))
             .min_by(|one, other| p(one).total_cmp(&p(other)))?;
         let ratio = row.ratio()?;
-        let ends = ratio.interval?;
-        let farther = if ratio.value < 1.0 {
-            ends.low
-        } else {
-            ends.high
-        };
+        let Interval { low, high } = ratio.interval?;
+        let farther = if ratio.value < 1.0 { low } else { high };
         let speed = match row.measure.better() {
             Better::Higher => farther,
             Better::Lower => 1.0 / farther,

@@ -141,13 +141,10 @@ impl BothSides<'_> {
             && within(middle(b_from, b_to), a_from, a_to);
         let [one, other] = self.letters;
         (!by_turns || a_from == a_to).then(|| {
+            let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(minute);
             format!(
-                "{one} was measured from {} to {}, {other} from {} to {}: a change of the machine \
-                 in between (drift) looks like a change of the program",
-                minute(a_from),
-                minute(a_to),
-                minute(b_from),
-                minute(b_to)
+                "{one} was measured from {a_from} to {a_to}, {other} from {b_from} to {b_to}: a \
+                 change of the machine in between (drift) looks like a change of the program"
             )
         })
     }
@@ -160,11 +157,8 @@ pub(super) fn of_side(data: &Data, letter: &str) -> Vec<String> {
         .map(|source| format!("the machine of {} ({letter}) is not known", source.name))
         .collect();
     let first = data.runs.first().map(|run| run.machine_and_build);
-    if data
-        .runs
-        .iter()
-        .any(|run| Some(run.machine_and_build) != first)
-    {
+    let mut runs = data.runs.iter();
+    if runs.any(|run| Some(run.machine_and_build) != first) {
         let known = data.sources.iter().all(|s| s.environment.is_some());
         let are = if known { "are" } else { "may be" };
         warnings.push(format!(

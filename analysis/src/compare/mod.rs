@@ -61,11 +61,8 @@ use crate::input::run::Run;
 /// If a directory does not exist, or a file has an unknown format.
 pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, AnalysisError> {
     let paths = [a, b].map(|paths| {
-        let shown: Vec<String> = paths
-            .iter()
-            .map(|path| path.display().to_string())
-            .collect();
-        shown.join(", ")
+        let shown = paths.iter().map(|path| path.display().to_string());
+        shown.collect::<Vec<_>>().join(", ")
     });
     let short = names::short(&[a, b]);
     let (a, b) = (Side::read(a)?, Side::read(b)?);
@@ -146,10 +143,8 @@ pub fn by(
             "the baseline's runs come from different programs: {first} and {other}"
         ));
     }
-    let mut versions = data
-        .runs
-        .iter()
-        .filter_map(|run| run.any().system_version.as_ref());
+    let rows = data.runs.iter().map(Run::any);
+    let mut versions = rows.filter_map(|row| row.system_version.as_ref());
     if setting == Setting::Build && versions.any(|it| it.ends_with(SAME_BUILD)) {
         comparison.warnings.push(differs::SAME_PROGRAM.to_owned());
     }

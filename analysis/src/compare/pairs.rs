@@ -88,13 +88,10 @@ impl Pair {
     pub(super) fn trials(&self, selection: Selection) -> [Vec<Trial>; 2] {
         let stall_us = self.stall_us();
         let slowest = |trial: &Trial| {
-            let percentiles = trial
-                .readings
-                .iter()
-                .filter(|it| it.measure.is_percentile());
-            percentiles
-                .filter_map(|it| it.value.own())
-                .fold(0.0, f64::max)
+            let readings = trial.readings.iter();
+            let percentiles = readings.filter(|it| it.measure.is_percentile());
+            let values = percentiles.filter_map(|it| it.value.own());
+            values.fold(0.0, f64::max)
         };
         let selected = |side: &Vec<Trial>| {
             let most = spread(side.iter().map(slowest)).map_or(0.0, |it| it.median * OUTLIER);
@@ -324,13 +321,8 @@ fn grouped(
         let row = run.any();
         let system = (&row.system, row.replicas, delay_by(row));
         let part = by_part.then(|| row.configuration_name());
-        (
-            &row.config_hash,
-            &row.workload,
-            system,
-            part,
-            machine_and_build(run),
-        )
+        let place = machine_and_build(run);
+        (&row.config_hash, &row.workload, system, part, place)
     });
     let configuration = |runs: Vec<&Run>| Configuration {
         row: Some(runs[0].any().clone()),
@@ -487,10 +479,8 @@ pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String
     for one in configurations {
         let trials = one.trials.iter().cloned();
         let (odd, even): (Vec<Trial>, Vec<Trial>) = trials.partition(|it| it.turn.1 % 2 == 1);
-        if [&odd, &even]
-            .iter()
-            .any(|half| half.iter().all(|it| it.is_invalid))
-        {
+        let none_counts = |half: &[Trial]| half.iter().all(|it| it.is_invalid);
+        if none_counts(&odd) || none_counts(&even) {
             alone.push(one.name());
         } else {
             pairs.push(Pair {

@@ -161,11 +161,8 @@ fn difference([a, b]: [&Sample; 2], shared: &Shared<'_>, noise: f64) -> Option<D
 /// Like [`difference`], for sides that did not take turns.
 pub(super) fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
     let values = second_and_first(sides.map(|it| &it.values[..]), false);
-    difference(
-        sides,
-        &Shared::of(values.each_ref().map(Vec::as_slice)),
-        noise,
-    )
+    let shared = Shared::of(values.each_ref().map(Vec::as_slice));
+    difference(sides, &shared, noise)
 }
 
 /// Returns why the samples cannot be tested, if they cannot.
@@ -310,11 +307,8 @@ impl Sample {
         let measure = samples
             .first()
             .map_or(Statistic::OkPerS, |sample| sample.measure);
-        Sample::new(
-            values.cloned().collect(),
-            measure,
-            steps.fold(0.0, f64::max),
-        )
+        let step = steps.fold(0.0, f64::max);
+        Sample::new(values.cloned().collect(), measure, step)
     }
 
     /// Returns the ratio to another sample; `None` if one of them has no figure.

@@ -63,11 +63,8 @@ impl Stalls {
             sides: [1, 0].map(|side| counts(&shared.sides[side])),
             difference: shared.difference(None, Metric::OkPerS, noise)?.among(tests),
         };
-        stalls
-            .sides
-            .iter()
-            .any(|[stalled, _]| *stalled > 0)
-            .then_some(stalls)
+        let has_stalled = stalls.sides.iter().any(|[stalled, _]| *stalled > 0);
+        has_stalled.then_some(stalls)
     }
 
     /// Returns the share of trials that stalled on the second side, minus that on the first.

@@ -195,12 +195,8 @@ fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
     let changed = |row: &TrendRow| row.change.is_some_and(|at| comparison.rows[at].differs());
     let others = found.iter().filter(|row| !changed(row)).count();
     for row in found {
-        let known: Vec<(usize, &Sample)> = row
-            .values
-            .iter()
-            .enumerate()
-            .filter(|(_, sample)| sample.estimate.is_some())
-            .collect();
+        let mut known: Vec<(usize, &Sample)> = row.values.iter().enumerate().collect();
+        known.retain(|(_, sample)| sample.estimate.is_some());
         let places = known.len().saturating_sub(1);
         let tests = if changed(row) {
             places * TESTS_OF_PLACE
@@ -248,11 +244,8 @@ fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> V
     };
     let mut found = splits(&sides[..at], test);
     found.push(at);
-    found.extend(
-        splits(&sides[at..], test)
-            .into_iter()
-            .map(|later| at + later),
-    );
+    let later = splits(&sides[at..], test);
+    found.extend(later.into_iter().map(|later| at + later));
     found
 }
 

@@ -42,11 +42,8 @@ impl Distribution {
         let steps = histogram.iter_recorded().map(|step| {
             let value = step.value_iterated_to();
             let middle = histogram.median_equivalent(value);
-            (
-                histogram.highest_equivalent(value),
-                middle,
-                step.count_at_value(),
-            )
+            let highest = histogram.highest_equivalent(value);
+            (highest, middle, step.count_at_value())
         });
         Distribution::collect(steps, Precision::of(histogram))
     }
@@ -70,10 +67,8 @@ impl Distribution {
     }
 
     fn put(&mut self, highest: u64, middle: u64, more: u64) {
-        let bucket = self
-            .buckets
-            .entry(highest)
-            .or_insert(Bucket { middle, count: 0 });
+        let empty = Bucket { middle, count: 0 };
+        let bucket = self.buckets.entry(highest).or_insert(empty);
         bucket.count = bucket.count.saturating_add(more);
         self.count = self.count.saturating_add(more);
     }

@@ -12,10 +12,8 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<(Cause, 
     let mut found: Vec<(Cause, Option<ArrivalModel>)> = Vec::new();
     for run in runs {
         // A saturated generator voids its run, which is said elsewhere.
-        let causes = run
-            .causes()
-            .into_iter()
-            .filter(|it| !matches!(it, Cause::Generator(_)));
+        let causes = run.causes().into_iter();
+        let causes = causes.filter(|it| !matches!(it, Cause::Generator(_)));
         found.extend(causes.map(|cause| (cause, run.any().arrival.known())));
     }
     found.sort_by(|a, b| a.partial_cmp(b).expect("measurements are finite"));

@@ -260,10 +260,7 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
         (&row.workload, &row.system, row.replicas)
     });
     for similar in similar.into_iter().filter(|similar| similar.len() > 1) {
-        let all: Vec<_> = similar
-            .iter()
-            .map(|at| groups[*at].settings.clone())
-            .collect();
+        let all = Vec::from_iter(similar.iter().map(|at| groups[*at].settings.clone()));
         let place = |at: usize| groups[at].runs[0].machine_and_build;
         let elsewhere = similar.iter().any(|at| place(*at) != place(similar[0]));
         for (nth, at) in similar.iter().enumerate() {
@@ -298,16 +295,11 @@ pub(crate) fn baseline_of<'g, 'a>(
     group: &Group<'_>,
     groups: &'g [Group<'a>],
 ) -> Option<&'g Group<'a>> {
+    use Setting::{ClientRtt, Cpus, Tls, Transport};
     let load = |row: &RunLine| {
         let own = Setting::further().filter(|it| it.is_load());
         // A system with a protocol of its own is compared with the baseline over HTTP.
-        let on_the_way = [
-            Setting::ClientRtt,
-            Setting::Transport,
-            Setting::Tls,
-            Setting::Cpus,
-        ]
-        .into_iter();
+        let on_the_way = [ClientRtt, Transport, Tls, Cpus].into_iter();
         let named = own.chain(on_the_way.filter(|it| it.is_unusual(row)));
         let values: Vec<_> = named.map(|it| (it, it.of(row))).collect();
         (row.workload.clone(), row.arrival.clone(), values)

@@ -130,9 +130,7 @@ impl Difference {
     pub(crate) fn trials(&self) -> String {
         match (self.ratio.trials, self.is_typical) {
             (1, _) => "1 shared trial".to_owned(),
-            (count, true) => {
-                format!("a typical trial out of {count}")
-            }
+            (count, true) => format!("a typical trial out of {count}"),
             (count, false) => format!("{count} shared trials"),
         }
     }
@@ -173,12 +171,8 @@ impl Difference {
 
     /// Returns the interval as changes, `−9 to +10 %`, if there is one and it shows no difference.
     pub(crate) fn unseen_range(&self) -> Option<String> {
-        Some(
-            self.ratio
-                .interval
-                .filter(|_| !self.is_seen())?
-                .as_changes(),
-        )
+        let interval = self.ratio.interval?;
+        (!self.is_seen()).then(|| interval.as_changes())
     }
 }
 

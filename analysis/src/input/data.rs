@@ -58,21 +58,16 @@ impl Data {
     /// Describes the directories in which `bench` has stopped before its last trial.
     pub(crate) fn unfinished(&self) -> Vec<String> {
         let unfinished = |(at, source): (usize, &Source)| {
-            let own = self
-                .runs
-                .iter()
-                .filter(|run| run.source == at && !run.is_external());
+            let runs = self.runs.iter();
+            let own = runs.filter(|run| run.source == at && !run.is_external());
             let reached = own.map(|run| run.any().trial).max()?;
             let planned = source.planned_trials.filter(|_| source.probes.is_empty())?;
             (reached < planned).then(|| {
                 format!("{} ends after trial {reached} of {planned}; finish it with `telegraft bench --resume`", source.name)
             })
         };
-        self.sources
-            .iter()
-            .enumerate()
-            .filter_map(unfinished)
-            .collect()
+        let sources = self.sources.iter().enumerate();
+        sources.filter_map(unfinished).collect()
     }
 
     /// Names the files that a spreadsheet has damaged, the directories whose replicas synced their logs to a shared folder, and

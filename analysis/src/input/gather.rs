@@ -132,10 +132,8 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
             if known.insert(canonical) {
                 directories.push(found);
             } else {
-                problems.push(Problem::of_file(
-                    found.display(),
-                    "it was given twice: it counts once",
-                ));
+                let reason = "it was given twice: it counts once";
+                problems.push(Problem::of_file(found.display(), reason));
             }
         }
     }
@@ -155,10 +153,8 @@ fn note_missing_rows(opened: &mut [Directory]) {
 /// Returns the last part of each path, or all whole paths if two last parts are equal.
 fn names(directories: &[PathBuf]) -> Vec<String> {
     let last = |path: &Path| {
-        let name = path
-            .file_name()
-            .map(|name| name.to_string_lossy().into_owned());
-        name.unwrap_or_else(|| path.display().to_string())
+        let name = path.file_name().unwrap_or(path.as_os_str());
+        name.to_string_lossy().into_owned()
     };
     let unique: BTreeSet<String> = directories.iter().map(|path| last(path)).collect();
     let all_differ = unique.len() == directories.len();

@@ -268,16 +268,12 @@ impl Directory {
             match runs.get_mut(place) {
                 None => runs.push(Run::new(vec![row])),
                 Some(run) if run.row(&row.op).is_some() => skipped.add(line, || {
-                    format!(
-                        "{} has a row for {} already: the first one counts",
-                        row.run_id, row.op
-                    )
+                    let (id, op) = (&row.run_id, &row.op);
+                    format!("{id} has a row for {op} already: the first one counts")
                 }),
                 Some(run) if run.any().config_hash != row.config_hash => skipped.add(line, || {
-                    format!(
-                        "{} has rows of another configuration already: these count",
-                        row.run_id
-                    )
+                    let id = &row.run_id;
+                    format!("{id} has rows of another configuration already: these count")
                 }),
                 Some(run) => run.rows.push(row),
             }

@@ -123,11 +123,8 @@ impl Run {
 
     /// Returns the longest time without a successful write after a fault.
     pub(crate) fn outage(&self) -> Option<Outage> {
-        let ms = self
-            .rows
-            .iter()
-            .filter_map(|row| row.failover_ms)
-            .reduce(f64::max)?;
+        let gaps = self.rows.iter().filter_map(|row| row.failover_ms);
+        let ms = gaps.reduce(f64::max)?;
         // Earlier versions wrote no such event. Their time ends with the measured time.
         let lasts_to_the_end = |fault: &EventRow| {
             let left_ms = (self.any().duration_s - fault.at_s) * 1e3;

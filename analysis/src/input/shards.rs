@@ -24,11 +24,8 @@ const APART: f64 = 1.05;
 pub(crate) fn merge(data: &mut Data) {
     let mut groups: Vec<Vec<Run>> = Vec::new();
     let mut places: HashMap<ShareKey, usize> = HashMap::new();
-    let nonces: Vec<Option<String>> = data
-        .sources
-        .iter()
-        .map(|s| nonce(s.suite.as_ref()?))
-        .collect();
+    let suites = data.sources.iter().map(|source| source.suite.as_ref());
+    let nonces: Vec<Option<String>> = suites.map(|suite| nonce(suite?)).collect();
     for run in std::mem::take(&mut data.runs) {
         let place = nonces[run.source].as_ref().map(|nonce| {
             let place = places.entry(key(nonce, &run));
@@ -64,13 +61,8 @@ type ShareKey = (String, String, String, u32, u64);
 
 fn key(nonce: &str, run: &Run) -> ShareKey {
     let row = run.any();
-    (
-        nonce.to_owned(),
-        row.run_id.clone(),
-        row.config_hash.clone(),
-        row.trial,
-        row.seed,
-    )
+    let (id, hash) = (row.run_id.clone(), row.config_hash.clone());
+    (nonce.to_owned(), id, hash, row.trial, row.seed)
 }
 
 /// Returns the nonce in a `suite.toml`, which is above the first table.
@@ -193,11 +185,8 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
 
 /// Returns the rows of the first share that has any.
 fn first_filled<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> {
-    let mut found = runs.iter().map(rows);
-    found
-        .find(|rows| !rows.is_empty())
-        .cloned()
-        .unwrap_or_default()
+    let found = runs.iter().map(rows).find(|rows| !rows.is_empty());
+    found.cloned().unwrap_or_default()
 }
 
 /// Returns the measured time of all shares together in seconds, and how far apart they began if that is too much.
@@ -273,6 +262,7 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
     };
     let cores = |cores: f64, row: &RunRow| cores * row.duration_s / window_s.max(f64::MIN_POSITIVE);
     let generators = rows.iter().map(|row| cores(row.generator_cpu_cores, row));
+    let clusters = rows.iter().map(|row| row.cluster_cpu_cores);
     let longest =
         |value: fn(&RunRow) -> Option<u64>| rows.iter().filter_map(|row| value(row)).max();
     let highest = |value: fn(&RunRow) -> Option<f64>| {
@@ -301,10 +291,7 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         service_p999_us: at(&service, 999),
         generator_cpu_cores: generators.sum(),
         // All generators scraped the same cluster.
-        cluster_cpu_cores: rows
-            .iter()
-            .map(|row| row.cluster_cpu_cores)
-            .fold(0.0, f64::max),
+        cluster_cpu_cores: clusters.fold(0.0, f64::max),
         // There are no histograms of these. The largest percentile of a share is an upper bound.
         schedule_lag_p99_us: longest(|row| row.schedule_lag_p99_us),
         queue_p99_us: longest(|row| row.queue_p99_us),

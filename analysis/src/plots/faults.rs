@@ -64,12 +64,8 @@ pub(crate) struct Lane {
 pub(crate) fn draw(input: &Faults) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
     let replicas = &input.replicas[..input.replicas.len().min(MOST_SERIES)];
-    let lanes: Vec<(&Lane, Vec<(f64, f64)>)> = input
-        .lanes
-        .iter()
-        .take(MOST_LANES)
-        .map(|lane| (lane, drawable(&lane.bands_s)))
-        .collect();
+    let lanes = input.lanes.iter().take(MOST_LANES);
+    let lanes: Vec<_> = lanes.map(|lane| (lane, drawable(&lane.bands_s))).collect();
     let leaders = input.leaders_s.iter().copied().filter_map(sane);
     let leaders: Vec<f64> = leaders.take(MOST_BANDS).collect();
     let seconds = shown.iter().flat_map(|series| &series.seconds);
@@ -101,10 +97,8 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let looks = looks(shown.iter().map(|series| series.colour));
     let mut entries = replica_lanes::legend(replicas);
     if input.series.len() > 1 {
-        entries.extend(of_series(
-            input.series.iter().map(|series| &*series.label),
-            &looks,
-        ));
+        let names = input.series.iter().map(|series| &*series.label);
+        entries.extend(of_series(names, &looks));
     }
     let band = Paint::from(Role::Ink);
     if lanes.iter().any(|(_, bands)| !bands.is_empty())
@@ -131,11 +125,8 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     }
     for (nth, replica) in replicas.iter().enumerate() {
         let top = upper.frame.top + float(nth) * replica_lanes::HEIGHT;
-        name(
-            &upper,
-            top + replica_lanes::HEIGHT / 2.0 - 4.0,
-            labels.get(nth),
-        );
+        let middle = top + replica_lanes::HEIGHT / 2.0 - 4.0;
+        name(&upper, middle, labels.get(nth));
         replica_lanes::draw(&upper, top, replica, most_unapplied);
     }
     let below = upper.frame.top + of_replicas;
@@ -173,10 +164,8 @@ fn caption(input: &Faults, length: f64) -> Vec<String> {
     if input.leaders_s.iter().any(|at_s| sane(*at_s).is_some()) {
         caption.push("◆: another leader was seen.".to_owned());
     }
-    let left_out = input
-        .lanes
-        .iter()
-        .map(|lane| lane.bands_s.len().saturating_sub(MOST_BANDS));
+    let lanes = input.lanes.iter();
+    let left_out = lanes.map(|lane| lane.bands_s.len().saturating_sub(MOST_BANDS));
     let left_out = left_out.sum::<usize>() + input.leaders_s.len().saturating_sub(MOST_BANDS);
     if left_out > 0 {
         caption.push(format!("{left_out} later faults or changes are not drawn."));
@@ -258,12 +247,8 @@ fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> 
     };
     let bands = lanes.iter().map(|(lane, bands)| {
         let seconds: f64 = bands.iter().map(|(from, to)| to - from).sum();
-        format!(
-            "{} {}, {} s in all",
-            lane.label,
-            times(bands.len()),
-            three_digits(seconds)
-        )
+        let (times, seconds) = (times(bands.len()), three_digits(seconds));
+        format!("{} {times}, {seconds} s in all", lane.label)
     });
     let mut bands: Vec<String> = bands.collect();
     if leaders > 0 {

@@ -44,10 +44,8 @@ pub(crate) fn draw(input: &Floor) -> Plot {
     let floor = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
     let mut entries = of_series(input.series.iter().map(|series| &*series.label), &looks);
     if !shown.is_empty() {
-        entries.push((
-            Symbol::Line(floor, None),
-            "network and disk alone".to_owned(),
-        ));
+        let label = "network and disk alone".to_owned();
+        entries.push((Symbol::Line(floor, None), label));
     }
     let legend = Legend::new(entries);
     let top = legend.height + HEAD + 4.0;
@@ -65,11 +63,8 @@ pub(crate) fn draw(input: &Floor) -> Plot {
         panel
     };
     let medians = points().filter_map(|point| point.p50_ms.and_then(sane));
-    let times = panel(
-        medians.chain(floors()).collect(),
-        0.0,
-        "median response time (ms)",
-    );
+    let times_ms = medians.chain(floors()).collect();
+    let times = panel(times_ms, 0.0, "median response time (ms)");
     if let Some((low, high)) = extent(floors()) {
         times.curve(&[vec![(low, low), (high, high)]], floor, 1.6);
     }
@@ -105,11 +100,8 @@ fn alt(shown: &[Series], more: usize) -> String {
             });
             format!("{p50} at {} ms", three_digits(point.floor_ms))
         });
-        format!(
-            "{}: {}",
-            series.label,
-            points.collect::<Vec<String>>().join(", ")
-        )
+        let points: Vec<String> = points.collect();
+        format!("{}: {}", series.label, points.join(", "))
     };
     let described: Vec<String> = shown.iter().map(describe).collect();
     let left_out = not_drawn(more);

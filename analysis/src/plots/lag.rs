@@ -62,10 +62,8 @@ pub(crate) fn draw(input: &Lag) -> Plot {
     let scales = lines
         .each_ref()
         .map(|lines| Scale::counts(values(lines), 7));
-    let rate = input
-        .commits_per_s
-        .and_then(sane)
-        .filter(|rate| *rate > 1e-3);
+    let rate = input.commits_per_s.and_then(sane);
+    let rate = rate.filter(|rate| *rate > 1e-3);
     let right = scales.each_ref().map(|scale| {
         rate.map(|rate| scale.ticks_times(1000.0 / rate))
             .unwrap_or_default()
@@ -136,24 +134,15 @@ fn alt(shown: &[Replica], all: usize, rate: Option<f64>, marks: &Marks) -> Strin
             let values = replica.seconds.iter().filter_map(value);
             values.filter_map(sane).collect::<Vec<f64>>()
         };
-        format!(
-            "{}: {}, {}",
-            replica.label,
-            amount("lag", of(|second| second.lag_entries)),
-            amount("staleness", of(|second| second.stale_entries))
-        )
+        let lag = amount("lag", of(|second| second.lag_entries));
+        let staleness = amount("staleness", of(|second| second.stale_entries));
+        format!("{}: {lag}, {staleness}", replica.label)
     };
     let described: Vec<String> = shown.iter().map(describe).collect();
+    let (marks, text) = (marks.alt(), list(&described, 6));
     if described.is_empty() {
-        return format!(
-            "Replication lag and staleness over time: no data.{}",
-            marks.alt()
-        );
+        return format!("Replication lag and staleness over time: no data.{marks}");
     }
     let left_out = not_drawn(all - shown.len());
-    format!(
-        "Replication lag and staleness over the seconds of a run. {}.{}{left_out}",
-        list(&described, 6),
-        marks.alt()
-    )
+    format!("Replication lag and staleness over the seconds of a run. {text}.{marks}{left_out}")
 }

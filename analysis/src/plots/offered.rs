@@ -86,12 +86,8 @@ pub(crate) fn draw(input: &Offered) -> Plot {
     let invalid = points().any(|point| !point.valid);
     let legend = Legend::new(entries(input, &looks, beyond, invalid));
     // Reserve a row above the panel for each knee's label.
-    let rows = knees
-        .iter()
-        .flatten()
-        .filter(|knee| knee.seen)
-        .count()
-        .min(3);
+    let seen = knees.iter().flatten().filter(|knee| knee.seen);
+    let rows = seen.count().min(3);
 
     let head = legend.height + HEAD + 4.0;
     let top = head + 19.0 * float(rows) + 4.0;
@@ -99,11 +95,8 @@ pub(crate) fn draw(input: &Offered) -> Plot {
     let canvas = Canvas::new(bottom + NAMED_FOOT);
     legend.draw(&canvas, 2.0);
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
-    panel.axes_below(
-        head,
-        Some("offered load (operations/s)"),
-        "response time (ms), logarithmic",
-    );
+    let y_name = "response time (ms), logarithmic";
+    panel.axes_below(head, Some("offered load (operations/s)"), y_name);
 
     draw_knees(&panel, &knees, &looks, head);
     for (series, look) in shown.iter().zip(&looks) {
@@ -120,15 +113,9 @@ pub(crate) fn draw(input: &Offered) -> Plot {
 fn entries(input: &Offered, looks: &[Look], beyond: bool, invalid: bool) -> Vec<(Symbol, String)> {
     let mut entries = Vec::new();
     for (series, look) in input.series.iter().zip(looks) {
-        let (solid, shape) = (look.line.dashed(0), look.shape);
-        entries.push((
-            Symbol::Line(solid, Some(shape)),
-            format!("{}: p99", series.label),
-        ));
-        entries.push((
-            Symbol::Line(solid.dashed(DOTTED), Some(shape)),
-            "p50".to_owned(),
-        ));
+        let symbol = |dash| Symbol::Line(look.line.dashed(dash), Some(look.shape));
+        entries.push((symbol(0), format!("{}: p99", series.label)));
+        entries.push((symbol(DOTTED), "p50".to_owned()));
     }
     entries.extend(and_more(input.series.len() - looks.len()));
     if invalid {
@@ -196,10 +183,8 @@ fn draw_knees(panel: &Panel, knees: &[Option<Knee>], looks: &[Look], head: f64) 
             .canvas
             .path(&[(x, from), (x, panel.frame.bottom)], line(paint, 1.6));
         if named {
-            let label = fit(
-                &format!("knee: {}/s", three_digits(knee.offered_per_s)),
-                260.0,
-            );
+            let rate = three_digits(knee.offered_per_s);
+            let label = fit(&format!("knee: {rate}/s"), 260.0);
             let fits_right = panel.frame.right - x - 8.0 > width(&label);
             let (at, side) = if fits_right {
                 ((x + 6.0, y), Anchor::Right)
@@ -265,10 +250,8 @@ fn alt(shown: &[Series], knees: &[Option<Knee>], more: usize) -> String {
         return "Response time against offered load: no data.".to_owned();
     }
     let left_out = not_drawn(more);
-    format!(
-        "Response time against offered load. {}.{left_out}",
-        list(&described, 6)
-    )
+    let described = list(&described, 6);
+    format!("Response time against offered load. {described}.{left_out}")
 }
 
 #[cfg(test)]

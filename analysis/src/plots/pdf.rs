@@ -45,20 +45,14 @@ pub(super) fn pdf(drawing: &[Element], height: f64, title: &str, alt: &str) -> V
     pdf.catalog(CATALOG).pages(PAGES);
     pdf.pages(PAGES).kids([PAGE]).count(1);
     let mut page = pdf.page(PAGE);
-    page.parent(PAGES).contents(CONTENT).media_box(Rect::new(
-        0.0,
-        0.0,
-        short(PAGE_WIDTH),
-        short(height * scale),
-    ));
+    let size = Rect::new(0.0, 0.0, short(PAGE_WIDTH), short(height * scale));
+    page.parent(PAGES).contents(CONTENT).media_box(size);
     let is_used = |font: &Font| {
         let has_it = |it: &Element| matches!(it, Element::Text(text) if Font::of(text) == *font);
         drawing.iter().any(has_it)
     };
-    let used: Vec<Font> = [Font::Regular, Font::Bold]
-        .into_iter()
-        .filter(is_used)
-        .collect();
+    let mut used = vec![Font::Regular, Font::Bold];
+    used.retain(is_used);
     let mut resources = page.resources();
     let mut fonts = resources.fonts();
     let mut next = Ref::new(CONTENT.get() + 1);

@@ -60,11 +60,8 @@ pub(crate) fn draw(input: &Percentiles) -> Plot {
         let frame = Frame::beside(&[&y], bottom - high, bottom);
         let own;
         (own, rest) = rest.split_at(series.len());
-        draw_panel(
-            &Panel::new(&canvas, frame, x.clone(), y.clone()),
-            series,
-            own,
-        );
+        let panel = Panel::new(&canvas, frame, x.clone(), y.clone());
+        draw_panel(&panel, series, own);
         above += height(legend) + GAP;
     }
     let beyond = all.iter().any(|series| series.beyond_timeout);
@@ -87,10 +84,8 @@ fn legend(series: &[Series]) -> Legend {
 }
 
 fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
-    panel.axes(
-        Some("percentile of operations"),
-        "response time (ms), logarithmic",
-    );
+    let y_name = "response time (ms), logarithmic";
+    panel.axes(Some("percentile of operations"), y_name);
     for ((line, look), series) in lines.iter().zip(looks_of(series)).zip(series) {
         panel.curve(&[thin(line, panel)], look.line, 2.2);
         for quantile in MARKED {
@@ -184,10 +179,8 @@ fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
         let at = |name: &str, quantile| {
             at_least(line, quantile).map(|ms| format!("{name} {} ms", three_digits(ms)))
         };
-        let described: Vec<String> = [at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)]
-            .into_iter()
-            .flatten()
-            .collect();
+        let described = [at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)];
+        let described: Vec<String> = described.into_iter().flatten().collect();
         let described = if described.is_empty() {
             "no percentile known".to_owned()
         } else {

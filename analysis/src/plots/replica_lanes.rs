@@ -56,10 +56,8 @@ fn unapplied_paint() -> Paint {
 pub(super) fn most(replicas: &[Replica]) -> [f64; 2] {
     let seconds = replicas.iter().flat_map(|replica| &replica.seconds);
     let most = |of: fn(&Second) -> f64| {
-        seconds
-            .clone()
-            .filter_map(|it| sane(of(it)))
-            .fold(0.0, f64::max)
+        let values = seconds.clone().filter_map(|it| sane(of(it)));
+        values.fold(0.0, f64::max)
     };
     [most(|it| it.lag), most(|it| it.unapplied)]
 }
@@ -96,17 +94,13 @@ fn ticks(most: f64) -> Vec<f64> {
 pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
     let x = |at_s: f64| panel.at(sane(at_s).unwrap_or(0.0), 0.0).0;
     let (canvas, floor) = (panel.canvas, top + 2.0 * STRIP + 3.0 + BARS);
-    canvas.path(
-        &[(panel.frame.left, floor), (panel.frame.right, floor)],
-        line(Role::Grid.into(), 1.0),
-    );
+    let grid = line(Role::Grid.into(), 1.0);
+    let base = [(panel.frame.left, floor), (panel.frame.right, floor)];
+    canvas.path(&base, grid);
     let height = |entries: f64| sane(entries.ln_1p() / most.ln_1p()).unwrap_or(0.0) * BARS;
     for entries in ticks(most) {
         let (right, y) = (panel.frame.right, floor - height(entries));
-        canvas.path(
-            &[(panel.frame.left, y), (right + 4.0, y)],
-            line(Role::Grid.into(), 1.0),
-        );
+        canvas.path(&[(panel.frame.left, y), (right + 4.0, y)], grid);
         let label = fit(&decimal(entries, 0), SCALE_WIDTH - 8.0);
         canvas.text((right + 6.0, y), &label, Anchor::Right);
     }

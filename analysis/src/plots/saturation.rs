@@ -70,11 +70,8 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     if points().next().is_none() {
         panel.empty();
     }
-    heading.plot(
-        canvas,
-        alt(shown),
-        &["The numbers beside the points are the clients.".to_owned()],
-    )
+    let caption = ["The numbers beside the points are the clients.".to_owned()];
+    heading.plot(canvas, alt(shown), &caption)
 }
 
 fn alt(shown: &[Series]) -> String {
@@ -83,11 +80,8 @@ fn alt(shown: &[Series]) -> String {
             let [p50, rate] = [it.p50_ms, it.ok_per_s].map(three_digits);
             format!("{p50} ms at {rate}/s with {} clients", it.clients)
         });
-        format!(
-            "{}: {}",
-            series.label,
-            points.collect::<Vec<_>>().join(", ")
-        )
+        let points: Vec<String> = points.collect();
+        format!("{}: {}", series.label, points.join(", "))
     };
     format!(
         "Median response time against throughput, as the clients grow. {}.",

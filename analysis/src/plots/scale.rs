@@ -120,10 +120,8 @@ impl Scale {
         let mut ticks: Vec<Tick> = Vec::new();
         for at in places.iter().copied().filter_map(sane) {
             // Close neighbours share one label.
-            if ticks
-                .iter()
-                .all(|tick| (tick.at - at).abs() > (high - low) / 20.0)
-            {
+            let is_apart = |tick: &Tick| (tick.at - at).abs() > (high - low) / 20.0;
+            if ticks.iter().all(is_apart) {
                 ticks.push(Tick::labelled(at, decimal(at, 0)));
             }
         }
@@ -172,14 +170,11 @@ impl Scale {
         let shown = &grid[below..=above];
         // Only some of many powers of ten have labels.
         let every = if fine { 1 } else { (shown.len() - 1) / 7 + 1 };
-        let mut ticks: Vec<Tick> = shown
-            .iter()
-            .enumerate()
-            .map(|(nth, at)| Tick {
-                at: *at,
-                label: (nth % every == 0).then(|| log_label(*at)),
-            })
-            .collect();
+        let tick = |(nth, at): (usize, &f64)| Tick {
+            at: *at,
+            label: (nth % every == 0).then(|| log_label(*at)),
+        };
+        let mut ticks: Vec<Tick> = shown.iter().enumerate().map(tick).collect();
         if (high / low).log10() < 4.5 {
             for decade in -7..=13 {
                 for digit in 2..=9 {

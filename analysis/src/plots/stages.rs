@@ -138,20 +138,15 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let [_, _, _, log_write] = stages;
     let numbers = fit(&numbers(configuration), WIDTH - 130.0);
     let label = configuration.label_lines();
-    canvas.lines(
-        (panel.frame.left + 6.0, top + 17.0),
-        &label,
-        FontStyle::Bold,
-    );
+    let at = (panel.frame.left + 6.0, top + 17.0);
+    canvas.lines(at, &label, FontStyle::Bold);
     let top = top + configuration.height() - LANE;
     let row = top + 17.0;
     canvas.text((WIDTH - 8.0, row), &numbers, Anchor::Left);
     let bar = |from: f64, to: f64, top: f64, height: f64, nth: usize| {
         let (_, fill, rim) = fills()[nth];
-        let (one, other) = (
-            (panel.at(from, 0.0).0, top),
-            (panel.at(to, 0.0).0, top + height),
-        );
+        let one = (panel.at(from, 0.0).0, top);
+        let other = (panel.at(to, 0.0).0, top + height);
         canvas.rect(one, other, Role::Paper.into());
         canvas.rect(one, other, fill);
         canvas.rim(one, other, line(rim, 1.3));
@@ -194,10 +189,8 @@ fn numbers(configuration: &StageMeans) -> String {
         .map(|ms| ms.map_or("?".to_owned(), |ms| formatted_ms(ms, configuration)))
         .collect();
     let sum = if stages[..3].iter().all(Option::is_some) {
-        format!(
-            " = {} ms",
-            formatted_ms(configuration.path_ms(), configuration)
-        )
+        let sum = formatted_ms(configuration.path_ms(), configuration);
+        format!(" = {sum} ms")
     } else {
         " ms".to_owned()
     };
@@ -223,8 +216,6 @@ fn alt(shown: &[StageMeans]) -> String {
     if described.is_empty() {
         return "Mean time of a write's stages: no data.".to_owned();
     }
-    format!(
-        "Mean time of a write in each stage. {}.",
-        list(&described, 8)
-    )
+    let described = list(&described, 8);
+    format!("Mean time of a write in each stage. {described}.")
 }

@@ -270,10 +270,8 @@ const BAR_OPACITY: f64 = 0.45;
 
 fn caption(input: &Sweep) -> Vec<String> {
     let with = |interval: bool| {
-        let mut estimates = input
-            .points()
-            .filter(|it| !it.is_bound())
-            .filter_map(Point::estimate);
+        let points = input.points().filter(|it| !it.is_bound());
+        let mut estimates = points.filter_map(Point::estimate);
         estimates.any(|estimate| estimate.interval.is_some() == interval)
     };
     let any = |test: &dyn Fn(&Quantity, &Scale) -> bool| {
@@ -445,10 +443,8 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
         }
         let DrawnEstimate { value, interval } = point.estimate()?;
         let bound = if point.is_bound() { "more than " } else { "" };
-        Some(format!(
-            "{bound}{} at {place}",
-            with_interval(value, interval)
-        ))
+        let value = with_interval(value, interval);
+        Some(format!("{bound}{value} at {place}"))
     };
     let before = |name: &str| match name {
         "" => String::new(),

@@ -6,6 +6,7 @@ use super::panel::{Panel, Runs, runs};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{fit, float, sane, three_digits, width};
 use super::{Mark, MarkKind};
+use crate::number::plain;
 
 /// The maximum number of points of a line, which leaves two pixels for each.
 const MOST_POINTS: f64 = 280.0;
@@ -159,13 +160,8 @@ impl<'a> Marks<'a> {
             };
             let style = line(Paint::from(Role::Ink).dashed(dash).faint(0.8), 1.3);
             for panel in panels {
-                let top = if std::ptr::eq(*panel, *first) {
-                    label
-                        .as_ref()
-                        .map_or(panel.frame.top, |label| head + label.0 * ROW + 9.0)
-                } else {
-                    panel.frame.top
-                };
+                let label = label.as_ref().filter(|_| std::ptr::eq(*panel, *first));
+                let top = label.map_or(panel.frame.top, |label| head + label.0 * ROW + 9.0);
                 canvas.path(&[(x, top), (x, panel.frame.bottom)], style);
             }
         }
@@ -206,11 +202,8 @@ impl<'a> Marks<'a> {
 
     /// Describes the marks in the alternative text; empty without marks.
     pub(super) fn alt(&self) -> String {
-        let described: Vec<String> = self
-            .marks
-            .iter()
-            .map(|mark| format!("{} at {} s", mark.label, crate::number::plain(mark.at_s)))
-            .collect();
+        let describe = |mark: &&Mark| format!("{} at {} s", mark.label, plain(mark.at_s));
+        let described: Vec<String> = self.marks.iter().map(describe).collect();
         if described.is_empty() {
             String::new()
         } else {

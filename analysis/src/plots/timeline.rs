@@ -56,13 +56,8 @@ pub(crate) fn draw(input: &TimelinePlot) -> Plot {
         entries.push((Symbol::beyond_timeout(), "p99 >timeout".to_owned()));
     }
     let sides = Frame::beside(&scales.each_ref(), 0.0, 0.0);
-    let stack = Stack::new(
-        &Legend::new(entries),
-        sides,
-        [170.0, HEAD, 170.0],
-        end_s,
-        &input.marks,
-    );
+    let legend = Legend::new(entries);
+    let stack = Stack::new(&legend, sides, [170.0, HEAD, 170.0], end_s, &input.marks);
     let panels = stack.panels(scales);
     let names = [
         "throughput (successful operations/s)",
@@ -133,20 +128,15 @@ fn caption(input: &TimelinePlot, marks: &Marks, length: f64, beyond: bool) -> Ve
 }
 
 fn throughput(series: &Series, length: f64) -> Runs {
-    let seconds = series
-        .seconds
-        .iter()
-        .map(|second| (second.at_s, second.ops_per_s));
+    let seconds = series.seconds.iter().map(|it| (it.at_s, it.ops_per_s));
     rate(seconds, &series.tenths, length)
 }
 
 /// Returns the curve, and the beginnings of buckets in which p99 is beyond the timeout.
 fn p99(series: &Series, length: f64) -> (Runs, Vec<f64>) {
     let values = |of: fn(&Second) -> Option<f64>| {
-        series
-            .seconds
-            .iter()
-            .map(move |second| (second.at_s, of(second)))
+        let seconds = series.seconds.iter();
+        seconds.map(move |second| (second.at_s, of(second)))
     };
     let p99 = in_buckets(values(|second| second.p99.ms()), length, greatest);
     let beyond = values(|second| (second.p99 == Latency::BeyondTimeout).then_some(1.0));
@@ -184,9 +174,6 @@ fn alt(shown: &[Series], all: usize, marks: &Marks) -> String {
         return format!("Throughput and p99 over time: no data.{}", marks.alt());
     }
     let left_out = not_drawn(all - shown.len());
-    format!(
-        "Throughput and p99 over the seconds of a run. {}.{}{left_out}",
-        list(&described, 6),
-        marks.alt()
-    )
+    let (described, marks) = (list(&described, 6), marks.alt());
+    format!("Throughput and p99 over the seconds of a run. {described}.{marks}{left_out}")
 }

@@ -20,10 +20,8 @@ fn is_many(lost: usize, all: usize) -> bool {
 
 /// Whether many of a group's trials are invalid.
 pub(super) fn has_many_invalid(group: &Group<'_>) -> bool {
-    is_many(
-        group.runs.iter().filter(|run| !run.valid()).count(),
-        group.runs.len(),
-    )
+    let invalid = group.runs.iter().filter(|run| !run.valid());
+    is_many(invalid.count(), group.runs.len())
 }
 
 /// Returns a group's system, with a mark if many of its trials are invalid.

@@ -18,11 +18,8 @@ use crate::input::system::has_proxies;
 /// Returns the title, with suites and time.
 fn title(data: &Data) -> String {
     let environment = data.sources.iter().find_map(|s| s.environment.as_ref());
-    let started_at = match (environment, data.runs.first()) {
-        (Some(environment), _) => Some(&environment.started_at),
-        (None, Some(run)) => Some(&run.any().started_at),
-        (None, None) => None,
-    };
+    let of_first_run = data.runs.first().map(|run| &run.any().started_at);
+    let started_at = environment.map(|it| &it.started_at).or(of_first_run);
     let mut title = "Telegraft".to_owned();
     // A suite may end with a stress run.
     let is_named = |run: &&Run| {

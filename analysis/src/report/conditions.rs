@@ -60,12 +60,7 @@ pub(super) fn line(data: &Data, runs: &[&Run]) -> [String; 2] {
         let machine = if let Some(testbed) = &source.testbed {
             hosts::in_short(testbed)
         } else if fresh(at) {
-            format!(
-                "{} · {} · {}",
-                processor(e),
-                e.file_system,
-                fdatasync_short(e)
-            )
+            [processor(e), e.file_system.clone(), fdatasync_short(e)].join(" · ")
         } else {
             format!("load from {}", processor(e))
         };

@@ -147,10 +147,8 @@ pub(super) fn environment(data: &Data) -> Table {
     }
     let baselines = distinct(data.runs.iter().filter_map(Run::baseline_version));
     if !baselines.is_empty() {
-        table.row(vec![
-            Cell::text("build baseline"),
-            Cell::text(baselines.join(", ")),
-        ]);
+        let versions = Cell::text(baselines.join(", "));
+        table.row(vec![Cell::text("build baseline"), versions]);
     }
     table
 }

@@ -36,14 +36,9 @@ pub(super) fn in_short(testbed: &Testbed) -> String {
     let hosts = || testbed.hosts.iter();
     let processors = distinct(hosts().map(|host| processor(&host.environment)));
     let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
-    let mut parts = vec![
-        format!(
-            "{}: {}",
-            counted(hosts().len(), "host"),
-            processors.join("; ")
-        ),
-        listed(&file_systems, "and"),
-    ];
+    let count = counted(hosts().len(), "host");
+    let machines = format!("{count}: {}", processors.join("; "));
+    let mut parts = vec![machines, listed(&file_systems, "and")];
     parts.extend(span(hosts().map(sync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
     let round_trips = span(hosts().flat_map(round_trips_ms), sig3);
     parts.extend(round_trips.map(|ms| format!("round trip {ms} ms")));
@@ -67,12 +62,8 @@ pub(super) fn table(data: &Data) -> Table {
     for source in &data.sources {
         let later = (2..).zip(&source.later_testbeds);
         let later = later.map(|(n, it)| (format!(" (hosts-{n}.json)"), it));
-        for (file, testbed) in source
-            .testbed
-            .iter()
-            .map(|it| (String::new(), it))
-            .chain(later)
-        {
+        let first = source.testbed.iter().map(|it| (String::new(), it));
+        for (file, testbed) in first.chain(later) {
             for host in &testbed.hosts {
                 let from_generator = testbed.round_trips_us.get(&host.name);
                 let to_others = to_others_ms(host).map(|(to, ms)| format!("{to}: {}", sig3(ms)));

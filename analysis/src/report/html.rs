@@ -203,15 +203,9 @@ fn picture(figure: &Figure) -> String {
     let caption = if figure.caption.is_empty() {
         format!("<strong>{title}</strong>")
     } else {
-        format!(
-            "<strong>{title}{}</strong> {}",
-            if title.ends_with(['.', '?', '!']) {
-                ""
-            } else {
-                "."
-            },
-            text(&figure.caption)
-        )
+        let is_ended = title.ends_with(['.', '?', '!']);
+        let stop = if is_ended { "" } else { "." };
+        format!("<strong>{title}{stop}</strong> {}", text(&figure.caption))
     };
     format!(
         "<figure id=\"figure-{}\">\n{svg}\n<figcaption>{caption}</figcaption>\n</figure>\n",

@@ -100,11 +100,8 @@ pub(super) fn everything(data: &Data, document: &Document, summary: &Summary) ->
         environment: source.environment.as_ref().map(value),
     });
     let table = |table: &'_ Table| table.name.to_owned();
-    let tables: Vec<Table> = document
-        .tables()
-        .into_iter()
-        .map(Table::with_aliases)
-        .collect();
+    let tables = document.tables().into_iter();
+    let tables: Vec<Table> = tables.map(Table::with_aliases).collect();
     let figures = document.figures();
     let figures = figures.iter().map(|figure| FigureJson {
         name: &figure.name,
@@ -180,21 +177,18 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
     // An added setting is listed only if it does not have its default.
     let is_left_out = |setting: Setting| setting.is_added() && !setting.is_unusual(row);
     let settings = group.settings.iter().filter(|(it, _)| !it.is(is_left_out));
+    let settings = settings.map(|(name, value)| match name {
+        // Programs read these as numbers, also where a table has a dash.
+        Aspect::Connections => (name.to_string(), row.connections.to_string()),
+        Aspect::Of(Setting::Clients) => (name.to_string(), row.clients.to_string()),
+        _ => (name.to_string(), value.clone()),
+    });
     ConfigurationJson {
         workload: &row.workload,
         system: group.system(),
         replicas: row.replicas,
         config_hash: &row.config_hash,
-        settings: Named(
-            settings
-                .map(|(name, value)| match name {
-                    // Programs read these as numbers, also where a table has a dash.
-                    Aspect::Connections => (name.to_string(), row.connections.to_string()),
-                    Aspect::Of(Setting::Clients) => (name.to_string(), row.clients.to_string()),
-                    _ => (name.to_string(), value.clone()),
-                })
-                .collect(),
-        ),
+        settings: Named(settings.collect()),
         runs: group.runs.iter().map(|run| run.name.as_str()).collect(),
         valid_runs: group.runs.iter().filter(|run| run.valid()).count(),
         operations: group.operations().into_iter().map(operation).collect(),

@@ -25,11 +25,8 @@ pub fn precision_reached(directory: &Path) -> Option<f64> {
 /// total rate, and open loops the total median. A configuration without a ratio uses the interval of its own figure.
 fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
     let mut pairs = replicas::pairs(context);
-    pairs.extend(
-        settings::pairs(context)
-            .iter()
-            .map(|it| (it.group, it.base)),
-    );
+    let changes = settings::pairs(context);
+    pairs.extend(changes.iter().map(|it| (it.group, it.base)));
     for group in &context.groups {
         let others = systems::beside(context, group).chain(ceiling(group, &context.groups));
         pairs.extend(others.map(|other| (group, other)));
@@ -38,11 +35,8 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
     // `null` is only the ceiling, and may saturate the generator in every trial.
     let is_needed = |it: &Group<'_>| !(it.is_baseline() && it.counted.is_empty());
     let mut widths = Vec::new();
-    for group in context
-        .groups
-        .iter()
-        .filter(|it| is_own(it) && is_needed(it))
-    {
+    let own_groups = || context.groups.iter().filter(|it| is_own(it));
+    for group in own_groups().filter(|it| is_needed(it)) {
         let metric = if group.is_open() {
             Metric::P50
         } else {
@@ -62,10 +56,7 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
         let own = intervals.iter().map(|it| (it.high / it.low).sqrt() - 1.0);
         widths.push(own.reduce(f64::max).unwrap_or(f64::INFINITY));
     }
-    let has_trials = context
-        .groups
-        .iter()
-        .any(|it| is_own(it) && !it.counted.is_empty());
+    let has_trials = own_groups().any(|it| !it.counted.is_empty());
     widths.into_iter().reduce(f64::max).filter(|_| has_trials)
 }
 

@@ -27,12 +27,8 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         if data.sources[..at].iter().any(|other| has_suite(&other)) {
             continue;
         }
-        let names: Vec<&str> = data
-            .sources
-            .iter()
-            .filter(has_suite)
-            .map(|it| &*it.name)
-            .collect();
+        let alike = data.sources.iter().filter(has_suite);
+        let names: Vec<&str> = alike.map(|it| &*it.name).collect();
         let runs: Vec<&Run> = data.runs.iter().filter(|run| run.source == at).collect();
         let of = match data.sources.len() {
             1 => String::new(),
@@ -121,12 +117,8 @@ directory, checks the recorded history again.";
 /// runs, or a verdict is missing.
 fn stress_commands(context: &Context<'_>, directory: usize, runs: &[&Run]) -> Option<Vec<String>> {
     let mut lines = Vec::new();
-    for stress in context
-        .data
-        .stress
-        .iter()
-        .filter(|it| it.source == directory)
-    {
+    let all = context.data.stress.iter();
+    for stress in all.filter(|it| it.source == directory) {
         lines.push(one_line(&stress.verdict.as_ref()?.command));
         lines.push(format!("telegraft check history/{}.jsonl", stress.run_id));
     }

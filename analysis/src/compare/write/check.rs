@@ -52,32 +52,20 @@ impl Comparison {
 
     /// Says how large a loss the intervals allow.
     fn not_excluded(&self) -> String {
-        let products = self
-            .rows
-            .iter()
-            .filter(|row| row.subject == Subject::Product);
+        let rows = self.rows.iter();
+        let products = rows.filter(|row| row.subject == Subject::Product);
         let losses = ranges(products).into_iter().filter_map(|(measure, range)| {
             let (worst, how) = match measure.better() {
                 Better::Higher => (Some(range.low).filter(|it| *it < 1.0)?, "lower"),
                 Better::Lower => (Some(range.high).filter(|it| *it > 1.0)?, "longer"),
             };
-            Some(format!(
-                "a {} that is {} % {how}",
-                measure.noun(),
-                percent_off(worst)
-            ))
+            let (noun, percent) = (measure.noun(), percent_off(worst));
+            Some(format!("a {noun} that is {percent} % {how}"))
         });
         let rises = self.stalls.iter().filter_map(|it| it.rise().interval);
-        let most = rises
-            .map(|it| it.high)
-            .filter(|it| *it > 0.0)
-            .reduce(f64::max);
-        let stalls = most.map(|it| {
-            format!(
-                "stalls in another {} % of the trials",
-                percent_off(1.0 + it)
-            )
-        });
+        let highs = rises.map(|it| it.high).filter(|it| *it > 0.0);
+        let most = highs.reduce(f64::max).map(|it| percent_off(1.0 + it));
+        let stalls = most.map(|most| format!("stalls in another {most} % of the trials"));
         match losses.chain(stalls).collect::<Vec<_>>().as_slice() {
             [] => "They exclude any loss".to_owned(),
             losses => format!("They cannot exclude {}", listed(losses, "or")),

@@ -34,11 +34,8 @@ impl Line<'_> {
         if sample.beyond_timeout > 0 {
             return Cell::BeyondTimeout;
         }
-        Cell::number(
-            sample
-                .estimate
-                .map(|it| self.measure.in_shown_unit(it.value)),
-        )
+        let value = sample.estimate.map(|it| it.value);
+        Cell::number(value.map(|it| self.measure.in_shown_unit(it)))
     }
 }
 
@@ -147,10 +144,8 @@ impl Comparison {
     /// States the confidence of the ranges, if there are any.
     fn level(&self) -> Option<String> {
         let tested = || self.rows.iter().filter(|row| row.is_tested());
-        let tests = tested()
-            .min_by_key(|row| row.is_control())?
-            .difference?
-            .tests;
+        let first = tested().min_by_key(|row| row.is_control())?;
+        let tests = first.difference?.tests;
         let percent = |share: f64| {
             let number = Number {
                 value: share * 100.0,

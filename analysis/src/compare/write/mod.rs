@@ -32,10 +32,8 @@ impl Comparison {
             other.pair == row.pair && other.is_total && other.measure == row.measure
         };
         let total = || self.rows.iter().find(is_its_total);
-        let has_regressed = self
-            .regressions
-            .iter()
-            .any(|found| found.rows.contains(&at));
+        let regressions = self.regressions.as_ref();
+        let has_regressed = regressions.is_some_and(|found| found.rows.contains(&at));
         row.is_total
             || is_apart(&row.op)
             || has_regressed

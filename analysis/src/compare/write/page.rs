@@ -103,12 +103,9 @@ impl Comparison {
         let mut columns = ["workload", "system", "op", "measure", "trials"]
             .map(text)
             .to_vec();
-        columns.extend(
-            self.all_letters()
-                .iter()
-                .map(|it| Column::number("", it, "")),
-        );
-        columns.extend(["Δ (%)", "range", "p"].map(|head| Column::number("", head, "")));
+        let number = |head| Column::number("", head, "");
+        columns.extend(self.all_letters().into_iter().map(number));
+        columns.extend(["Δ (%)", "range", "p"].map(number));
         columns.extend(["verdict", "steps", "Δ from"].map(text));
         let [a, b] = self.letters;
         let caption = format!(
@@ -130,13 +127,8 @@ impl Comparison {
         if counts.iter().all(|count| *count == counts[0]) {
             counts.truncate(1);
         }
-        let names = [
-            line.workload,
-            line.system,
-            line.op,
-            line.measure.shown(),
-            &counts.join(", "),
-        ];
+        let (measure, counts) = (line.measure.shown(), counts.join(", "));
+        let names = [line.workload, line.system, line.op, measure, &counts];
         let mut cells = names.map(Cell::text).to_vec();
         cells.extend((0..line.values.len()).map(|side| line.value(side)));
         let found = line.change.and_then(|row| row.difference);

@@ -79,11 +79,8 @@ impl Comparison {
                 format!("Only {}{}", self.one_side_fails(failing), self.in_between())
             }
             (None, None) if self.stalls.iter().any(|it| it.difference.is_seen()) => {
-                format!(
-                    "Only the stalls differ{}{}",
-                    range(groups.iter()),
-                    self.in_between()
-                )
+                let range = range(groups.iter());
+                format!("Only the stalls differ{range}{}", self.in_between())
             }
             (None, None) => self.no_difference() + &range(groups.iter()) + &self.in_between(),
         };
@@ -126,16 +123,11 @@ impl Comparison {
     /// machine only; unless there is nothing else.
     fn groups(&self) -> Vec<ConfigurationRows<'_>> {
         let only_null = self.rows.iter().all(|row| row.subject == Subject::Null);
-        let rows: Vec<&MetricRow> = self
-            .rows
-            .iter()
-            .filter(|row| only_null || row.subject != Subject::Null)
-            .collect();
-        rows.chunk_by(|one, other| one.pair == other.pair)
-            .map(|rows| ConfigurationRows {
-                rows: rows.to_vec(),
-            })
-            .collect()
+        let mut rows: Vec<&MetricRow> = self.rows.iter().collect();
+        rows.retain(|row| only_null || row.subject != Subject::Null);
+        let pairs = rows.chunk_by(|one, other| one.pair == other.pair);
+        let pairs = pairs.map(<[_]>::to_vec);
+        pairs.map(|rows| ConfigurationRows { rows }).collect()
     }
 
     fn nothing(&self) -> String {
@@ -249,10 +241,8 @@ impl Comparison {
     /// Names the largest step of a trend whose ends do not differ.
     fn in_between(&self) -> String {
         let steps = self.trend.iter().flat_map(|trend| {
-            let rows = trend
-                .rows
-                .iter()
-                .filter(|row| row.is_total || is_apart(&row.op));
+            let rows = trend.rows.iter();
+            let rows = rows.filter(|row| row.is_total || is_apart(&row.op));
             rows.filter_map(move |row| {
                 // The sentence names two sides, so it compares these alone.
                 let after = row.steps.first()?.at;
@@ -377,10 +367,8 @@ impl Comparison {
             (State::NoDifferenceSeen, "no difference seen"),
             (State::Unknown, "too few trials"),
         ] {
-            let groups = others
-                .iter()
-                .copied()
-                .filter(|group| group.state() == state);
+            let groups = others.iter().copied();
+            let groups = groups.filter(|group| group.state() == state);
             let count = groups.clone().count();
             if count == 0 {
                 continue;
@@ -471,11 +459,8 @@ impl<'a> ConfigurationRows<'a> {
 fn range<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> String {
     let rows = groups.flat_map(|group| {
         let has_main = group.rows.iter().any(|row| row.is_main && row.is_tested());
-        group
-            .rows
-            .iter()
-            .copied()
-            .filter(move |row| row.is_main || !has_main)
+        let rows = group.rows.iter().copied();
+        rows.filter(move |row| row.is_main || !has_main)
     });
     let each = ranges(rows).into_iter();
     let each = each.map(|(measure, range)| format!("{} {}", measure.noun(), range.as_changes()));

@@ -52,11 +52,8 @@ impl Comparison {
             left_out.push(format!("and {more} more, which --out FILE.md lists"));
         }
         for (sign, notes) in [(MARK, self.all_warnings()), ("-", left_out)] {
-            text.extend(
-                notes
-                    .iter()
-                    .flat_map(|it| wrap(&format!("{sign} {it}"), "  ")),
-            );
+            let wrapped = |note: &String| wrap(&format!("{sign} {note}"), "  ");
+            text.extend(notes.iter().flat_map(wrapped));
         }
         text.join("\n") + "\n"
     }
@@ -88,11 +85,8 @@ impl Comparison {
         // The heads of columns are fixed texts, so the first row stands in for them.
         let [a, b] = self.letters;
         let mut heads = vec![Cell::text(""); 2];
-        heads.extend(
-            shown
-                .iter()
-                .map(|at| Cell::text(at.map_or(LEFT_OUT, |at| letters[at]))),
-        );
+        let head = |at: &Option<usize>| Cell::text(at.map_or(LEFT_OUT, |at| letters[at]));
+        heads.extend(shown.iter().map(head));
         heads.push(Cell::Text(format!("{b} compared with {a}")));
         table.row(heads);
         let mut headings = Vec::new();
@@ -114,11 +108,8 @@ impl Comparison {
                     Cell::Text(format!("  {}", shortened(op, LONGEST_OP))),
                     Cell::text(line.measure.shown()),
                 ];
-                cells.extend(
-                    shown
-                        .iter()
-                        .map(|at| at.map_or(Cell::text(LEFT_OUT), |at| line.value(at))),
-                );
+                let values = shown.iter().map(|at| at.map(|at| line.value(at)));
+                cells.extend(values.map(|it| it.unwrap_or(Cell::text(LEFT_OUT))));
                 cells.push(Cell::Text(self.outcome(line)));
                 table.row(cells);
                 if let Some(figures) = line.change.and_then(MetricRow::own_figures) {
@@ -157,10 +148,8 @@ impl Comparison {
 /// Names the configuration of these lines, and its trials: `chat: telegraft ×3 (5 trials of 10 s each)`.
 fn heading(lines: &[Line<'_>]) -> String {
     let fullest = |side: usize| {
-        lines
-            .iter()
-            .map(|it| &it.values[side])
-            .max_by_key(|it| it.count())
+        let samples = lines.iter().map(|it| &it.values[side]);
+        samples.max_by_key(|it| it.count())
     };
     let mut sides: Vec<&Sample> = (0..lines[0].values.len()).filter_map(fullest).collect();
     if sides.len() > 2 {

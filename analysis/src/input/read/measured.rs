@@ -106,7 +106,6 @@ struct Seconds<'a> {
     runs: &'a [Run],
     by_id: &'a HashMap<String, usize>,
     drawn: &'a BTreeSet<usize>,
-    file: &'static str,
     skipped: SkippedRows,
     /// The name of the current run.
     id: String,
@@ -146,7 +145,6 @@ impl<'a> Seconds<'a> {
             runs,
             by_id,
             drawn,
-            file,
             skipped: SkippedRows::new(file),
             id: String::new(),
             run: None,
@@ -167,7 +165,7 @@ impl<'a> Seconds<'a> {
             self.run = self.by_id.get(id).copied();
             match self.run {
                 None if self.found.unrecorded.len() < MAX_UNRECORDED => {
-                    let place = || format!("{}:{line}", self.file);
+                    let place = || format!("{}:{line}", self.skipped.file);
                     let unrecorded = &mut self.found.unrecorded;
                     unrecorded.entry(id.to_owned()).or_insert_with(place);
                 }
@@ -194,12 +192,8 @@ impl<'a> Seconds<'a> {
         let Some(op) = rows.iter().position(|known| known.op == row.op) else {
             if self.others.len() < MAX_UNRECORDED && self.others.insert(row.op.clone()) {
                 self.skipped.add(line, || {
-                    format!(
-                        "{} has no row of {} for {}: left out",
-                        RunRow::FILE,
-                        row.op,
-                        row.run_id
-                    )
+                    let (op, id) = (&row.op, &row.run_id);
+                    format!("{} has no row of {op} for {id}: left out", RunRow::FILE)
                 });
             }
             return;
@@ -281,12 +275,8 @@ impl Decoded {
         let run_id = &run.any().run_id;
         let log = check_file(dir.path(), &file, MAX_HLOG_BYTES)
             .and_then(|()| Ok(dir.for_each_total_hlog(run_id, keep)?));
-        let log = match log {
-            Ok(log) => log,
-            Err(problem) => {
-                decoded.problems.push(problem);
-                return decoded;
-            }
+        let Ok(log) = log.map_err(|problem| decoded.problems.push(problem)) else {
+            return decoded;
         };
         decoded.problems = log.problems;
         decoded.start = log.start;

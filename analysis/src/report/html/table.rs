@@ -39,11 +39,8 @@ pub(super) fn table(table: &Table) -> String {
     let (mut noted, mut notes) = (String::new(), String::new());
     if !table.notes.is_empty() {
         noted = format!(" aria-describedby=\"{id}-notes\"");
-        let lines = table
-            .notes
-            .iter()
-            .map(|note| format!("<p>{}</p>\n", text(note)));
-        let lines: String = lines.collect();
+        let line = |note| format!("<p>{}</p>\n", text(note));
+        let lines: String = table.notes.iter().map(line).collect();
         notes = format!("<div class=\"notes\" id=\"{id}-notes\">\n{lines}</div>\n");
     }
     let heads: String = table.columns.iter().map(head).collect();
@@ -66,11 +63,8 @@ pub(super) fn table(table: &Table) -> String {
 }
 
 fn sortable(table: &Table) -> bool {
-    let numbers = table
-        .columns
-        .iter()
-        .any(|column| column.kind != ColumnKind::Text);
-    numbers && table.rows.len() >= SORTABLE
+    let is_number = |column: &Column| column.kind != ColumnKind::Text;
+    table.columns.iter().any(is_number) && table.rows.len() >= SORTABLE
 }
 
 fn classes(table: &Table) -> String {

@@ -52,12 +52,8 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
     groups.retain(|group| group.directory() == directory);
     let median = |group: &&Group<'_>| {
         let workload = &group.any().workload;
-        let is_alone = groups
-            .iter()
-            .filter(|it| it.any().workload == *workload)
-            .count()
-            == 1;
-        let name = if is_alone {
+        let alike = groups.iter().filter(|it| it.any().workload == *workload);
+        let name = if alike.count() == 1 {
             workload.clone()
         } else {
             format!("{workload}, {}", group.system())

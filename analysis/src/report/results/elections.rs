@@ -147,12 +147,8 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     let label = |group: &Group<'_>| {
         // Labels name the settings in which a group differs from the last one, which serves as the reference.
         let with_last = [group.any(), groups[groups.len() - 1].any()];
-        let parts = differences(
-            group,
-            groups.iter().copied(),
-            |it| it.varies(with_last),
-            Setting::phrase,
-        );
+        let all = groups.iter().copied();
+        let parts = differences(group, all, |it| it.varies(with_last), Setting::phrase);
         if parts.is_empty() {
             range(group)
         } else {
@@ -186,12 +182,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         };
         let name = if nth == 0 { "a timeout of " } else { "" };
         let median = format!("{time} ms with {name}{}", range(it.group));
-        let own = differences(
-            it.group,
-            all.iter().map(|it| it.group),
-            |it| !is_shared(it),
-            phrases::setting,
-        );
+        let groups = all.iter().map(|it| it.group);
+        let own = differences(it.group, groups, |it| !is_shared(it), phrases::setting);
         match clauses.iter_mut().find(|(other, _)| *other == own) {
             Some((_, medians)) => medians.push(median),
             None => clauses.push((own, vec![median])),

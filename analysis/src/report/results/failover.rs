@@ -192,10 +192,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let set = usual(context)?;
     let first = set[0];
     let outage = |group: &&Group<'_>| {
-        let (row, ms) = (
-            group.any(),
-            format!("{}{}", bound(group), rounded(outage_ms(group)?)),
-        );
+        let row = group.any();
+        let ms = format!("{}{}", bound(group), rounded(outage_ms(group)?));
         // Only the first range is named, so that the sentence fits into a terminal.
         let is_first = std::ptr::eq(*group, first);
         let name = if is_first { "election timeout " } else { "" };
@@ -261,11 +259,8 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         let limit = row.attempt_limit_ms.map_or(String::new(), |ms| {
             format!(", attempt limit {} ms", count(ms))
         });
-        Some(format!(
-            " {}: {}{limit}.",
-            row.system,
-            election_timeout(row)?
-        ))
+        let timeout = election_timeout(row)?;
+        Some(format!(" {}: {timeout}{limit}.", row.system))
     }));
     let input = sweep::Sweep {
         heading: heading("failover-system", "Time without writes by system"),

@@ -116,12 +116,8 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
         Column::interval("p99_95_ms", "95 % interval", "ms"),
         Column::text("trials", "trials"),
     ];
-    let mut table = context.table(
-        "latency-typical",
-        INTERVALS_CAPTION,
-        &context.all(),
-        &columns,
-    );
+    let groups = context.all();
+    let mut table = context.table("latency-typical", INTERVALS_CAPTION, &groups, &columns);
     for group in &context.groups {
         for op in group.operations() {
             let mut cells = cells::names(group, op);
@@ -256,16 +252,11 @@ fn within(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let op = whole(group);
     let load = if group.is_open() {
         let due = |run: &Run| Some((run.row(op)?.due(), run.any().duration_s));
-        let (rate, offered) = (
-            group.ok_per_s(op)?,
-            stats::rate(&group.per_trial(due))?.value,
-        );
+        let rate = group.ok_per_s(op)?;
+        let offered = stats::rate(&group.per_trial(due))?.value;
         if rate < offered * (1.0 - stats::NOISE) {
-            format!(
-                "At {} of the offered {}{PER_SECOND}",
-                sig3(rate),
-                sig3(offered)
-            )
+            let [rate, offered] = [rate, offered].map(sig3);
+            format!("At {rate} of the offered {offered}{PER_SECOND}")
         } else {
             format!("At {}{PER_SECOND}", sig3(rate))
         }

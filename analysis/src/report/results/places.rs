@@ -152,12 +152,9 @@ fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> Stri
 /// What does a far or slow minority cost? The compared rows have the same floor, so only their minorities differ.
 fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
     use Setting::{Placement, SlowReplica, SlowSyncTime};
-    let sets = compared(
-        rows,
-        Kind::Send,
-        &[Placement, SlowSyncTime, SlowReplica],
-        |one, other| one.floor_ms == other.floor_ms,
-    );
+    let same_floor = |one: &Row<'_, '_>, other: &Row<'_, '_>| one.floor_ms == other.floor_ms;
+    let varied = [Placement, SlowSyncTime, SlowReplica];
+    let sets = compared(rows, Kind::Send, &varied, same_floor);
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by_key(|row| row.slowest);
         let (base, others) = set.split_first()?;
@@ -182,17 +179,13 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
 fn leader(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms));
-        let from = set[0]
-            .places
-            .clients()
-            .map_or("beside its replica".to_owned(), |it| {
-                format!("in {}", place(it))
-            });
+        let from = match set[0].places.clients() {
+            Some(site) => format!("in {}", place(site)),
+            None => "beside its replica".to_owned(),
+        };
         let site = |row: &Row<'_, '_>| {
-            format!(
-                "with the leader in {}",
-                place(&row.replica(row.places.leader()))
-            )
+            let leader = row.replica(row.places.leader());
+            format!("with the leader in {}", place(&leader))
         };
         format!("For a send, a client {from} waits {}.", medians(&set, site))
     };
@@ -294,11 +287,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::text(row.operation()),
             Cell::text(row.replicas()),
             Cell::text(row.replica(row.places.leader())),
-            Cell::text(format!(
-                "{}{}",
-                row.group.any().clients,
-                site.unwrap_or_default()
-            )),
+            Cell::text(row.group.any().clients.to_string() + &site.unwrap_or_default()),
             Cell::text(row.replica(row.entry)),
             Cell::number(Some(row.floor_ms)),
             Cell::number(Some(row.p50_ms)),

@@ -85,12 +85,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     ];
     let pairs = pairs(context);
     let groups: Vec<&Group<'_>> = pairs.iter().flat_map(|p| [p.group, p.base]).collect();
-    let mut table = context.table(
-        "settings",
-        CAPTION,
-        &groups,
-        &[&columns[..], &RATIO_COLUMNS].concat(),
-    );
+    let columns = [&columns[..], &RATIO_COLUMNS].concat();
+    let mut table = context.table("settings", CAPTION, &groups, &columns);
     for pair in pairs {
         for op in pair.group.operations() {
             let mut cells = cells::names(pair.base, op);
@@ -184,11 +180,8 @@ pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
         );
         let mut common = phrases::load(context, usual, &[]);
         common.insert(0, phrases::mix(context, usual));
-        Some(phrases::ended_comparison(
-            &text,
-            &common,
-            found.ratio.trials,
-        ))
+        let trials = found.ratio.trials;
+        Some(phrases::ended_comparison(&text, &common, trials))
     })
 }
 

@@ -137,10 +137,8 @@ impl<'c, 'a> Control<'c, 'a> {
         // A mean is a rate of trials with equal weights. A percentile's resolution is in microseconds.
         let means = |group: &Group<'_>| {
             group.per_trial(|run| {
-                Some((
-                    run.turn(),
-                    TrialValue::Rate(measure.of(run, group)? * 1e3, 1.0),
-                ))
+                let mean = TrialValue::Rate(measure.of(run, group)? * 1e3, 1.0);
+                Some((run.turn(), mean))
             })
         };
         match measure {

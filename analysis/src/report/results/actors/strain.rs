@@ -42,21 +42,15 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
         conditions(group, None),
         sig3(rate)
     );
-    let (refusing, trials) = (
-        group.counted.iter().filter(refuses).count(),
-        group.counted.len(),
-    );
+    let refusing = group.counted.iter().filter(refuses).count();
+    let trials = group.counted.len();
     if refusing < trials {
-        text += &format!(
-            " It refuses none in {} of {trials} trials",
-            trials - refusing
-        );
+        let calm = trials - refusing;
+        text += &format!(" It refuses none in {calm} of {trials} trials");
         // A p99 beyond the timeout is the highest.
         let p99 = |run: &Run| RunMetric::P99.of(run, group).unwrap_or(f64::INFINITY);
-        let worst = group
-            .counted
-            .iter()
-            .max_by(|one, other| p99(one).total_cmp(&p99(other)));
+        let runs = group.counted.iter();
+        let worst = runs.max_by(|one, other| p99(one).total_cmp(&p99(other)));
         text += match worst.filter(refuses) {
             Some(_) => ".",
             None => ", including the one with the highest p99.",
