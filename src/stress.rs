@@ -10,7 +10,7 @@ use telegraft_formats::results::stress::{FaultKind, Judgement};
 use telegraft_formats::settings::Added;
 use telegraft_formats::workload::units::parse_duration;
 use telegraft_loadgen::jobs::stress;
-use telegraft_loadgen::jobs::stress::situations::{self, Standing};
+use telegraft_loadgen::jobs::stress::situations::{self, Outcome};
 use telegraft_loadgen::jobs::stress::{Job, StressError, StressResult, UsageError};
 
 use crate::agent::HostArgs;
@@ -241,11 +241,11 @@ fn run_situations(request: &situations::Request, format: Format) -> Result<Exit,
         Format::Text => report.text(),
         Format::Json => serde_json::to_string(&report).map_err(Failure::failed)?,
     };
-    let exit = match report.standing() {
-        Standing::Violated => Exit::Inconsistent,
-        Standing::Interrupted => Exit::Interrupted,
-        Standing::Failed | Standing::NotReached | Standing::Skipped => Exit::Failed,
-        Standing::Passed => Exit::Done,
+    let exit = match report.outcome() {
+        Outcome::Violated => Exit::Inconsistent,
+        Outcome::Interrupted => Exit::Interrupted,
+        Outcome::Failed | Outcome::NotReached | Outcome::Skipped => Exit::Failed,
+        Outcome::Passed => Exit::Done,
     };
     exit.with_output(printed.and(output::print(&format!("{text}\n"))))
 }

@@ -26,7 +26,7 @@ const POLL: Duration = Duration::from_millis(10);
 
 /// What happened to the cluster during the load.
 #[derive(Debug)]
-pub(crate) struct Steered {
+pub(crate) struct Injected {
     /// What the cluster has used in the window.
     pub(crate) used: Used,
     /// When faults hit replicas, each with the time of the next fault or the window's end.
@@ -51,7 +51,7 @@ async fn reached(moment: Instant, stop: &Stop) -> bool {
 ///
 /// # Errors
 /// When a fault cannot be carried out.
-pub(crate) async fn steer(
+pub(crate) async fn inject(
     driver: &'static dyn Driver,
     cluster: &mut dyn Launcher,
     run_id: &str,
@@ -59,7 +59,7 @@ pub(crate) async fn steer(
     faults: &[Fault],
     slowness: u32,
     stop: &Stop,
-) -> Result<Steered, FaultError> {
+) -> Result<Injected, FaultError> {
     let on_hosts = cluster.measure_hosts(window.from, window.to);
     let mut running = reached(window.from, stop).await;
     let cpu_before = if on_hosts.is_none() {
@@ -67,7 +67,7 @@ pub(crate) async fn steer(
     } else {
         0.0
     };
-    let mut steering = Steering {
+    let mut injection = Injection {
         driver,
         injector: Injector::new(cluster, run_id, window.from),
         current: BTreeMap::new(),
@@ -86,7 +86,7 @@ pub(crate) async fn steer(
             _ if !running => break,
             Turn::Begins(nth) => nth,
             Turn::Ends(nth) => {
-                steering.end(nth).await?;
+                injection.end(nth).await?;
                 continue;
             }
         };
@@ -97,7 +97,7 @@ pub(crate) async fn steer(
             .max(Instant::now() + limit_across(FIND_LEADER * slowness));
         let ends = turns.iter().find(|(_, turn)| matches!(turn, Turn::Ends(_)));
         let next_end = ends.map(|(at, _)| *at).filter(|at| *at < window.to);
-        let finding = timeout_at(next_end.unwrap_or(last_chance), steering.target(fault.to));
+        let finding = timeout_at(next_end.unwrap_or(last_chance), injection.target(fault.to));
         let target = match (stop.unless_stopped(finding).await, next_end) {
             (None, _) => break,
             (Some(Ok(target)), _) => target?,
@@ -110,7 +110,7 @@ pub(crate) async fn steer(
         let began = Instant::now();
         moments.extend((!changes_members).then_some(began));
         turns.extend(fault.lasts.map(|lasts| (began + lasts, Turn::Ends(nth))));
-        let id = steering.begin(nth, fault, target).await?;
+        let id = injection.begin(nth, fault, target).await?;
         let at = time_text(fault.at, began - window.from);
         notes.push(format!("{} replica {id} at {at}", fault.action.label()));
     }
@@ -121,31 +121,31 @@ pub(crate) async fn steer(
     let used = match on_hosts {
         Some(measuring) => stop.unless_stopped(measuring).await.unwrap_or_default(),
         None => Used {
-            cpu_s: steering.injector.cluster.cpu_s() - cpu_before,
+            cpu_s: injection.injector.cluster.cpu_s() - cpu_before,
             hosts: Vec::new(),
         },
     };
     // The clients' last operations go on, so a killed replica stays down for now.
-    for (nth, (action, _)) in steering.current.clone() {
+    for (nth, (action, _)) in injection.current.clone() {
         if action != FaultAction::Kill {
-            steering.end(nth).await?;
+            injection.end(nth).await?;
         }
     }
-    let members = steering.members();
+    let members = injection.members();
     let ids = members.iter().map(|member| member.id);
     let ends = moments.iter().skip(1).copied().chain([ended_at]);
-    Ok(Steered {
+    Ok(Injected {
         used,
         hits: moments.iter().copied().zip(ends).collect(),
-        down: ids.filter(|id| steering.injector.is_down(*id)).collect(),
+        down: ids.filter(|id| injection.injector.is_down(*id)).collect(),
         members,
-        events: steering.injector.events,
+        events: injection.injector.events,
         notes,
     })
 }
 
 /// A cluster with the faults that go on.
-struct Steering<'a> {
+struct Injection<'a> {
     driver: &'static dyn Driver,
     injector: Injector<'a>,
     /// The faults that have not ended, by their indexes, each with the replica that it has hit.
@@ -156,7 +156,7 @@ struct Steering<'a> {
     waiting: JoinSet<(Instant, EventKind, NodeId)>,
 }
 
-impl Steering<'_> {
+impl Injection<'_> {
     /// Waits until there is a leader, and finds the replica that has a role then.
     async fn target(&self, role: FaultTarget) -> Result<NodeId, FaultError> {
         let mut candidates = self.injector.running();

@@ -108,7 +108,7 @@ pub struct TooShort {
     pub duration: Duration,
     /// The kinds of faults.
     pub kinds: Vec<FaultKind>,
-    /// The shortest length that has room for them.
+    /// The shortest length that has time for them.
     pub shortest: Duration,
 }
 

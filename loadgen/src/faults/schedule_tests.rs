@@ -103,7 +103,7 @@ fn the_shortest_run_has_each_kind_and_shorter_ones_are_refused() {
 }
 
 #[test]
-fn the_first_kinds_fit_after_the_longest_course() {
+fn the_first_kinds_fit_after_the_longest_fixed_sequence() {
     let first = [FaultKind::Restart, FaultKind::Delay, FaultKind::DiskFull];
     let left = shortest(&first);
     for seed in 0..100 {

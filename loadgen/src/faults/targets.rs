@@ -31,7 +31,7 @@ pub(crate) struct Choice {
 
 /// A fault with the replicas and links that it hits.
 #[derive(Clone, Debug)]
-pub(crate) struct Aim {
+pub(crate) struct Target {
     pub(crate) action: Action,
     pub(crate) hit: Vec<NodeId>,
     pub(crate) links: BTreeMap<Link, LinkFault>,
@@ -41,7 +41,7 @@ pub(crate) struct Aim {
 
 impl Choice {
     /// Chooses the replicas or links that an action hits.
-    pub(crate) fn aim(&self, action: Action) -> Aim {
+    pub(crate) fn target(&self, action: Action) -> Target {
         let hit = match action {
             Action::Kill(whom)
             | Action::Pause(whom)
@@ -50,7 +50,7 @@ impl Choice {
             | Action::Members(whom) => self.replicas(whom),
             _ => Vec::new(),
         };
-        Aim {
+        Target {
             action,
             hit,
             links: self.links(&action),
@@ -59,10 +59,10 @@ impl Choice {
     }
 
     /// Cuts `part` off from the other replicas in silence. `action` describes this partition.
-    pub(crate) fn cut_off(&self, part: &[NodeId], action: Action) -> Aim {
+    pub(crate) fn cut_off(&self, part: &[NodeId], action: Action) -> Target {
         let links = both_ways(&self.all, |a, b| part.contains(&a) != part.contains(&b));
         let cut = LinkFault::cut(LinkCut::Silent);
-        Aim {
+        Target {
             action,
             hit: Vec::new(),
             links: links.into_iter().map(|link| (link, cut)).collect(),

@@ -1,4 +1,4 @@
-//! The course of `stress` finds each kind of classic mistake in a small Raft, and names its cause.
+//! The fixed sequence of `stress` finds each kind of classic mistake in a small Raft, and names its cause.
 
 mod situations;
 
@@ -16,14 +16,14 @@ use crate::system_files::{Project, has_python};
 const RAFT: &str = include_str!("raft.py");
 /// A line of the history that follows the first situation, if the faults are partitions.
 const AFTER_ISOLATION: &str = "two parts, the leader in the larger";
-const AFTER_COURSE: &str = "the course is over";
-/// The course may take 24 s for each situation, if the machine is very busy.
-const LONGEST_COURSE: Duration = Duration::from_secs(150);
+const AFTER_SEQUENCE: &str = "the fixed sequence is over";
+/// The fixed sequence may take 24 s for each situation, if the machine is very busy.
+const LONGEST_SEQUENCE: Duration = Duration::from_secs(150);
 
 /// How a run ends.
 #[derive(Clone, Copy)]
 enum End {
-    /// It is interrupted once its history has this text. It is long, so that its course never lacks time.
+    /// It is interrupted once its history has this text. It is long, so that its fixed sequence never lacks time.
     At(&'static str),
     /// It ends by itself, with its final reads. Without them, a stale read near the end looks like a lost message.
     After(&'static str),
@@ -70,10 +70,14 @@ async fn stress(mistake: &str, faults: &str, end: End) -> Ended {
     let history = project
         .path()
         .join("results/history/mine-3-stress-s1.jsonl");
-    wait_at_most(LONGEST_COURSE, "the course has done its job", async || {
-        let text = fs::read_to_string(&history).unwrap_or_default();
-        text.contains(end).then_some(())
-    })
+    wait_at_most(
+        LONGEST_SEQUENCE,
+        "the fixed sequence has done its job",
+        async || {
+            let text = fs::read_to_string(&history).unwrap_or_default();
+            text.contains(end).then_some(())
+        },
+    )
     .await;
     running.signal(Signal::INT);
     running.ended().await
@@ -91,7 +95,7 @@ async fn finds(mistake: &str, (faults, end): (&str, End), first: &str, cause: &s
 }
 
 const ISOLATION: (&str, End) = ("partition", End::At(AFTER_ISOLATION));
-const KILLS: (&str, End) = ("kill", End::At(AFTER_COURSE));
+const KILLS: (&str, End) = ("kill", End::At(AFTER_SEQUENCE));
 
 #[tokio::test]
 async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends() {
@@ -153,12 +157,12 @@ async fn new_leaders_and_restarts_show_wrong_states() {
 }
 
 #[tokio::test]
-async fn a_correct_program_goes_through_the_course_and_is_not_accused() {
+async fn a_correct_program_goes_through_the_fixed_sequence_and_is_not_accused() {
     if !has_python() {
         return;
     }
     let _slot = slot().await;
-    let ended = stress("none", "kill,pause,partition", End::At(AFTER_COURSE)).await;
+    let ended = stress("none", "kill,pause,partition", End::At(AFTER_SEQUENCE)).await;
     ended.exits_with(105).says(&[
         "what was recorded is consistent",
         "Situations  tested      the leader is cut off",

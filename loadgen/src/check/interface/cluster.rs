@@ -19,7 +19,7 @@ use crate::launch::local::Local;
 /// The pause before a replica is asked again.
 const POLL: Duration = Duration::from_millis(20);
 /// How long a leader may refuse requests, and how long the replicas may take to apply a few entries.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 const STATUS: &str = r#"{"role": "leader", "term": 1, "applied_index": 0, "last_index": 0}"#;
 
 pub(super) struct Cluster<'a> {
@@ -61,7 +61,7 @@ impl<'a> Cluster<'a> {
 
     /// Asks the leader. A new leader may answer 503 for a moment, and so may one that no longer leads.
     pub(super) async fn ask_leader(&mut self, question: &Question) -> Result<Exchange, Mistake> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let exchange = self.ask(self.leader, question).await;
             if exchange.has_timed_out() || matches!(exchange.status(), Some(500 | 504)) {
@@ -81,17 +81,17 @@ impl<'a> Cluster<'a> {
                 return Ok(exchange);
             }
             sleep(POLL).await;
-            self.find_leader(deadline + PATIENCE).await?;
+            self.find_leader(deadline + TIMEOUT).await?;
         }
     }
 
     /// Waits until each replica has applied its whole log, with the room's last message. Returns the lowest applied index.
     pub(super) async fn settle(&self, room: &Room) -> Result<u64, Mistake> {
-        let mut wait = Wait::new(PATIENCE);
+        let mut wait = Wait::new(TIMEOUT);
         loop {
             let mut all = Statuses::new();
             for (id, replica) in (1..).zip(0..self.urls.len()) {
-                all.insert(id, self.status(replica, wait.began + PATIENCE).await?.1);
+                all.insert(id, self.status(replica, wait.began + TIMEOUT).await?.1);
             }
             let lags =
                 |it: &Status| it.applied_index < room.index || it.applied_index != it.last_index;

@@ -21,7 +21,7 @@ const OUTDATED_LEADER: &str = "The leader lacks entries that a follower has appl
 
 /// A wait that goes on while the replicas apply entries.
 pub(crate) struct Wait {
-    patience: Duration,
+    stall_timeout: Duration,
     pub(crate) began: Instant,
     /// The end of the longest log at the first poll. Later entries are no progress, because the wait's own requests add them.
     goal: Option<u64>,
@@ -32,10 +32,10 @@ pub(crate) struct Wait {
 }
 
 impl Wait {
-    /// `patience` is how long nothing may move.
-    pub(crate) fn new(patience: Duration) -> Wait {
+    /// `stall_timeout` is how long nothing may move.
+    pub(crate) fn new(stall_timeout: Duration) -> Wait {
         Wait {
-            patience,
+            stall_timeout,
             began: Instant::now(),
             goal: None,
             progress: (0, Instant::now()),
@@ -61,7 +61,7 @@ impl Wait {
         });
         let way_back = STEP_BACK * u16::try_from(steps.unwrap_or(0)).unwrap_or(u16::MAX).into();
         let extension = self.progress.1 - self.began + way_back;
-        self.began.elapsed() >= self.patience + extension.min(LONGEST_EXTENSION)
+        self.began.elapsed() >= self.stall_timeout + extension.min(LONGEST_EXTENSION)
     }
 
     /// Returns a leader and its term if it should be asked to read. One that appends no entry at its election commits the
@@ -162,7 +162,7 @@ mod tests {
         assert!(!calm.contains(USUAL_CAUSE), "{calm}");
     }
 
-    /// Polls each second, and returns the seconds after which a wait with a patience of 5 s is over.
+    /// Polls each second, and returns the seconds after which a wait with a timeout of 5 s is over.
     async fn seconds(follower: impl Fn(u64) -> (u64, u64, u64)) -> u64 {
         let (mut wait, mut second) = (Wait::new(Duration::from_secs(5)), 0);
         while !wait.is_over(&statuses(&[(2, 100, 100), follower(second)])) {

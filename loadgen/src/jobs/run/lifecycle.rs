@@ -21,7 +21,7 @@ use super::verdict::{is_overloaded, steadiness};
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunError, Site};
 use crate::check::flushes;
 use crate::faults::FaultError;
-use crate::faults::planned::{Steered, steer};
+use crate::faults::planned::{Injected, inject};
 use crate::jobs::Progress;
 use crate::launch::Launcher;
 use crate::launch::machine::listen_overflows;
@@ -93,12 +93,12 @@ impl Run {
         };
         progress.stage("warming up");
         let overflows_before = listen_overflows();
-        let steering = async {
+        let injecting = async {
             let Some(launcher) = launcher.as_deref_mut() else {
                 return Ok(None);
             };
             let (driver, faults) = (driver::of(self.system), &scenario.workload().faults);
-            let steered = steer(
+            let injected = inject(
                 driver,
                 launcher,
                 &self.id,
@@ -107,7 +107,7 @@ impl Run {
                 self.added.slowness(),
                 site.stop,
             );
-            steered.await.map(Some)
+            injected.await.map(Some)
         };
         let loading = self.load(
             scenario,
@@ -119,8 +119,8 @@ impl Run {
                 progress.tick(&tick, leader);
             },
         );
-        let (measured, steered) = tokio::join!(loading, steering);
-        let (mut measured, steered) = (measured?, steered?);
+        let (measured, injected) = tokio::join!(loading, injecting);
+        let (mut measured, injected) = (measured?, injected?);
         measured.flushes_per_write = flushes_per_write;
         let first = &mut measured.clients[0];
         if let Some(listeners) = listeners {
@@ -146,7 +146,7 @@ impl Run {
                 * length.div_duration_f64(polled);
         }
         let overflows = listen_overflows().zip(overflows_before);
-        let first_fault = steered.as_ref().and_then(|it| Some(it.hits.first()?.0));
+        let first_fault = injected.as_ref().and_then(|it| Some(it.hits.first()?.0));
         let is_overloaded = is_overloaded(scenario, &measured, first_fault);
         for (measure, value) in [
             (Measure::Overloaded, Some(f64::from(is_overloaded))),
@@ -161,31 +161,31 @@ impl Run {
         ] {
             measured.measures.set(measure, value);
         }
-        let facts = match launcher.zip(steered) {
-            Some((launcher, steered)) => {
+        let facts = match launcher.zip(injected) {
+            Some((launcher, injected)) => {
                 self.check_proxies(launcher, &measured)?;
                 let audit = self
                     .elect_and_audit(
                         scenario,
-                        (launcher, &steered),
+                        (launcher, &injected),
                         site,
                         &mut measured,
                         (progress, &pauses),
                     )
                     .await?;
-                measured.notes.extend(steered.notes);
+                measured.notes.extend(injected.notes);
                 // Only here is the time of all replicas known, and are they on this machine.
                 if self.hosts.is_empty() {
-                    let others = share_of_others(&measured, steered.used.cpu_s);
+                    let others = share_of_others(&measured, injected.used.cpu_s);
                     measured.measures.set(Measure::MachineOthers, others);
                 }
-                for (name, used) in steered.used.hosts {
+                for (name, used) in injected.used.hosts {
                     measured.add_host(name, used);
                 }
                 ClusterFacts {
-                    cluster_cpu_s: steered.used.cpu_s,
-                    events: steered.events,
-                    faults: steered.hits,
+                    cluster_cpu_s: injected.used.cpu_s,
+                    events: injected.events,
+                    faults: injected.hits,
                     audit,
                 }
             }
@@ -224,7 +224,7 @@ impl Run {
     async fn elect_and_audit(
         &self,
         scenario: &Scenario,
-        (launcher, steered): (&mut dyn Launcher, &Steered),
+        (launcher, injected): (&mut dyn Launcher, &Injected),
         site: &Site<'_>,
         measured: &mut Measured,
         (progress, pauses): (&Progress, &Pauses),
@@ -238,12 +238,12 @@ impl Run {
             let impossible = audit::Verdict::Impossible(texts.join("\n"));
             return Ok(self.without_audit(measured, impossible));
         }
-        for id in steered.down.iter().copied() {
+        for id in injected.down.iter().copied() {
             let action = "restart";
             let restarted = launcher.restart(id).await;
             restarted.map_err(|source| FaultError::Replica { action, id, source })?;
         }
-        let cluster = (launcher, &steered.members[..]);
+        let cluster = (launcher, &injected.members[..]);
         if !site.stop.is_stopped() {
             self.hold_elections(scenario, cluster, measured, site.stop, (progress, pauses))
                 .await?;
@@ -252,7 +252,7 @@ impl Run {
                 return Ok(self.without_audit(measured, audit::Verdict::Skipped));
             }
         }
-        let members = steered.members.iter();
+        let members = injected.members.iter();
         let endpoints: Vec<Endpoint> = members.map(|it| it.url.clone().into()).collect();
         let site = Site {
             endpoints: &endpoints,

@@ -74,7 +74,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
             retain_messages: plan.job.retain_messages,
             disk_bytes: plan.disk().map(|disk| disk.bytes),
             skipped: &plan.skipped,
-            course: &plan.course.situations,
+            course: &plan.sequence.situations,
             command: plan.command(),
         },
         fault: faults
@@ -88,6 +88,6 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
     };
     let text = toml::to_string_pretty(&config).expect("numbers and text have a TOML form");
     format!(
-        "# A run of `telegraft stress`: stress.command does it again. The times of the faults count from the end of the course.\n\n{text}"
+        "# A run of `telegraft stress`: stress.command does it again. The times of the faults count from the end of the fixed sequence.\n\n{text}"
     )
 }

@@ -113,7 +113,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
     for line in &plan.notes() {
         progress.note(line);
     }
-    progress.stage(&format!(
+    progress.phase(&format!(
         "starting {}",
         counted(plan.job.replicas, "replica")
     ));

@@ -98,7 +98,7 @@ impl Running<'_> {
         self.journal
             .finish()
             .map_err(ResultsError::io("write", path))?;
-        self.progress.stage("checking the history");
+        self.progress.phase("checking the history");
         let interrupted = self.stop.is_stopped();
         let check = verdict::check(path);
         let history = if interrupted {
@@ -128,7 +128,7 @@ impl Running<'_> {
         let job = &plan.job;
         let promises = job.system.promises();
         let urls = cluster.urls();
-        progress.stage("setting up users, rooms and sessions");
+        progress.phase("setting up users, rooms and sessions");
         let setting_up = set_up(
             &urls,
             &files.nonce,
@@ -184,7 +184,7 @@ impl Running<'_> {
         start_probes(&world, &readers, job.clients, &mut clients);
         let no_more_messages = Stop::default();
         let listeners = start_listeners(&world, &readers, job.clients, &no_more_messages);
-        progress.stage(&format!("{} under faults", counted(job.clients, "client")));
+        progress.phase(&format!("{} under faults", counted(job.clients, "client")));
 
         // Ends the tasks that watch the load, once the clients have ended.
         let over = Stop::default();
@@ -303,7 +303,7 @@ impl Running<'_> {
         readers: &Readers,
         heal: &mut Option<Duration>,
     ) -> Result<(), RunFailure> {
-        self.progress.stage("waiting until everyone has caught up");
+        self.progress.phase("waiting until everyone has caught up");
         let recovered = recovery.join_next().await.expect("it has one task");
         *heal = Some(recovered.map_err(|source| RunFailure::Task {
             task: "waiting for the replicas",
@@ -312,7 +312,7 @@ impl Running<'_> {
         // The clients' last operations may have come after the recovery, so wait for these, too.
         let slowness = self.plan.job.added.slowness();
         let index = readers.settled(inspector, HEAL * slowness).await?;
-        self.progress.stage("reading all messages");
+        self.progress.phase("reading all messages");
         readers.read_all(inspector, index, slowness).await
     }
 }
@@ -324,10 +324,10 @@ fn start_recovery(
     inspector: Inspector,
     plan: &Plan,
 ) -> JoinSet<Result<Duration, RunFailure>> {
-    let (patience, ended) = (HEAL * plan.job.added.slowness(), Instant::now());
+    let (stall_timeout, ended) = (HEAL * plan.job.added.slowness(), Instant::now());
     let mut recovery = JoinSet::new();
     recovery.spawn(async move {
-        readers.settled(&inspector, patience).await?;
+        readers.settled(&inspector, stall_timeout).await?;
         Ok(ended.elapsed())
     });
     recovery

@@ -4,7 +4,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `plan.rs`, `config.rs` | the plan of a run, and its `suite.toml` |
-//! | `course.rs` | the situations with which a run begins, and their steps |
+//! | `sequence.rs` | the situations with which a run begins, and their steps |
 //! | `situations/` | `--situations`: scripts that run alone, each on a fresh cluster |
 //! | `lifecycle.rs`, `load.rs`, `files.rs` | a run from its start to its verdict |
 //! | `world.rs`, `client.rs`, `pages.rs` | the clients, and how their answers enter the history |
@@ -21,7 +21,6 @@
 mod checked;
 mod client;
 mod config;
-mod course;
 mod error;
 mod files;
 mod journal;
@@ -37,6 +36,7 @@ mod plan;
 mod progress;
 mod reread;
 mod rows;
+mod sequence;
 mod settle;
 pub mod situations;
 mod stamps;

@@ -1,7 +1,7 @@
-//! The nemesis: carries out the course and the random faults, and checks that they have an effect.
+//! The nemesis: carries out the fixed sequence and the random faults, and checks that they have an effect.
 
-mod course;
 mod members;
+mod sequence;
 mod strike;
 
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ use super::settle::Readers;
 use super::successes::UnderFaults;
 use crate::faults::kind::{Action, Whom};
 use crate::faults::schedule::{ScheduledFault, fits};
-use crate::faults::targets::{Aim, Choice, Link};
+use crate::faults::targets::{Choice, Link, Target};
 use crate::faults::{Injector, Turn};
 
 /// How often the nemesis checks whether a replica has ended by itself.
@@ -69,8 +69,8 @@ pub(super) struct Nemesis<'a> {
 /// Names a fault of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum FaultId {
-    /// The course has one fault at a time.
-    Course,
+    /// The fixed sequence has one fault at a time.
+    Fixed,
     /// The index among the random faults.
     Random(usize),
 }
@@ -84,8 +84,8 @@ pub(super) struct NemesisState {
     first_fault: Option<Instant>,
     /// What has succeeded from then to the end of the load; none if no fault began.
     pub(super) under_faults: Option<UnderFaults>,
-    /// The situations of the course that were tried.
-    pub(super) course: Reached,
+    /// The situations of the fixed sequence that were tried.
+    pub(super) tested: Reached,
     /// The replica that a fault has removed from the members.
     away: Option<Away>,
     /// The number of faults of each kind, and how many had an effect.
@@ -97,9 +97,9 @@ pub(super) struct NemesisState {
 }
 
 impl NemesisState {
-    /// Notes the reads after the load. They show what the restarted replicas have, if the course had no time for that.
+    /// Notes the reads after the load. They show what the restarted replicas have, if the fixed sequence had no time for that.
     pub(super) fn note_final_reads(&mut self) {
-        if let Some(is_reached) = self.course.get_mut(&Situation::KilledCluster) {
+        if let Some(is_reached) = self.tested.get_mut(&Situation::KilledCluster) {
             *is_reached = true;
         }
     }
@@ -124,7 +124,7 @@ struct Current {
 }
 
 impl Nemesis<'_> {
-    /// Carries out the course and the schedule, and restarts replicas that end by themselves, until the load is over.
+    /// Carries out the fixed sequence and the schedule, and restarts replicas that end by themselves, until the load is over.
     ///
     /// # Errors
     /// When a fault cannot be carried out.
@@ -132,11 +132,11 @@ impl Nemesis<'_> {
         let tallies = plan.kinds.iter().map(|kind| (*kind, Tally::default()));
         self.state.tallies = tallies.collect();
         let mut start = self.from;
-        if !plan.course.situations.is_empty() {
-            self.take_course(&plan.course, plan.seed).await?;
+        if !plan.sequence.situations.is_empty() {
+            self.run_sequence(&plan.sequence, plan.seed).await?;
             start = Instant::now();
         }
-        let required = plan.course.other_kinds.len();
+        let required = plan.sequence.other_kinds.len();
         let left = self.over.saturating_duration_since(start);
         self.follow(&plan.schedule.within(left, required), start, required)
             .await?;
@@ -218,7 +218,7 @@ impl Nemesis<'_> {
     ) -> Option<(Instant, Turn)> {
         let current = &self.state.current;
         let ends = current.iter().filter_map(|(id, current)| match id {
-            FaultId::Course => None,
+            FaultId::Fixed => None,
             FaultId::Random(nth) => Some((current.until, Turn::Ends(*nth))),
         });
         let ends = ends.min();

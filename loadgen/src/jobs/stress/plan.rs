@@ -13,7 +13,7 @@ use telegraft_formats::workload::units::duration_text;
 use telegraft_history::MAX_HISTORY_BYTES;
 
 use super::client::BALLAST_BYTES;
-use super::course::Course;
+use super::sequence::FixedSequence;
 use super::{Impossible, Job, StressError, UsageError};
 use crate::faults::schedule::{Schedule, ScheduleOptions, TooShort, possible};
 
@@ -32,14 +32,14 @@ const HISTORY_PER_CLIENT: u64 = 25_000;
 /// The size of the replicas' log segments, in bytes. Small segments are sealed often, and their replica
 /// soon notices a full disk.
 const SEGMENT_BYTES: u64 = 2 << 20;
-/// The room on a disk for segments that a replica allocates in advance, in bytes.
+/// The disk space for segments that a replica allocates in advance, in bytes.
 const DISK_BASE: u64 = 32 << 20;
-/// The room on a disk for what one client writes in a second, in bytes: twice what it needs.
+/// The disk space for what one client writes in a second, in bytes: twice what it needs.
 const DISK_PER_CLIENT: u64 = 8 << 10;
-/// The number of large messages that clients send to a cluster with a full disk. They need more room than
+/// The number of large messages that clients send to a cluster with a full disk. They need more space than
 /// the two segments that a replica has allocated in advance, so the replica notices.
 pub(super) const FLOOD: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
-/// The room on a disk for these messages, for each fault, in bytes: twice what they need.
+/// The disk space for these messages, for each fault, in bytes: twice what they need.
 const DISK_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
 
 /// What it means for a run that its replicas are on hosts.
@@ -60,8 +60,8 @@ pub(super) struct Plan {
     pub(super) kinds: Vec<FaultKind>,
     /// The kinds of faults and the checks that are left out, and why.
     pub(super) skipped: Vec<String>,
-    pub(super) course: Course,
-    /// The random faults. Their times count from the end of the course.
+    pub(super) sequence: FixedSequence,
+    /// The random faults. Their times count from the end of the fixed sequence.
     pub(super) schedule: Schedule,
 }
 
@@ -105,15 +105,15 @@ impl Plan {
         // With a long election timeout, the faults are those of a shorter run in slow motion.
         let slowness = job.added.slowness();
         let duration = job.duration / slowness;
-        let mut course = Course::new(job.replicas, &kinds, duration);
+        let mut sequence = FixedSequence::new(job.replicas, &kinds, duration);
         let options = ScheduleOptions {
             seed,
             duration,
             replicas: job.replicas,
             kinds: kinds.clone(),
         };
-        let mut schedule =
-            Schedule::draw(&options, &course.other_kinds, course.longest).map_err(|short| {
+        let mut schedule = Schedule::draw(&options, &sequence.other_kinds, sequence.longest)
+            .map_err(|short| {
                 UsageError::TooShort(TooShort {
                     duration: job.duration,
                     shortest: short.shortest * slowness,
@@ -121,7 +121,7 @@ impl Plan {
                 })
             })?;
         schedule.stretch(slowness);
-        course.longest *= slowness;
+        sequence.longest *= slowness;
         if job.namespaces
             && kinds.contains(&FaultKind::Partition)
             && let Err(why) = can_count_cuts()
@@ -135,7 +135,7 @@ impl Plan {
             skipped.extend(not_checked(file, &job, &kinds));
         }
         Ok(Plan {
-            course,
+            sequence,
             schedule,
             on_hosts,
             job,
@@ -257,14 +257,14 @@ impl Plan {
         if !notes.is_empty() {
             text.push('\n');
         }
-        if self.course.situations.is_empty() {
+        if self.sequence.situations.is_empty() {
             return format!("{text}{}\n", self.schedule);
         }
-        let longest = duration_text(self.course.longest);
+        let longest = duration_text(self.sequence.longest);
         text.push_str(&format!(
             "These situations come first, and may take about {longest}:\n"
         ));
-        for situation in &self.course.situations {
+        for situation in &self.sequence.situations {
             text.push_str(&format!("  {}\n", situation.text()));
         }
         text.push_str(

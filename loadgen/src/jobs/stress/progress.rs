@@ -37,7 +37,7 @@ impl StressProgress {
     }
 
     /// Reports what the run does now.
-    pub(super) fn stage(&self, what: &str) {
+    pub(super) fn phase(&self, what: &str) {
         match self {
             StressProgress::Nowhere => {}
             StressProgress::Lines => say!("{what}"),

@@ -82,14 +82,14 @@ impl Readers {
     /// Waits until there is a leader and all replicas have applied its whole log. Returns the last index.
     ///
     /// # Errors
-    /// When nothing moves for the time of `patience`. The error has the state of each replica.
+    /// When nothing moves for the time of `stall_timeout`. The error has the state of each replica.
     pub(super) async fn settled(
         &self,
         inspector: &Inspector,
-        patience: Duration,
+        stall_timeout: Duration,
     ) -> Result<u64, RunFailure> {
         let ids = Vec::from_iter(1..=inspector.replicas());
-        let (mut wait, mut before) = (Wait::new(patience), None);
+        let (mut wait, mut before) = (Wait::new(stall_timeout), None);
         loop {
             let view = inspector.statuses().await;
             let last = view.values().map(|status| status.last_index).max();

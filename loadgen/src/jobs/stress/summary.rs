@@ -54,7 +54,7 @@ pub(super) fn text(
         );
         lines.push(field("First seen", &text));
     }
-    course(verdict, plan, &mut lines);
+    situations_tested(verdict, plan, &mut lines);
     history(&verdict.check, plan, refused, &mut lines);
     if plan.has(Promise::Subscriptions) {
         let text = format!("{} messages delivered by subscriptions", verdict.delivered);
@@ -178,8 +178,8 @@ fn reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
     }
 }
 
-/// Adds a line for each situation of the course.
-fn course(verdict: &StressVerdict, plan: &Plan, lines: &mut Vec<String>) {
+/// Adds a line for each situation of the fixed sequence.
+fn situations_tested(verdict: &StressVerdict, plan: &Plan, lines: &mut Vec<String>) {
     for (nth, (situation, is_tested)) in verdict.course.iter().enumerate() {
         let outcome = if *is_tested { "tested" } else { "not tested" };
         let needs = situation.needs(verdict.replicas, &plan.kinds);
@@ -255,7 +255,7 @@ pub(super) fn field(name: &str, text: &str) -> String {
 fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
     let name = plan.job.system.file().map(|it| format!("{}, ", it.name));
     let tested = verdict.course.values().filter(|is| **is).count();
-    let missed = match plan.course.situations.len().saturating_sub(tested) {
+    let missed = match plan.sequence.situations.len().saturating_sub(tested) {
         _ if name.is_some() => format!(
             "; tested {tested} of the {} situations of --situations",
             situations::ALL.len()

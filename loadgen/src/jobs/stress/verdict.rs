@@ -84,7 +84,7 @@ impl Facts<'_> {
             durability: self.durability.name().to_owned(),
             faults: loaded.state.tallies.clone(),
             course: Situation::ALL
-                .map(|of| (of, loaded.state.course.get(&of) == Some(&true)))
+                .map(|of| (of, loaded.state.tested.get(&of) == Some(&true)))
                 .into(),
             skipped: self.plan.skipped.clone(),
             passed_over: loaded.state.notes.clone(),
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     /// How long a test waits before it fails. What it waits for takes a moment.
-    const PATIENCE: Duration = Duration::from_secs(30);
+    const TIMEOUT: Duration = Duration::from_secs(30);
 
     #[tokio::test]
     async fn dropping_the_future_stops_the_check() {
@@ -178,9 +178,9 @@ mod tests {
         tokio::select! {
             biased;
             _ = work => panic!("the work was not told to stop"),
-            () = async { begins.recv_timeout(PATIENCE).expect("it begins") } => {}
+            () = async { begins.recv_timeout(TIMEOUT).expect("it begins") } => {}
         }
-        stops.recv_timeout(PATIENCE).expect("it stops");
+        stops.recv_timeout(TIMEOUT).expect("it stops");
     }
 
     #[test]

@@ -116,7 +116,7 @@ pub struct StressVerdict {
     pub durability: String,
     /// The number of faults of each kind: planned, carried out, and with an observed effect.
     pub faults: Tallies,
-    /// Whether each situation of the course was reached. Older verdicts have none.
+    /// Whether each situation of the fixed sequence was reached. Older verdicts have none.
     #[serde(default, skip_serializing_if = "Reached::is_empty")]
     pub course: Reached,
     /// The faults and checks that this machine or the system does not allow, each with the reason.

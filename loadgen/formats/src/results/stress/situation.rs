@@ -9,7 +9,7 @@ use super::FaultKind;
 /// The smallest cluster in which another replica can take over from the leader.
 const FEWEST_FOR_TAKEOVER: usize = 3;
 
-/// A situation of the course. They come in this order.
+/// A situation of the fixed sequence. They come in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Situation {

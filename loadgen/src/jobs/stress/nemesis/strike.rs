@@ -16,7 +16,7 @@ use super::{Current, EXTENSION, FaultId, LAST_ANSWERS, Nemesis, OVERTIME, POLL};
 use crate::faults::FaultError;
 use crate::faults::kind::Action;
 use crate::faults::schedule::ScheduledFault;
-use crate::faults::targets::{Aim, links_text};
+use crate::faults::targets::{Target, links_text};
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::plan::FLOOD;
 
@@ -36,13 +36,15 @@ impl Nemesis<'_> {
     ) -> Result<(), RunFailure> {
         let (action, at) = (self.fitted(fault.action), fault.at);
         let leader = self.leader_for(action).await;
-        let aim = self.choice(leader, action.kind(), fault.draw).aim(action);
-        if let Some(why) = self.obstacle(&aim, is_required) {
+        let target = self
+            .choice(leader, action.kind(), fault.draw)
+            .target(action);
+        if let Some(why) = self.obstacle(&target, is_required) {
             self.state.notes.push(format!("{action} at {at:?}: {why}"));
             return Ok(());
         }
         self.rush(true).await;
-        let begun = self.strike(FaultId::Random(nth), aim, fault.lasts).await;
+        let begun = self.strike(FaultId::Random(nth), target, fault.lasts).await;
         self.rush(false).await;
         begun
     }
@@ -66,14 +68,14 @@ impl Nemesis<'_> {
     }
 
     /// Says why a random fault cannot begin.
-    fn obstacle(&self, aim: &Aim, is_required: bool) -> Option<&'static str> {
+    fn obstacle(&self, target: &Target, is_required: bool) -> Option<&'static str> {
         let is_away = self.state.away.as_ref().is_some_and(|away| !away.is_over());
         if !is_required && Instant::now() >= self.over {
             // Earlier faults have lasted longer than planned.
             Some("the load was over before it could begin")
-        } else if aim.action.kind() == FaultKind::Members && is_away {
+        } else if target.action.kind() == FaultKind::Members && is_away {
             Some("another replica has not joined again yet")
-        } else if aim.hit.is_empty() && aim.links.is_empty() {
+        } else if target.hit.is_empty() && target.links.is_empty() {
             Some("no replica runs that it could hit")
         } else {
             None
@@ -84,15 +86,15 @@ impl Nemesis<'_> {
     pub(super) async fn strike(
         &mut self,
         id: FaultId,
-        aim: Aim,
+        target: Target,
         lasts: Duration,
     ) -> Result<(), RunFailure> {
-        let Aim {
+        let Target {
             action,
             hit,
             links,
             leader,
-        } = aim;
+        } = target;
         let kind = action.kind();
         let whom = if kind.is_of_links() {
             links_text(links.keys())

@@ -7,8 +7,8 @@ use std::time::Duration;
 use telegraft_formats::results::ResultsError;
 use telegraft_history::{Rule, USUAL_CAUSE};
 
+use super::harness::Harness;
 use super::mistakes::{self as m, Mistake};
-use super::stage::IdleCluster;
 use crate::jobs::stress::{StressError, verdict};
 
 /// What a try has shown so far.
@@ -20,11 +20,11 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
-    pub(super) async fn of(stage: &IdleCluster, history: &Path) -> Result<Evidence, StressError> {
-        let readers = &stage.clients.readers;
+    pub(super) async fn of(harness: &Harness, history: &Path) -> Result<Evidence, StressError> {
+        let readers = &harness.clients.readers;
         (readers.journal.flush()).map_err(ResultsError::io("write", history))?;
         let verdict = verdict::check(history).await?;
-        let first_fault = stage.first_fault.unwrap_or(Duration::MAX);
+        let first_fault = harness.first_fault.unwrap_or(Duration::MAX);
         let precedes_faults = verdict.first_shown().is_some_and(|at| at < first_fault);
         let mut found = verdict.violations;
         // Old reads come last, because replicas that differ cause them too. Other violations may follow from earlier ones. Of

@@ -4,26 +4,26 @@
 //! | file | subject |
 //! |---|---|
 //! | `scripts.rs`, `mistakes.rs` | the situations, and the mistakes that they expose |
-//! | `stage.rs`, `seen.rs`, `clients.rs` | the verbs of the scripts |
+//! | `harness.rs`, `seen.rs`, `clients.rs` | the actions of the scripts |
 //! | `tries.rs`, `evidence.rs` | trying a script until it is reached; the violations of a try, and the mistakes that fit them |
 //! | `report.rs` | the printed lines, and `situations.json` |
 
 mod clients;
 mod evidence;
+mod harness;
 mod mistakes;
 mod report;
 mod scripts;
 mod seen;
-mod stage;
 mod tries;
 
 use std::fs;
 
 use futures_util::future::LocalBoxFuture;
-pub use report::{Report, Standing};
+pub(super) use harness::{Miss, Played, require};
+pub use report::{Outcome, Report};
 pub(super) use scripts::ALL;
 use scripts::Script;
-pub(super) use stage::{Miss, Played, require};
 use telegraft_cluster::local::Links;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
@@ -111,15 +111,15 @@ pub fn run<'a>(
         fs::create_dir(&histories).map_err(ResultsError::io("make", &histories))?;
         let data = create_data_dir(&results)?;
         let mut runner = Runner::new(request, new_nonce()?, histories, data.clone());
-        let mut outcomes = Vec::new();
+        let mut finished = Vec::new();
         let playing = async {
             if let Some(election) = runner.measure_pace().await?.filter(|_| !job.quiet) {
                 say!("an election takes about {} ms", election.as_millis());
             }
             for script in &request.scripts {
-                let outcome = runner.outcome(script).await?;
-                show(&outcome.line());
-                outcomes.push(outcome);
+                let result = runner.result(script).await?;
+                show(&result.line());
+                finished.push(result);
             }
             Ok::<(), StressError>(())
         };
@@ -128,7 +128,7 @@ pub fn run<'a>(
             played = playing => Some(played),
             () = interrupt => None,
         };
-        let report = Report::new(request, outcomes, played.is_none(), results.path());
+        let report = Report::new(request, finished, played.is_none(), results.path());
         // These stay only if they have something.
         for directory in [data, results.path().join("latency")] {
             let _ = fs::remove_dir(directory);

@@ -7,9 +7,9 @@ use telegraft_formats::results::SCHEMA_VERSION;
 use telegraft_formats::workload::{counted, printable};
 
 use super::Request;
+use super::harness::Step;
 use super::mistakes::Mistake;
 use super::scripts::Script;
-use super::stage::Step;
 use crate::jobs::stress::summary::field;
 
 /// What no situation can show.
@@ -22,7 +22,7 @@ const NOT_TESTED: &str = "a missing fsync, because the kernel keeps what a kille
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "lowercase")]
-pub enum Standing {
+pub enum Outcome {
     /// The cluster broke a promise.
     Violated,
     /// A signal ended the run.
@@ -39,12 +39,13 @@ pub enum Standing {
     Skipped,
 }
 
-/// The outcome of a situation. The steps and the files are those of its last try.
+/// The result of a situation. The steps and the files are those of its last try.
 #[derive(Debug, Serialize, Default)]
 pub(super) struct SituationResult {
     name: &'static str,
     text: &'static str,
-    pub(super) standing: Standing,
+    #[serde(rename = "standing")]
+    pub(super) outcome: Outcome,
     /// Why the script did not come to its end.
     pub(super) reason: Option<String>,
     /// Whether the reason is that a replica has ended by itself.
@@ -81,21 +82,21 @@ impl SituationResult {
     }
 
     pub(super) fn needs_attention(&self) -> bool {
-        self.standing < Standing::Passed
+        self.outcome < Outcome::Passed
     }
 
     pub(super) fn line(&self) -> String {
         let SituationResult { name, text, .. } = self;
-        let mut standing = self.standing.to_string();
+        let mut outcome = self.outcome.to_string();
         if self.needs_attention() {
-            standing.make_ascii_uppercase();
+            outcome.make_ascii_uppercase();
         }
         let rest = match (&self.reason, self.tries) {
-            (Some(reason), _) if self.standing == Standing::Skipped => reason.clone(),
+            (Some(reason), _) if self.outcome == Outcome::Skipped => reason.clone(),
             (_, 1) => format!("{text} ({:.1} s)", self.duration_s),
             (_, tries) => format!("{text} ({:.1} s, {tries} tries)", self.duration_s),
         };
-        format!("{standing:<12}{name:<23}{rest}\n")
+        format!("{outcome:<12}{name:<23}{rest}\n")
     }
 
     /// Adds the steps, what went wrong, and the mistakes that can cause it.
@@ -104,8 +105,8 @@ impl SituationResult {
         lines.push("  The steps:".to_owned());
         let steps = self.steps.iter();
         lines.extend(steps.map(|step| format!("  {:>7} ms  {}", step.at_ms, step.text)));
-        let ending = match self.standing {
-            Standing::NotReached => "Why the last try ended",
+        let ending = match self.outcome {
+            Outcome::NotReached => "Why the last try ended",
             _ => "The failure",
         };
         // A stall only follows from a violation, but a crash may show its place.
@@ -184,32 +185,27 @@ impl Report {
         self.situations.iter().filter(|it| it.needs_attention())
     }
 
-    /// Returns the worst standing. It is `Skipped` only if nothing was tested.
-    pub fn standing(&self) -> Standing {
-        let all = self.situations.iter().map(|it| it.standing);
-        let interrupted = self.interrupted.then_some(Standing::Interrupted);
-        all.chain(interrupted).min().unwrap_or(Standing::Skipped)
+    /// Returns the worst outcome. It is `Skipped` only if nothing was tested.
+    pub fn outcome(&self) -> Outcome {
+        let all = self.situations.iter().map(|it| it.outcome);
+        let interrupted = self.interrupted.then_some(Outcome::Interrupted);
+        all.chain(interrupted).min().unwrap_or(Outcome::Skipped)
     }
 
     /// Returns what follows the lines of the situations.
     pub fn text(&self) -> String {
-        use Standing::{Failed, NotReached, Passed, Skipped, Violated};
+        use Outcome::{Failed, NotReached, Passed, Skipped, Violated};
         let mut lines = vec![String::new()];
-        self.wrong().for_each(|outcome| outcome.details(&mut lines));
-        let count = |of| {
-            self.situations
-                .iter()
-                .filter(|it| it.standing == of)
-                .count()
-        };
+        self.wrong().for_each(|result| result.details(&mut lines));
+        let count = |of| self.situations.iter().filter(|it| it.outcome == of).count();
         let counts = [Passed, Violated, Failed, NotReached, Skipped].map(|of| (count(of), of));
         let counts = counts
             .iter()
             .filter(|(count, of)| *count > 0 || *of == Passed);
         let counts: Vec<String> = counts.map(|(count, of)| format!("{count} {of}")).collect();
-        let standing = self.standing().to_string().to_uppercase();
+        let outcome = self.outcome().to_string().to_uppercase();
         lines.push(format!(
-            "{standing} ({}): {}",
+            "{outcome} ({}): {}",
             self.system,
             counts.join(", ")
         ));

@@ -83,7 +83,7 @@ impl Pace {
 
     /// How long a cluster may stand still while a script waits for it. Some programs dial again only after ten seconds. A
     /// program that has failed by a stall gets less time, because it may stall in most situations.
-    pub(super) fn patience(self, is_wrong: bool) -> Duration {
+    pub(super) fn stall_timeout(self, is_wrong: bool) -> Duration {
         if is_wrong {
             Duration::from_secs(2) + self.elections(6)
         } else {

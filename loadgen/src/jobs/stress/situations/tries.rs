@@ -12,10 +12,10 @@ use tokio::time::Instant;
 
 use super::clients::Clients;
 use super::evidence::Evidence;
-use super::report::{SituationResult, Standing};
+use super::harness::{Harness, Miss, Played};
+use super::report::{Outcome, SituationResult};
 use super::scripts::Script;
 use super::seen::Pace;
-use super::stage::{IdleCluster, Miss, Played};
 use super::{LINKS, Request, USUAL_REPLICAS};
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
@@ -33,7 +33,7 @@ pub(super) struct Runner<'a> {
     histories: PathBuf,
     data: PathBuf,
     pace: Pace,
-    /// Whether the program has stalled for the whole patience in a situation that went wrong.
+    /// Whether the program has stalled for the whole timeout in a situation that went wrong.
     is_wrong: bool,
 }
 
@@ -62,12 +62,12 @@ impl<'a> Runner<'a> {
         )
     }
 
-    async fn stage(
+    async fn harness(
         &self,
         replicas: usize,
         history: &Path,
         data: &Path,
-    ) -> Result<IdleCluster, StressError> {
+    ) -> Result<Harness, StressError> {
         let job = &self.request.job;
         let spec = Spec {
             system: job.system,
@@ -84,7 +84,7 @@ impl<'a> Runner<'a> {
         let journal = Arc::new(journal.map_err(ResultsError::io("write", history))?);
         let urls: Vec<String> = cluster.replicas().into_iter().map(|it| it.url).collect();
         let clients = Clients::set_up(&urls, job.system.promises(), &self.nonce, journal).await?;
-        Ok(IdleCluster::new(cluster, clients, self.pace))
+        Ok(Harness::new(cluster, clients, self.pace))
     }
 
     /// Times two elections, and takes the shorter one, because the other may have had a split vote. If the program fails
@@ -94,10 +94,10 @@ impl<'a> Runner<'a> {
             return Ok(None);
         }
         let (history, data) = self.files("pace");
-        let mut stage = self.stage(USUAL_REPLICAS, &history, &data).await?;
+        let mut harness = self.harness(USUAL_REPLICAS, &history, &data).await?;
         let mut times = Vec::new();
         for _ in 0..MAX_TRIES {
-            match time_election(&mut stage).await {
+            match time_election(&mut harness).await {
                 Ok(time) => times.push(time),
                 Err(Miss::Chance(_)) => {}
                 Err(_) => break,
@@ -106,7 +106,7 @@ impl<'a> Runner<'a> {
                 break;
             }
         }
-        drop(stage);
+        drop(harness);
         let _ = (fs::remove_file(history), fs::remove_dir_all(data));
         let shortest = times.into_iter().min();
         self.pace = shortest.map_or(self.pace, |time| Pace(time.max(Pace::SHORTEST.0)));
@@ -114,28 +114,25 @@ impl<'a> Runner<'a> {
     }
 
     /// Tries a script until it has an outcome.
-    pub(super) async fn outcome(
-        &mut self,
-        script: &Script,
-    ) -> Result<SituationResult, StressError> {
-        let (mut outcome, began) = (SituationResult::skipped(script), Instant::now());
+    pub(super) async fn result(&mut self, script: &Script) -> Result<SituationResult, StressError> {
+        let (mut result, began) = (SituationResult::skipped(script), Instant::now());
         if script.replicas > self.request.job.replicas {
-            outcome.reason = Some(format!("it needs --replicas {}", script.replicas));
-            return Ok(outcome);
+            result.reason = Some(format!("it needs --replicas {}", script.replicas));
+            return Ok(result);
         }
         let replicas = script.replicas.max(self.request.usual_replicas());
         let (mut timeouts, mut designs) = (0, 0);
         loop {
-            outcome.tries += 1;
-            let (history, data) = self.files(&format!("{}-{}", script.name, outcome.tries));
-            let played = match self.stage(replicas, &history, &data).await {
-                Ok(mut stage) => {
-                    stage.patience = self.pace.patience(self.is_wrong);
-                    play(script, stage, &history, &mut outcome).await?
+            result.tries += 1;
+            let (history, data) = self.files(&format!("{}-{}", script.name, result.tries));
+            let played = match self.harness(replicas, &history, &data).await {
+                Ok(mut harness) => {
+                    harness.stall_timeout = self.pace.stall_timeout(self.is_wrong);
+                    play(script, harness, &history, &mut result).await?
                 }
                 // The outcomes so far must not get lost.
                 Err(error @ (StressError::Start(_) | StressError::Run(_))) => {
-                    outcome.steps.clear();
+                    result.steps.clear();
                     Err(Miss::Failure(error.to_string()))
                 }
                 Err(error) => return Err(error),
@@ -146,71 +143,71 @@ impl<'a> Runner<'a> {
                 played,
                 Err(Miss::Timeout(_) | Miss::Failure(_) | Miss::Run(_))
             );
-            outcome.reason = played.as_ref().err().map(Miss::to_string);
-            outcome.standing = match played {
-                _ if !outcome.violations.is_empty() => Standing::Violated,
-                Ok(()) => Standing::Passed,
+            result.reason = played.as_ref().err().map(Miss::to_string);
+            result.outcome = match played {
+                _ if !result.violations.is_empty() => Outcome::Violated,
+                Ok(()) => Outcome::Passed,
                 Err(Miss::Crash(_) | Miss::Failure(_) | Miss::Cluster(_) | Miss::Run(_)) => {
-                    Standing::Failed
+                    Outcome::Failed
                 }
-                Err(_) if designs == MAX_HOPELESS => Standing::Skipped,
-                Err(_) if timeouts == MAX_HOPELESS || outcome.tries == MAX_TRIES => {
-                    Standing::NotReached
+                Err(_) if designs == MAX_HOPELESS => Outcome::Skipped,
+                Err(_) if timeouts == MAX_HOPELESS || result.tries == MAX_TRIES => {
+                    Outcome::NotReached
                 }
                 Err(miss) => {
-                    tracing::info!("{}, try {}: {miss}", script.name, outcome.tries);
+                    tracing::info!("{}, try {}: {miss}", script.name, result.tries);
                     let _ = fs::remove_dir_all(data);
                     continue;
                 }
             };
-            self.is_wrong |= has_stalled && outcome.standing <= Standing::Failed;
-            if outcome.needs_attention() {
-                outcome.data = Some(data);
+            self.is_wrong |= has_stalled && result.outcome <= Outcome::Failed;
+            if result.needs_attention() {
+                result.data = Some(data);
             } else {
                 let _ = fs::remove_dir_all(data);
             }
-            outcome.history = history.exists().then_some(history);
-            outcome.duration_s = began.elapsed().as_secs_f64();
-            return Ok(outcome);
+            result.history = history.exists().then_some(history);
+            result.duration_s = began.elapsed().as_secs_f64();
+            return Ok(result);
         }
     }
 }
 
-async fn time_election(stage: &mut IdleCluster) -> Played<Duration> {
-    let [old, a, b] = stage.begin().await?;
-    stage.link_only(&[a, b])?;
+async fn time_election(harness: &mut Harness) -> Played<Duration> {
+    let [old, a, b] = harness.begin().await?;
+    harness.link_only(&[a, b])?;
     let cut = Instant::now();
-    stage.elect(&[a, b]).await?;
+    harness.elect(&[a, b]).await?;
     let time = cut.elapsed();
-    stage.link_only(&[old, a, b]).map(|()| time)
+    harness.link_only(&[old, a, b]).map(|()| time)
 }
 
 /// Makes one try, and puts its steps and violations into `outcome`. Violations count even if the situation was not reached.
 async fn play(
     script: &Script,
-    mut stage: IdleCluster,
+    mut harness: Harness,
     history: &Path,
-    outcome: &mut SituationResult,
+    result: &mut SituationResult,
 ) -> Result<Played, StressError> {
-    stage.nth_try = outcome.tries;
-    let mut played = (script.play)(&mut stage).await;
-    played = stage.confirm_rivals().await.and(played);
+    harness.nth_try = result.tries;
+    let mut played = (script.play)(&mut harness).await;
+    played = harness.confirm_rivals().await.and(played);
     // A cluster that has broken a promise may never recover, so check before waiting for that.
-    if !Evidence::of(&stage, history).await?.is_empty() {
-        stage.read_leader().await;
+    if !Evidence::of(&harness, history).await?.is_empty() {
+        harness.read_leader().await;
     } else if matches!(played, Ok(()) | Err(Miss::Timeout(_))) {
-        played = stage.repair_and_read().await.and(played);
+        played = harness.repair_and_read().await.and(played);
     }
-    stage.give_up().await;
-    let evidence = Evidence::of(&stage, history).await?;
+    harness.give_up().await;
+    let evidence = Evidence::of(&harness, history).await?;
     // The place of a crash tells more than the situation.
-    outcome.has_crashed = matches!(played, Err(Miss::Crash(_)));
-    let exposes = if outcome.has_crashed {
+    result.has_crashed = matches!(played, Err(Miss::Crash(_)));
+    let exposes = if result.has_crashed {
         &[]
     } else {
         script.exposes
     };
-    (outcome.violations, outcome.causes) = evidence.explain(exposes);
-    outcome.steps = std::mem::take(&mut stage.steps);
+    (result.violations, result.causes) = evidence.explain(exposes);
+    result.steps = std::mem::take(&mut harness.steps);
     Ok(played)
 }

@@ -1,7 +1,7 @@
-//! The course: the situations with which every run begins, because the classic mistakes of Raft show in them.
+//! The fixed sequence: the situations with which every run begins, because the classic mistakes of Raft show in them.
 //!
-//! Their steps are written once, in [`Verbs`]. `nemesis/course.rs` has these verbs for a cluster under load, and
-//! `situations/stage.rs` for the idle cluster of `--situations`.
+//! Their steps are written once, in [`Actions`]. `nemesis/sequence.rs` has these actions for a cluster under load, and
+//! `situations/harness.rs` for the idle cluster of `--situations`.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::faults::schedule::{LEAD, TAIL, shortest};
 pub(super) const LONGEST_SITUATION: Duration = Duration::from_secs(24);
 
 /// What the situations do with a cluster.
-pub(super) trait Verbs {
+pub(super) trait Actions {
     /// How often all replicas are killed. A program that writes in the background may be lucky once.
     const KILLS: usize;
 
@@ -99,18 +99,18 @@ pub(super) trait Verbs {
     }
 }
 
-/// The part of the course that a run's faults and replicas allow.
+/// The part of the fixed sequence that a run's faults and replicas allow.
 #[derive(Clone, Debug)]
-pub(super) struct Course {
+pub(super) struct FixedSequence {
     pub(super) situations: Vec<Situation>,
-    /// The kinds of faults that the course leaves to the random schedule.
+    /// The kinds of faults that the fixed sequence leaves to the random schedule.
     pub(super) other_kinds: Vec<FaultKind>,
     /// How much of the load it may take, with the time before its first fault. The rest is enough for the other kinds.
     pub(super) longest: Duration,
 }
 
-impl Course {
-    pub(super) fn new(replicas: usize, kinds: &[FaultKind], duration: Duration) -> Course {
+impl FixedSequence {
+    pub(super) fn new(replicas: usize, kinds: &[FaultKind], duration: Duration) -> FixedSequence {
         let mut situations = Situation::ALL.to_vec();
         situations.retain(|situation| situation.needs(replicas, kinds).is_none());
         let mut other_kinds = kinds.to_vec();
@@ -123,7 +123,7 @@ impl Course {
             0 => Duration::ZERO,
             count => (duration.saturating_sub(rest)).min(LEAD + LONGEST_SITUATION * count),
         };
-        Course {
+        FixedSequence {
             situations,
             other_kinds,
             longest,
@@ -136,17 +136,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_course_has_what_the_faults_and_replicas_allow() {
+    fn the_sequence_has_what_the_faults_and_replicas_allow() {
         use FaultKind::{Delay, Kill, Partition, Pause};
         let minute = Duration::from_secs(60);
-        let whole = Course::new(3, &[Kill, Pause, Partition, Delay], minute);
+        let whole = FixedSequence::new(3, &[Kill, Pause, Partition, Delay], minute);
         assert_eq!(whole.situations, Situation::ALL);
         assert_eq!(whole.other_kinds, [Delay]);
         assert_eq!(whole.longest + shortest(&[Delay]), minute);
 
-        let alone = Course::new(1, &[Kill, Pause], minute);
+        let alone = FixedSequence::new(1, &[Kill, Pause], minute);
         assert_eq!(alone.situations, [Situation::KilledCluster]);
         assert_eq!(alone.other_kinds, [Pause]);
-        assert_eq!(Course::new(3, &[Delay], minute).longest, Duration::ZERO);
+        assert_eq!(
+            FixedSequence::new(3, &[Delay], minute).longest,
+            Duration::ZERO
+        );
     }
 }

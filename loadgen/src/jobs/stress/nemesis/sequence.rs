@@ -1,4 +1,4 @@
-//! Goes through the course while the clients load the cluster. Each fault lasts until its situation is reached, or its time is up.
+//! Goes through the fixed sequence while the clients load the cluster. Each fault lasts until its situation is reached, or its time is up.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,14 +12,14 @@ use telegraft_generator::driver::Limits;
 use telegraft_generator::driver::telegraft::inspector::leader;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Aim, FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH};
+use super::{FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH, Target};
 use crate::faults::kind::{Action, Shape, Style, Whom};
 use crate::faults::schedule::LEAD;
 use crate::faults::targets::Choice;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::client::PROBE;
-use crate::jobs::stress::course::{Course, LONGEST_SITUATION, Verbs};
 use crate::jobs::stress::live::LiveState;
+use crate::jobs::stress::sequence::{Actions, FixedSequence, LONGEST_SITUATION};
 use crate::jobs::stress::situations::{Miss, Played, require};
 use crate::jobs::stress::whole_limit;
 
@@ -43,20 +43,20 @@ const OLD_LEADER_READS: usize = 3;
 const WAKING: Limits = whole_limit(Duration::from_secs(3));
 
 impl Nemesis<'_> {
-    /// Goes through the course, and notes which situations it has reached.
-    pub(super) async fn take_course(
+    /// Goes through the fixed sequence, and notes which situations it has reached.
+    pub(super) async fn run_sequence(
         &mut self,
-        course: &Course,
+        sequence: &FixedSequence,
         seed: u64,
     ) -> Result<(), RunFailure> {
-        let count = u32::try_from(course.situations.len()).expect("there are five");
+        let count = u32::try_from(sequence.situations.len()).expect("there are five");
         let [shortest, longest] =
             [SHORTEST_SITUATION, LONGEST_SITUATION].map(|it| it * self.slowness);
-        let least = (course.longest.saturating_sub(LEAD) / count).min(shortest);
+        let least = (sequence.longest.saturating_sub(LEAD) / count).min(shortest);
         self.fill_log().await?;
-        for (later, situation) in (0..count).rev().zip(&course.situations) {
+        for (later, situation) in (0..count).rev().zip(&sequence.situations) {
             let now = Instant::now();
-            let until = self.from + course.longest - least * later;
+            let until = self.from + sequence.longest - least * later;
             let until = until.clamp(now + least, now + longest);
             let leader = self.steady((until - least).min(now + longest / 2)).await?;
             if self.stop.is_stopped() {
@@ -73,13 +73,14 @@ impl Nemesis<'_> {
             // Without a known leader, the fault hits any replica.
             let has_hit = leader.is_some() || *situation == Situation::KilledCluster;
             let is_tested = loaded.test(*situation).await? && has_hit;
-            self.state.course.insert(*situation, is_tested);
+            self.state.tested.insert(*situation, is_tested);
         }
-        self.journal.nemesis("heal", None, "the course is over");
+        self.journal
+            .nemesis("heal", None, "the fixed sequence is over");
         Ok(())
     }
 
-    /// Lets the clients hurry before the first fault. The course has few quiet moments, and some mistakes need a long log.
+    /// Lets the clients hurry before the first fault. The fixed sequence has few quiet moments, and some mistakes need a long log.
     async fn fill_log(&mut self) -> Result<(), RunFailure> {
         let until = self.from + LEAD;
         self.rush(true).await;
@@ -138,7 +139,7 @@ impl Nemesis<'_> {
     }
 }
 
-/// One situation of the course.
+/// One situation of the fixed sequence.
 struct UnderLoad<'a, 'b> {
     nemesis: &'a mut Nemesis<'b>,
     choice: Choice,
@@ -168,17 +169,17 @@ impl UnderLoad<'_, '_> {
             Err(Miss::Run(failure)) => return Err(failure),
             Err(_) => false,
         };
-        self.nemesis.end(FaultId::Course).await.map(|()| is_tested)
+        self.nemesis.end(FaultId::Fixed).await.map(|()| is_tested)
     }
 
     /// Begins a fault, and ends the previous one. Links that both cut are never open in between.
-    async fn switch_to(&mut self, aim: Aim) -> Played {
+    async fn switch_to(&mut self, target: Target) -> Played {
         let tallies = &mut self.nemesis.state.tallies;
-        tallies.entry(aim.action.kind()).or_default().scheduled += 1;
-        let ended = self.nemesis.release(FaultId::Course).await;
-        // The course ends its faults itself, so they need no length.
+        tallies.entry(target.action.kind()).or_default().scheduled += 1;
+        let ended = self.nemesis.release(FaultId::Fixed).await;
+        // The fixed sequence ends its faults itself, so they need no length.
         self.nemesis
-            .strike(FaultId::Course, aim, Duration::ZERO)
+            .strike(FaultId::Fixed, target, Duration::ZERO)
             .await?;
         self.since = Instant::now();
         Ok(ended?)
@@ -187,7 +188,7 @@ impl UnderLoad<'_, '_> {
     /// Begins a fault while all clients write.
     async fn surprise(&mut self, action: Action) -> Played {
         self.nemesis.rush(true).await;
-        let begun = self.switch_to(self.choice.aim(action)).await;
+        let begun = self.switch_to(self.choice.target(action)).await;
         self.nemesis.rush(false).await;
         begun
     }
@@ -200,7 +201,7 @@ impl UnderLoad<'_, '_> {
     }
 }
 
-impl Verbs for UnderLoad<'_, '_> {
+impl Actions for UnderLoad<'_, '_> {
     const KILLS: usize = 1;
 
     fn all(&self) -> Vec<NodeId> {
@@ -220,7 +221,7 @@ impl Verbs for UnderLoad<'_, '_> {
 
     async fn deafen(&mut self, leader: NodeId) -> Played {
         self.nemesis.rush(true).await;
-        self.switch_to(self.choice.aim(cut(Shape::LeaderDeaf)))
+        self.switch_to(self.choice.target(cut(Shape::LeaderDeaf)))
             .await?;
         let (mut pause, longest) = (DEAF.0, limit_across(DEAF.1));
         while self.nemesis.reached(Instant::now() + pause).await? && self.since.elapsed() < longest
@@ -279,7 +280,7 @@ impl Verbs for UnderLoad<'_, '_> {
     }
 
     async fn start(&mut self, _: &[NodeId]) -> Played {
-        Ok(self.nemesis.end(FaultId::Course).await?)
+        Ok(self.nemesis.end(FaultId::Fixed).await?)
     }
 
     async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
@@ -310,7 +311,7 @@ impl Verbs for UnderLoad<'_, '_> {
         let waking = async {
             if is_paused {
                 sleep(ASK).await;
-                self.nemesis.end(FaultId::Course).await?;
+                self.nemesis.end(FaultId::Fixed).await?;
             }
             Ok(())
         };

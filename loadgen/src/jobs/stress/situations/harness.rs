@@ -1,4 +1,4 @@
-//! The verbs of the scripts. Each acts on the cluster or waits for an effect, and notes a step for the user.
+//! The actions of the scripts. Each acts on the cluster or waits for an effect, and notes a step for the user.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,8 +22,8 @@ use super::clients::Clients;
 use super::seen::{Pace, Seen};
 use crate::check::interface::stall::{self, WRONG_LAST_INDEX, Wait};
 use crate::jobs::stress::RunFailure;
-use crate::jobs::stress::course::Verbs;
 use crate::jobs::stress::leaders::CONFIRMATION;
+use crate::jobs::stress::sequence::Actions;
 
 /// The pause between two polls of the replicas.
 const POLL: Duration = Duration::from_millis(8);
@@ -78,11 +78,11 @@ pub(super) struct Step {
 }
 
 /// A cluster for one try of a script. Dropping it kills the replicas.
-pub(super) struct IdleCluster {
+pub(super) struct Harness {
     pub(super) seen: Seen,
     pub(super) pace: Pace,
     /// How long the cluster may stand still while the script waits for it.
-    pub(super) patience: Duration,
+    pub(super) stall_timeout: Duration,
     /// The time of the first fault, since the first line of the history.
     pub(super) first_fault: Option<Duration>,
     /// From 1.
@@ -114,14 +114,14 @@ fn list(ids: &[NodeId]) -> String {
 }
 
 // Watching
-impl IdleCluster {
-    pub(super) fn new(cluster: LocalCluster, clients: Clients, pace: Pace) -> IdleCluster {
+impl Harness {
+    pub(super) fn new(cluster: LocalCluster, clients: Clients, pace: Pace) -> Harness {
         let replicas = cluster.replicas().into_iter();
         let inspectors = replicas.map(|it| (it.id, Inspector::new(slice::from_ref(&it.url))));
-        let mut stage = IdleCluster {
+        let mut harness = Harness {
             seen: Seen::default(),
             pace,
-            patience: pace.patience(false),
+            stall_timeout: pace.stall_timeout(false),
             first_fault: None,
             nth_try: 1,
             steps: Vec::new(),
@@ -135,9 +135,9 @@ impl IdleCluster {
             silent: Vec::new(),
             began: Instant::now(),
         };
-        stage.fault(EventKind::Start, &stage.all(), "start");
-        stage.first_fault = None;
-        stage
+        harness.fault(EventKind::Start, &harness.all(), "start");
+        harness.first_fault = None;
+        harness
     }
 
     fn note(&mut self, text: String) {
@@ -209,7 +209,7 @@ impl IdleCluster {
         what: &str,
         has_happened: impl Fn(&Seen) -> bool,
     ) -> Played {
-        let mut wait = Wait::new(self.patience);
+        let mut wait = Wait::new(self.stall_timeout);
         while !self.within(POLL, &has_happened).await? {
             self.go_on(&mut wait, what)?;
         }
@@ -276,7 +276,7 @@ impl IdleCluster {
 }
 
 // Links
-impl IdleCluster {
+impl Harness {
     fn note_links(&mut self, text: String) {
         self.first_fault.get_or_insert(self.began.elapsed());
         (self.clients.readers.journal).nemesis(EventKind::Partition.name(), None, &text);
@@ -381,7 +381,7 @@ impl IdleCluster {
 }
 
 // Processes
-impl IdleCluster {
+impl Harness {
     pub(super) async fn kill(&mut self, ids: &[NodeId]) -> Played {
         self.fault(EventKind::Kill, ids, "kill");
         self.down.extend(ids);
@@ -404,12 +404,12 @@ impl IdleCluster {
 }
 
 // Clients
-impl IdleCluster {
+impl Harness {
     /// Sends messages, and waits until all are acknowledged.
     pub(super) async fn send(&mut self, leader: NodeId, count: usize) -> Played {
         let (mut left, term) = (count, self.seen.term(leader));
         let what = format!("{leader} acknowledges {}", counted(count, "send"));
-        let mut wait = Wait::new(self.patience);
+        let mut wait = Wait::new(self.stall_timeout);
         // A burst can keep a slow leader from its heartbeats, so later tries are gentler.
         let most = (BURST >> (self.nth_try - 1)).max(2);
         while left > 0 {
@@ -418,7 +418,7 @@ impl IdleCluster {
             );
             while !burst.is_empty() {
                 match timeout(self.pace.elections(1), burst.join_next()).await {
-                    Ok(Some(Ok(true))) => (left, wait) = (left - 1, Wait::new(self.patience)),
+                    Ok(Some(Ok(true))) => (left, wait) = (left - 1, Wait::new(self.stall_timeout)),
                     // A new leader may refuse sends for a moment, and a deposed one may never answer.
                     _ => {
                         self.linger(POLL).await?;
@@ -458,7 +458,10 @@ impl IdleCluster {
             "the leader took no more sends",
         )?;
         let has_ended = |now: &Seen| now.last(leader) > end || now.is_deposed(leader, term);
-        if self.within(self.pace.patience(true), has_ended).await? {
+        if self
+            .within(self.pace.stall_timeout(true), has_ended)
+            .await?
+        {
             return require(self.seen.last(leader) > end, DEPOSED);
         }
         Err(Miss::Timeout(format!(
@@ -495,7 +498,7 @@ impl IdleCluster {
     }
 }
 
-impl Verbs for IdleCluster {
+impl Actions for Harness {
     const KILLS: usize = 3;
 
     fn all(&self) -> Vec<NodeId> {
@@ -557,7 +560,7 @@ impl Verbs for IdleCluster {
 
     async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
         let what = format!("a leader among {} answers a read and a send", list(among));
-        let mut wait = Wait::new(self.patience);
+        let mut wait = Wait::new(self.stall_timeout);
         // A leader that was deposed meanwhile may never answer.
         let limit = self.pace.elections(2) + Duration::from_secs(1);
         loop {
@@ -589,7 +592,7 @@ impl Verbs for IdleCluster {
 }
 
 // The end
-impl IdleCluster {
+impl Harness {
     /// Watches two leaders of one term until that is confirmed or over.
     pub(super) async fn confirm_rivals(&mut self) -> Played {
         let live = Arc::clone(&self.clients.readers.live);
@@ -600,7 +603,7 @@ impl IdleCluster {
     /// Reads from the newest leader, without waiting for a recovery that may never come. This tells a stale read from a loss.
     pub(super) async fn read_leader(&mut self) {
         if let Some((id, _)) = leader(&self.seen.0) {
-            self.clients.read(id, self.pace.patience(true)).await;
+            self.clients.read(id, self.pace.stall_timeout(true)).await;
         }
     }
 
@@ -625,9 +628,9 @@ impl IdleCluster {
         })?;
         let urls: Vec<String> = (self.cluster.replicas().into_iter().map(|it| it.url)).collect();
         let (inspector, readers) = (Inspector::new(&urls), self.clients.readers.clone());
-        let (slowness, patience) = (self.pace.slowness(), self.patience);
+        let (slowness, stall_timeout) = (self.pace.slowness(), self.stall_timeout);
         let reading = async {
-            let index = readers.settled(&inspector, patience).await?;
+            let index = readers.settled(&inspector, stall_timeout).await?;
             readers.read_all(&inspector, index, slowness).await
         };
         tokio::select! {
