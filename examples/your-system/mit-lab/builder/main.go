@@ -14,10 +14,11 @@ import (
 
 const usage = `Builds the Raft of an MIT 6.824 or 6.5840 lab, and writes a system file for Telegraft.
 
-Usage: build CHECKOUT --last-index 'GO CODE' [DIRECTORY]
+Usage: build CHECKOUT --last-index 'GO CODE' [--snapshots] [DIRECTORY]
 
   CHECKOUT      your repository, or its directory raft or raft1. Nothing in it is changed
   --last-index  a line of Go that returns the last index of your log
+  --snapshots   take snapshots even if no RPC seems to install them, for example because AppendEntries carries them
   DIRECTORY     where the program and its system file go [default: target/lab in Telegraft's repository]
 
 ` + lastIndexHelp
@@ -39,6 +40,7 @@ const marker = ".built-by-telegraft"
 
 type options struct {
 	adapter, checkout, lastIndex, out string
+	snapshots                         bool
 }
 
 func main() {
@@ -61,6 +63,8 @@ func parse(adapter string, words []string) (options, error) {
 		case word == "-h" || word == "--help":
 			fmt.Println(usage)
 			os.Exit(0)
+		case word == "--snapshots":
+			chosen.snapshots = true
 		case word == "--last-index":
 			if len(words) > 1 {
 				words = words[1:]
@@ -115,8 +119,9 @@ func run(chosen options) error {
 		return err
 	}
 	every, snapshots := snapshotEvery, fmt.Sprintf("It takes a snapshot every %d entries.", snapshotEvery)
-	if !module.hasSnapshots {
-		every, snapshots = 0, "It takes no snapshots, because it lacks Snapshot(index, snapshot) or an RPC that installs one."
+	if !module.hasSnapshots && !chosen.snapshots {
+		every, snapshots = 0, "It takes no snapshots, because it lacks Snapshot(index, snapshot) or an RPC that installs one.\n"+
+			"If another RPC carries them, add --snapshots."
 	}
 	text := fmt.Sprintf(`# The last argument is the number of entries between two snapshots. 0 turns them off.
 name = %q
@@ -129,6 +134,7 @@ command = ["./lab", "{id}", "{listen}", "{peer_listen}", "{peers}", "{data_dir}"
 Build again after each change. Next:
 
   telegraft stress --system-file %[3]s --situations all
+  telegraft stress --system-file %[3]s --replicas 3 --duration 1m
   telegraft bench write-heavy --system-file %[3]s --replicas 3 --clients 8
 `, lab.raft, snapshots, shellWord(systemFile))
 	return nil

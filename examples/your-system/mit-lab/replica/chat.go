@@ -44,6 +44,7 @@ type chat struct {
 	snapshotEvery int
 	lock          sync.Mutex
 	applied       int
+	restored      int // the applied index after the start, from the Persister's snapshot
 	rooms         map[uint64][]message
 	sends         []byte // a snapshot without its index. It only grows, so the disk need not write it again
 	waiting       map[string]*waiter
@@ -160,7 +161,11 @@ func (c *chat) apply(index int, entry interface{}) []byte {
 	if index <= c.applied {
 		return nil
 	}
-	if index > c.applied+1 {
+	if index > c.applied+1 && c.applied == c.restored {
+		fail("the first index on the apply channel is %d, but the replica has started from a snapshot that ends at %d (0 for none). "+
+			"The Raft must save each snapshot with its state, also one from the leader, and must deliver all entries after it",
+			index, c.restored)
+	} else if index > c.applied+1 {
 		fail("the Raft sent index %d on the apply channel, but %d was next. It must deliver each entry in order, "+
 			"or first a snapshot that covers it, also after a restart", index, c.applied+1)
 	}

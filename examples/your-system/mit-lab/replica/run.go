@@ -60,6 +60,7 @@ func Run(lab Lab) {
 	// A Raft that has wrapped the snapshot in a format of its own must deliver it on the apply channel.
 	if saved, ok := lab.Persister.(interface{ ReadSnapshot() []byte }); ok {
 		c.restore(saved.ReadSnapshot())
+		c.restored = c.applied
 	}
 	maker := reflect.ValueOf(lab.Make)
 	applyCh := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, maker.Type().In(3).Elem()), 0)
