@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::stress::{FaultKind, StressVerdict};
 use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 
+use super::violations::cut;
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressAnswer};
 use crate::number::{count, plain, sig3};
@@ -17,9 +18,6 @@ use crate::report::text::Text;
 
 /// The maximum number of runs that are described individually.
 const MAX_TOLD: usize = 20;
-
-/// The maximum number of characters in a reason.
-const MAX_REASON: usize = 240;
 
 /// The rule that stale linearizable and lease reads break.
 const STALE: &str = "stale-read";
@@ -91,6 +89,16 @@ pub(crate) fn effective_faults(stress: &[Stress]) -> BTreeSet<FaultKind> {
     effective.map(|(kind, _)| *kind).collect()
 }
 
+/// Adds up a figure of all verdicts.
+fn total(stress: &[Stress], figure: impl Fn(&StressVerdict) -> u64) -> u64 {
+    sum(verdicts(stress).map(figure))
+}
+
+/// Returns the number of faults that had an effect.
+fn happened(stress: &[Stress]) -> u64 {
+    total(stress, |it| sum(it.faults.values().map(|of| of.happened)))
+}
+
 fn runs(n: usize) -> String {
     counted(n, "stress run")
 }
@@ -100,9 +108,7 @@ fn extent(stress: &[Stress]) -> String {
     let sizes: BTreeSet<usize> = verdicts(stress).map(|it| it.replicas).collect();
     let replicas = listed(&Vec::from_iter(sizes.iter().map(usize::to_string)), "and");
     let seconds: f64 = verdicts(stress).map(|verdict| verdict.duration_s).sum();
-    let acknowledged = sum(verdicts(stress).map(|verdict| verdict.check.acknowledged));
-    let faults = verdicts(stress).flat_map(|verdict| verdict.faults.values());
-    let happened = sum(faults.map(|tally| tally.happened));
+    let acknowledged = total(stress, |it| it.check.acknowledged);
     let of_one = match replicas.as_str() {
         "1" => "1 replica".to_owned(),
         replicas => format!("{replicas} replicas"),
@@ -114,7 +120,7 @@ fn extent(stress: &[Stress]) -> String {
         plain(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),
         count(acknowledged),
-        count(happened),
+        count(happened(stress)),
         counted(effective_faults(stress).len(), "kind"),
     )
 }
@@ -182,10 +188,7 @@ fn exceptions(stress: &[Stress]) -> Vec<Text> {
                 reasons.push(broken(stress));
             }
             reasons.extend(stress.doubts());
-            let mut text = reasons.join("; ");
-            if text.chars().count() > MAX_REASON {
-                text = text.chars().take(MAX_REASON).collect::<String>() + "…";
-            }
+            let text = cut(&reasons.join("; "));
             let name = stress.answer();
             Text::plain(format!("{MARK} {} ({name}): {text}.", stress.name))
         })
@@ -283,7 +286,7 @@ fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Optio
 
 /// Describes the reads that may be stale.
 fn local(stress: &[Stress]) -> Option<Text> {
-    let reads = sum(verdicts(stress).map(|verdict| verdict.check.staleness.reads));
+    let reads = total(stress, |it| it.check.staleness.reads);
     if reads == 0 {
         return verdicts(stress).next().is_some().then(|| {
             Text::plain(format!(
@@ -322,40 +325,28 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
     let Some(outage_ns) = verdicts(stress).map(|it| it.check.longest_outage_ns).max() else {
         return Vec::new();
     };
-    let faults = verdicts(stress).flat_map(|verdict| verdict.faults.values());
+
     let behind = staleness(stress, |it| it.milliseconds);
     let counts = [
-        (
-            "Operations",
-            Some(sum(stress.iter().map(Stress::operations))),
-        ),
-        (
-            "Acknowledged",
-            Some(sum(verdicts(stress).map(|it| it.check.acknowledged))),
-        ),
-        ("Faults", Some(sum(faults.map(|tally| tally.happened)))),
-        (
-            "Violations",
-            Some(sum(stress.iter().map(Stress::violations))),
-        ),
-        ("Outage", Some(outage_ns / 1_000_000)),
-        (
-            "LocalReads",
-            Some(sum(verdicts(stress).map(|it| it.check.staleness.reads))),
-        ),
-        ("BehindPNinetyNine", behind.map(|ms| ms.p99)),
-        ("BehindMax", behind.map(|ms| ms.max)),
+        ("Operations", sum(stress.iter().map(Stress::operations))),
+        ("Acknowledged", total(stress, |it| it.check.acknowledged)),
+        ("Faults", happened(stress)),
+        ("Violations", sum(stress.iter().map(Stress::violations))),
+        ("Outage", outage_ns / 1_000_000),
+        ("LocalReads", total(stress, |it| it.check.staleness.reads)),
     ];
-    counts
-        .map(|(name, count)| (name, count.map_or(Cell::Unknown, Cell::count)))
-        .into()
+    let mut values = Vec::from(counts.map(|(name, count)| (name, Cell::count(count))));
+    let cell = |of: fn(Percentiles) -> u64| behind.map(of).map_or(Cell::Unknown, Cell::count);
+    values.push(("BehindPNinetyNine", cell(|ms| ms.p99)));
+    values.push(("BehindMax", cell(|ms| ms.max)));
+    values
 }
 
 /// Describes the sends whose outcome is unknown.
 fn unknown(stress: &[Stress]) -> Option<Text> {
-    let sends = sum(verdicts(stress).map(|verdict| verdict.check.unknown_sends));
-    let appeared = sum(verdicts(stress).map(|verdict| verdict.check.unknown_appeared));
-    let implied = sum(verdicts(stress).map(|verdict| verdict.check.unknown_implied));
+    let sends = total(stress, |it| it.check.unknown_sends);
+    let appeared = total(stress, |it| it.check.unknown_appeared);
+    let implied = total(stress, |it| it.check.unknown_implied);
     verdicts(stress).next()?;
     if sends == 0 {
         return Some(Text::plain("Every send had a known outcome."));
@@ -373,7 +364,7 @@ fn unknown(stress: &[Stress]) -> Option<Text> {
 /// Describes the comparison of the replicas' digests.
 fn digests(stress: &[Stress]) -> Option<Text> {
     verdicts(stress).next()?;
-    let compared = sum(verdicts(stress).map(|verdict| verdict.check.digests_compared));
+    let compared = total(stress, |it| it.check.digests_compared);
     Some(Text::plain(match (compared, violated(stress, DIGEST)) {
         (0, _) => format!("{MARK} The states of the replicas were never compared."),
         (compared, 0) => format!(

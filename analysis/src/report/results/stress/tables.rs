@@ -141,8 +141,6 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         add(&mut of_kind.done, tally.done);
         add(&mut of_kind.happened, tally.happened);
     }
-    // What the proxies counted.
-    let totals = summed(verdicts(context).filter(|verdict| !in_namespaces(verdict)));
     for (kind, (runs, never, tally)) in kinds {
         let name = match never {
             0 => kind.name().to_owned(),
@@ -158,13 +156,14 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
             Cell::count(tally.scheduled),
             Cell::count(tally.done),
             Cell::count(tally.happened),
-            Cell::text(seen(context, kind, &totals)),
+            Cell::text(seen(context, kind)),
         ]);
     }
-    if totals.frames > 0 {
+    let frames = of_proxies(context, |it| it.frames);
+    if frames > 0 {
         table.notes.push(Text::plain(format!(
             "The replicas sent {} frames to each other in all.",
-            count(totals.frames)
+            count(frames)
         )));
     }
     if verdicts(context).any(|verdict| in_namespaces(verdict) && !verdict.cuts_counted) {
@@ -180,30 +179,21 @@ fn in_namespaces(verdict: &StressVerdict) -> bool {
     verdict.links == "namespaces"
 }
 
-fn summed<'a>(verdicts: impl Iterator<Item = &'a StressVerdict>) -> LinkTotals {
-    verdicts.fold(LinkTotals::default(), |sum, verdict| {
-        let of = &verdict.link_totals;
-        LinkTotals {
-            frames: sum.frames.saturating_add(of.frames),
-            lost: sum.lost.saturating_add(of.lost),
-            duplicated: sum.duplicated.saturating_add(of.duplicated),
-            reordered: sum.reordered.saturating_add(of.reordered),
-            delayed: sum.delayed.saturating_add(of.delayed),
-            dropped_by_cuts: sum.dropped_by_cuts.saturating_add(of.dropped_by_cuts),
-            broken: sum.broken.saturating_add(of.broken),
-        }
-    })
+/// Adds up a count of the links, over the runs with proxies.
+fn of_proxies(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
+    let with_proxies = verdicts(context).filter(|verdict| !in_namespaces(verdict));
+    sum(with_proxies.map(|verdict| count(&verdict.link_totals)))
 }
 
 /// Describes the observed effects of a kind of fault. Events of processes come from `events.csv`,
 /// those of frames from the links.
-fn seen(context: &Context<'_>, kind: FaultKind, totals: &LinkTotals) -> String {
+fn seen(context: &Context<'_>, kind: FaultKind) -> String {
     let several = |n: u64, what: &str| match (n, what) {
         (1, what) => format!("1 {what}"),
         (n, "process") => format!("{} processes", count(n)),
         (n, what) => format!("{} {what}s", count(n)),
     };
-    let frames = |n: u64, how: &str| format!("{} {how}", several(n, "frame"));
+    let frames = |of, how: &str| format!("{} {how}", several(of_proxies(context, of), "frame"));
     let events = || {
         let runs = context.data.stress.iter();
         let runs = runs.filter_map(|stress| context.data.run_of(stress));
@@ -220,15 +210,15 @@ fn seen(context: &Context<'_>, kind: FaultKind, totals: &LinkTotals) -> String {
         FaultKind::Partition => {
             let by_proxies = format!(
                 "{}, {} broken",
-                frames(totals.dropped_by_cuts, "vanished"),
-                several(totals.broken, "connection")
+                frames(|it| it.dropped_by_cuts, "vanished"),
+                several(of_proxies(context, |it| it.broken), "connection")
             );
             let counted = |verdict: &&StressVerdict| in_namespaces(verdict) && verdict.cuts_counted;
-            let kernels = summed(verdicts(context).filter(counted));
+            let kernels = || verdicts(context).filter(counted).map(|it| it.link_totals);
             let by_kernel = format!(
                 "in network namespaces {} vanished, {} answered by a reset",
-                several(kernels.dropped_by_cuts, "packet"),
-                several(kernels.broken, "packet")
+                several(sum(kernels().map(|it| it.dropped_by_cuts)), "packet"),
+                several(sum(kernels().map(|it| it.broken)), "packet")
             );
             match (
                 verdicts(context).any(|verdict| !in_namespaces(verdict)),
@@ -241,11 +231,11 @@ fn seen(context: &Context<'_>, kind: FaultKind, totals: &LinkTotals) -> String {
             }
         }
         FaultKind::Delay | FaultKind::Throttle => {
-            frames(totals.delayed, "late (delay and throttle)")
+            frames(|it| it.delayed, "late (delay and throttle)")
         }
-        FaultKind::Loss => frames(totals.lost, "lost"),
-        FaultKind::Duplicate => frames(totals.duplicated, "doubled"),
-        FaultKind::Reorder => frames(totals.reordered, "overtaken"),
+        FaultKind::Loss => frames(|it| it.lost, "lost"),
+        FaultKind::Duplicate => frames(|it| it.duplicated, "doubled"),
+        FaultKind::Reorder => frames(|it| it.reordered, "overtaken"),
     }
 }
 
@@ -309,13 +299,10 @@ pub(super) fn staleness(context: &Context<'_>) -> Table {
     ];
     let mut table = table(context, "stress-staleness", STALENESS_CAPTION, &columns);
     for stress in &context.data.stress {
-        let Some(verdict) = &stress.verdict else {
+        let staleness = stress.verdict.as_ref().map(|it| &it.check.staleness);
+        let Some(staleness) = staleness.filter(|it| it.reads > 0) else {
             continue;
         };
-        let staleness = &verdict.check.staleness;
-        if staleness.reads == 0 {
-            continue;
-        }
         let row = |measure: &str, of: Percentiles| {
             let mut cells = vec![
                 Cell::text(marked(stress)),

@@ -19,7 +19,7 @@ const MAX_SHOWN: usize = 3;
 /// The maximum number of lines in an excerpt.
 const MAX_LINES: usize = 40;
 
-/// The maximum number of characters in a line of an excerpt.
+/// The maximum number of characters in a line of an excerpt, or in a reason.
 const MAX_LINE: usize = 240;
 
 const CAPTION: &str = "\
@@ -30,23 +30,15 @@ the history.";
 pub(super) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::new("violations", "What was broken");
     let stress = context.data.stress.iter();
-    let violated: Vec<&Stress> = stress
-        .filter(|stress| stress.answer() == StressAnswer::Violated)
-        .collect();
+    let violated = stress.filter(|stress| stress.answer() == StressAnswer::Violated);
+    let violated = Vec::from_iter(violated.filter_map(|it| Some((it, it.verdict.as_ref()?))));
     section.table(table(&violated));
-    for stress in violated {
-        let Some(verdict) = &stress.verdict else {
-            continue;
-        };
+    for (stress, verdict) in violated {
         if verdict.wrong_answers > 0 {
             let examples = verdict.wrong_examples.iter().take(MAX_SHOWN);
-            let examples = examples.map(|text| {
-                warning(format!(
-                    "{}: a wrong answer: {}",
-                    stress.name,
-                    first_line(text)
-                ))
-            });
+            let name = &stress.name;
+            let wrong = |text| warning(format!("{name}: a wrong answer: {text}"));
+            let examples = examples.map(|text| wrong(first_line(text)));
             section.warnings(examples.collect());
         }
         for (nth, violation) in verdict.check.violations.iter().take(MAX_SHOWN).enumerate() {
@@ -64,7 +56,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     section
 }
 
-fn table(violated: &[&Stress]) -> Table {
+fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
     let columns = [
         Column::text("run", "run"),
         Column::text("rule", "rule"),
@@ -72,10 +64,7 @@ fn table(violated: &[&Stress]) -> Table {
         Column::number("explained", "explained", ""),
     ];
     let mut table = Table::new("stress-violations", Text::parse(CAPTION), &columns);
-    for stress in violated {
-        let Some(verdict) = &stress.verdict else {
-            continue;
-        };
+    for (stress, verdict) in violated {
         let mut row = |rule: &str, n: u64, explained: usize| {
             table.row(vec![
                 Cell::text(marked(stress)),
@@ -124,7 +113,7 @@ fn first_line(text: &str) -> &str {
     text.lines().next().unwrap_or_default()
 }
 
-fn cut(line: &str) -> String {
+pub(super) fn cut(line: &str) -> String {
     if line.chars().count() > MAX_LINE {
         line.chars().take(MAX_LINE).collect::<String>() + "…"
     } else {
