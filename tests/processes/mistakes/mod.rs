@@ -98,6 +98,7 @@ const ISOLATION: (&str, End) = ("partition", End::At(AFTER_ISOLATION));
 const KILLS: (&str, End) = ("kill", End::At(AFTER_SEQUENCE));
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends() {
     if !has_python() {
         return;
@@ -133,6 +134,7 @@ async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends()
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn new_leaders_and_restarts_show_wrong_states() {
     if !has_python() {
         return;
@@ -157,6 +159,7 @@ async fn new_leaders_and_restarts_show_wrong_states() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_correct_program_goes_through_the_fixed_sequence_and_is_not_accused() {
     if !has_python() {
         return;
@@ -171,12 +174,57 @@ async fn a_correct_program_goes_through_the_fixed_sequence_and_is_not_accused() 
         "  tested      all replicas are killed",
         " refused with 503, ",
         "Report      results/report.html\n",
-        " of the 19 situations of --situations\n",
+        " of the 25 situations of --situations\n",
         "telegraft stress --system-file mine.toml --situations all",
     ]);
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
+async fn a_majority_with_a_leader_that_serves_nobody_fails_the_run() {
+    if !has_python() {
+        return;
+    }
+    let _slot = slot().await;
+    let ended = stress("needs-all-copies", "pause", End::After("15s")).await;
+    ended.exits_with(1).says(&[
+        "FAILED",
+        "the cluster stalled: a linked majority had a leader",
+    ]);
+}
+
+#[tokio::test]
+#[ignore = "slow: the gate runs it"]
+async fn a_crash_during_the_recovery_is_not_called_a_hang() {
+    if !has_python() {
+        return;
+    }
+    let _slot = slot().await;
+    let project = project("lags-and-crashes");
+    let running = project.start(
+        "stress --system-file mine.toml --replicas 3 --seed 1 --clients 2 --duration 8s --faults delay --out results",
+    );
+    let history = project
+        .path()
+        .join("results/history/mine-3-stress-s1.jsonl");
+    for (text, order) in [("", "lag"), ("everything is healed", "crash")] {
+        wait_at_most(LONGEST_SEQUENCE, order, async || {
+            let written = fs::read_to_string(&history).ok()?;
+            written.contains(text).then_some(())
+        })
+        .await;
+        file(project.path(), order, "");
+    }
+    let ended = running
+        .ended()
+        .await
+        .exits_with(1)
+        .says(&["panic: planted"]);
+    assert!(!ended.stdout.contains("did not heal"), "{}", ended.stdout);
+}
+
+#[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn the_elections_of_a_program_are_timed() {
     if !has_python() {
         return;

@@ -21,8 +21,10 @@ MISTAKES = set(sys.argv[1].split(","))
 ME, LISTEN, PEER_LISTEN, OTHER_PEERS, DATA_DIR = sys.argv[2:]
 PEERS = dict(peer.split("=") for peer in OTHER_PEERS.split(","))
 MAJORITY = (len(PEERS) + 1) // 2 + 1
+LAGS = "lags-and-crashes" in MISTAKES and ME == "3"
 HEARTBEAT_S = 0.05
 ELECTION_S = 0.3
+VOTE_TIMEOUT_S = 0.058
 MAX_ENTRIES = 100
 
 
@@ -31,7 +33,7 @@ class Replica:
         self.term, self.vote, self.role = 0, "", "follower"
         # An entry has its term, and a message unless it stands for a read or an election.
         self.log: list[Json] = [{"term": 0}]
-        self.applied = 0
+        self.applied, self.asked = 0, 0.0
         self.rooms: dict[int, list[Json]] = {}
         self.waiting: dict[int, asyncio.Future[Answer]] = {}
         self.links: dict[str, asyncio.StreamWriter] = {}
@@ -67,6 +69,11 @@ class Replica:
 
     def tick(self) -> None:
         now = time.monotonic()
+        if LAGS:
+            # The test gives its orders as files. This replica never leads.
+            self.reset_timer()
+            if Path("crash").exists():
+                sys.exit("panic: planted")
         if self.role == "leader":
             in_touch = 1 + sum(now - heard < 2 * ELECTION_S for heard in self.heard.values())
             if in_touch < MAJORITY and not MISTAKES & {"leader-reads-alone", "acknowledges-early"}:
@@ -77,6 +84,7 @@ class Replica:
             self.term, self.vote, self.role, self.votes = self.term + 1, ME, "candidate", {ME}
             self.store(len(self.log), [])
             self.reset_timer()
+            self.asked = time.monotonic()
             for peer in PEERS:
                 self.tell(peer, "request-vote", last=[self.log[-1]["term"], len(self.log)])
 
@@ -100,9 +108,9 @@ class Replica:
             self.store(len(self.log), [])
             self.follow()
         if message["term"] < self.term:
-            if kind == "vote" and "takes-old-terms" in MISTAKES:
+            if {"vote": "takes-old-terms", "newer-term": "takes-terms-of-refusals"}.get(kind) in MISTAKES:
                 self.term = message["term"]
-            if kind == "append":
+            if kind in ("append", "request-vote"):
                 self.tell(peer, "newer-term")
         elif kind == "request-vote":
             compared = slice(1 if "votes-by-length" in MISTAKES else 0, None)
@@ -113,6 +121,9 @@ class Replica:
                 self.reset_timer()
                 self.tell(peer, "vote")
         elif kind == "vote" and self.role == "candidate":
+            # No mistake: many programs wait only briefly for a reply.
+            if "gives-up-votes" in MISTAKES and time.monotonic() > self.asked + VOTE_TIMEOUT_S:
+                return
             self.votes.add(peer)
             if len(self.votes) >= MAJORITY:
                 self.lead()
@@ -121,7 +132,7 @@ class Replica:
         elif kind in ("appended", "lacking") and self.role == "leader":
             self.heard[peer] = time.monotonic()
             (self.matched if kind == "appended" else self.sent)[peer] = message["index"]
-            commit = sorted(self.matched.values())[1 - MAJORITY]
+            commit = sorted(self.matched.values())[0 if "needs-all-copies" in MISTAKES else 1 - MAJORITY]
             if self.log[commit]["term"] == self.term or "commits-old-terms" in MISTAKES:
                 self.apply(commit)
 
@@ -154,7 +165,7 @@ class Replica:
         return answer
 
     def apply(self, commit: int) -> None:
-        while self.applied < commit:
+        while self.applied < commit and not (LAGS and Path("lag").exists()):
             self.applied += 1
             if "followers-skip" in MISTAKES and self.role != "leader" and self.applied % 10 == 0:
                 continue

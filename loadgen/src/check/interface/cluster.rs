@@ -72,7 +72,7 @@ impl<'a> Cluster<'a> {
                     let what = Wrong::Deposed;
                     return Err(Mistake { replica, what });
                 }
-                let states = stall::explain(&all, &Vec::from_iter(1..=self.urls.len() as u64));
+                let states = stall::describe(&all, &Vec::from_iter(1..=self.urls.len() as u64));
                 return Err(
                     exchange.wrong(format_args!("success, because this replica leads{states}"))
                 );
@@ -99,7 +99,7 @@ impl<'a> Cluster<'a> {
                 return Ok(all.values().map(|it| it.applied_index).min().unwrap_or(0));
             };
             if wait.is_over(&all) {
-                let states = stall::explain(&all, &Vec::from_iter(all.keys().copied()));
+                let states = wait.explain(&all, &Vec::from_iter(all.keys().copied()));
                 let index = room.index;
                 let what =
                     Wrong::Stalled(format!("\n  the last send got the index {index}{states}"));

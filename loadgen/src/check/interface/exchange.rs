@@ -65,11 +65,8 @@ impl Question {
             request.headers_mut().insert(IDEMPOTENCY_HEADER, value);
             shown += &format!(" with Idempotency-Key: {key}");
         }
-        let answer = timeout(
-            ATTEMPT_LIMIT,
-            connections.exchange(routes.server(to), request),
-        )
-        .await;
+        let exchange = connections.exchange(routes.server(to), request);
+        let answer = timeout(ATTEMPT_LIMIT, exchange).await;
         Exchange {
             replica: to as NodeId + 1,
             request: shown,

@@ -7,7 +7,7 @@
 //! | `cluster.rs` | waiting for the replicas, and asking the leader |
 //! | `routes.rs` | the three routes that every program has |
 //! | `optional.rs` | the optional parts |
-//! | `stall.rs` | whether a cluster has stalled, and why. `stress` uses it too |
+//! | `stall.rs` | whether a cluster has stalled, and what its status showed. `stress` uses it too |
 
 mod cluster;
 mod exchange;

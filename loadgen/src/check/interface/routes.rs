@@ -109,19 +109,12 @@ pub(super) async fn check(cluster: &mut Cluster<'_>, people: People) -> Result<R
     for _ in 0..3 {
         room.sent(&cluster.ask_leader(&room.send()).await?)?;
     }
+    let newest = "without `after`, the newest ones, oldest first";
     for (query, seqs, why) in [
         ("after=0&limit=1000", 1..4, "all of this room, oldest first"),
         ("after=1&limit=1", 2..3, "the first one above `after`"),
-        (
-            "limit=2",
-            2..4,
-            "without `after`, the newest ones, oldest first",
-        ),
-        (
-            "limit=10",
-            1..4,
-            "without `after`, the newest ones, oldest first",
-        ),
+        ("limit=2", 2..4, newest),
+        ("limit=10", 1..4, newest),
         ("after=3&limit=10", 0..0, "there is none above `after`"),
         ("after=9&limit=10", 0..0, "there is none above `after`"),
         (

@@ -14,14 +14,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use telegraft_cluster::http::api::MessageSent;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_formats::workload::{Kind, Transport};
 use telegraft_generator::body::MessageId;
 use telegraft_generator::driver::telegraft::call::{Caller, Keys, Request, key};
-use telegraft_generator::driver::telegraft::connections::Connections;
-use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
+use telegraft_generator::driver::telegraft::routes::ReplicaIndex;
 use telegraft_generator::driver::{Failed, Limits, Retry, Tries, Trouble};
 use telegraft_generator::engine::client::Ending;
 use telegraft_generator::engine::recorder::Times;
@@ -120,8 +118,7 @@ pub(super) struct StressClient {
     world: Arc<StressWorld>,
     /// The client's number, unique in the run.
     number: u32,
-    /// The client's number among those with the same routes.
-    nth: usize,
+
     /// The client's current process in the history.
     process: u64,
     caller: Caller,
@@ -144,28 +141,23 @@ pub(super) struct StressClient {
 }
 
 impl StressClient {
-    /// Creates a client. `nth` is its number among the clients with the same `routes`. Every second client uses a
+    /// Creates a client.  Every second client uses a
     /// WebSocket, if the system has them.
     pub(super) fn new(
         world: Arc<StressWorld>,
         number: u32,
-        nth: usize,
-        connections: Connections,
-        routes: Arc<Routes>,
+        mut caller: Caller,
         session: Option<Keys>,
     ) -> Self {
-        let process = world.journal.process();
-        let mut caller = Caller::new(connections, routes, nth);
         if number % 2 == 1 && world.promises.has(Promise::Socket) {
             caller.transport = Transport::WebSocket;
         }
         StressClient {
             draws: Draws::new(world.seed, STREAM, u64::from(number)),
-            process,
+            process: world.journal.process(),
             caller,
             world,
             number,
-            nth,
             session,
             sequence: 1,
             skipped: None,
@@ -264,6 +256,7 @@ impl StressClient {
         how: How,
     ) -> bool {
         let world = Arc::clone(&self.world);
+        let journal = &world.journal;
         let sequence = match how {
             _ if self.session.is_none() => None,
             How::Unkeyed | How::Probe => None,
@@ -273,16 +266,13 @@ impl StressClient {
                 Some(self.sequence - 1)
             }
         };
+        let session_key = sequence.map(|sequence| key(self.session_id(), sequence));
         let mut retry = Retry::new(how.limits().with_distance());
         let (mut tries, began) = (Tries::default(), Instant::now());
         let mut place = self.next_place();
         let mut send = self.open_send(room, author, bytes);
         let answer = loop {
-            let request = Request::send(
-                room.id,
-                send.body.clone(),
-                sequence.map(|sequence| key(self.session_id(), sequence)),
-            );
+            let request = Request::send(room.id, send.body.clone(), session_key);
             let refusal = tokio::select! {
                 biased;
                 answer = self.caller.attempt(&request, place, &retry, &mut tries) => match answer {
@@ -292,10 +282,8 @@ impl StressClient {
                 () = world.stop.stopped() => break None,
             };
             // This also keeps the next operation away from a leader that has failed.
-            let next = self
-                .caller
-                .routes
-                .after_failure(place, refusal.names_leader);
+            let routes = &self.caller.routes;
+            let next = routes.after_failure(place, refusal.names_leader);
             let (trouble, maybe) = (refusal.failed.trouble, refusal.failed.maybe);
             if matches!(how, How::Unkeyed | How::Probe) || (maybe && sequence.is_none()) {
                 break Some(Err(refusal.failed));
@@ -307,35 +295,37 @@ impl StressClient {
                 // The next try has a new message. If the refused one appears, the history then shows the refusal as the
                 // cause, and no duplicate.
                 let (fail, replica) = (Completion::Fail, place as u64 + 1);
-                world
-                    .journal
-                    .complete_send(self.process, &send.op, &fail, replica, Some(trouble));
+                journal.complete_send(self.process, &send.op, &fail, replica, Some(trouble));
                 send = self.open_send(room, author, bytes);
             }
             place = next;
         };
-        let (completion, trouble) = match &answer {
-            // The run was stopped, and the client no longer waits for the answer.
-            None => (Completion::Unknown, None),
-            Some(Ok(bytes)) => (self.sent(nth, room, bytes, how), None),
-            Some(Err(failed)) => {
-                self.judge_refusal(&send.op, failed, how);
-                let completion = if failed.maybe {
-                    Completion::Unknown
-                } else {
-                    Completion::Fail
-                };
-                (completion, Some(failed.trouble))
-            }
-        };
-        let replica = place as u64 + 1;
-        world
-            .journal
-            .complete_send(self.process, &send.op, &completion, replica, trouble);
+        // There is no answer if the run was stopped.
+        let sent = answer
+            .as_ref()
+            .map(|it| pages::sent(it, room.id, &world.live));
+        let completion = sent.unwrap_or(Completion::Unknown);
+        let failed = answer.as_ref().and_then(|it| it.as_ref().err());
+        if let Some(failed) = failed {
+            self.judge_refusal(&send.op, failed, how);
+        }
+        let (replica, trouble) = (place as u64 + 1, failed.map(|it| it.trouble));
+        journal.complete_send(self.process, &send.op, &completion, replica, trouble);
         self.count(Kind::Send, &completion, began, &tries);
-        let (Completion::Sent { seq, .. }, Op::Send { id, .. }) = (completion, &send.op) else {
+        let (Completion::Sent { seq, log_index, .. }, Op::Send { id, .. }) = (completion, &send.op)
+        else {
             return false;
         };
+        if let How::Below(sequence) = how {
+            let session = self.session_id();
+            world.live.add_wrong(|| {
+                format!(
+                    "session {session} accepted the write {sequence}, which is below its window"
+                )
+            });
+        }
+        room.learn(seq);
+        self.written = nth.map(|nth| (nth, log_index)).or(self.written);
         let acknowledgement = Acknowledgement {
             began: send.began,
             room: room.id,
@@ -364,52 +354,12 @@ impl StressClient {
             number: self.messages,
         };
         self.messages += 1;
-        let op = Op::Send {
-            room: room.id,
-            id: pages::id(nonce, message),
-        };
-        let body = pages::send_body(nonce, message, author, bytes);
+        let (op, body) = pages::send(nonce, message, room.id, author, bytes);
         self.world.journal.invoke(self.process, &op);
         OpenSend {
             op,
             body,
             began: Instant::now(),
-        }
-    }
-
-    /// Checks the answer to a message, and returns its completion for the history.
-    fn sent(&mut self, nth: Option<usize>, room: &Room, bytes: &Bytes, how: How) -> Completion {
-        let world = &self.world;
-        let sent: MessageSent = match serde_json::from_slice(bytes) {
-            Ok(sent) => sent,
-            Err(error) => {
-                world
-                    .live
-                    .add_wrong(|| format!("a message was sent and the answer is {error}"));
-                return Completion::Unknown;
-            }
-        };
-        if sent.room_id != room.id {
-            let (was, is) = (room.id, sent.room_id);
-            let text = || format!("a message for room {was} was acknowledged for room {is}");
-            world.live.add_wrong(text);
-        }
-        if let How::Below(sequence) = how {
-            world.live.add_wrong(|| {
-                format!(
-                    "session {} accepted the write {sequence}, which is below its window",
-                    self.session_id()
-                )
-            });
-        }
-        room.learn(sent.seq);
-        if let Some(nth) = nth {
-            self.written = Some((nth, sent.index));
-        }
-        Completion::Sent {
-            seq: sent.seq,
-            log_index: sent.index,
-            term: sent.term,
         }
     }
 
@@ -433,9 +383,9 @@ impl StressClient {
         let world = &self.world;
         let done = Instant::now();
         let (outcome, count) = match completion {
-            Completion::Fail => (Ending::Failed, &world.live.failed),
-            Completion::Unknown => (Ending::Unknown, &world.live.unknown),
-            _ => (Ending::Ok, &world.live.ok),
+            Completion::Fail => (Ending::Failed, None),
+            Completion::Unknown => (Ending::Unknown, Some(&world.live.unknown)),
+            _ => (Ending::Ok, Some(&world.live.ok)),
         };
         if outcome == Ending::Unknown {
             self.process = world.journal.process();
@@ -446,7 +396,9 @@ impl StressClient {
         if self.is_probe {
             return;
         }
-        count.fetch_add(1, Ordering::Relaxed);
+        if let Some(count) = count {
+            count.fetch_add(1, Ordering::Relaxed);
+        }
         let retries = tries.attempts.saturating_sub(1);
         world.live.retries.fetch_add(retries, Ordering::Relaxed);
         let times = Times {
@@ -463,8 +415,9 @@ impl StressClient {
 
     /// Returns the replica for the next operation.
     fn next_place(&mut self) -> ReplicaIndex {
-        let place = self.caller.routes.first(self.nth, self.caller.operations);
-        self.caller.operations += 1;
+        let caller = &mut self.caller;
+        let place = caller.routes.first(caller.client, caller.operations);
+        caller.operations += 1;
         place
     }
 }

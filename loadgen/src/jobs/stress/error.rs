@@ -148,6 +148,9 @@ pub enum RunFailure {
         /// The state of each replica.
         replicas: String,
     },
+    /// A linked majority with a leader has served nobody during a fault.
+    #[error("{0}")]
+    Stalled(String),
     /// A replica that was removed did not join again after the faults.
     #[error("not all replicas were members again within {} s", .0.as_secs())]
     NotMembers(Duration),

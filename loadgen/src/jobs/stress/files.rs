@@ -14,14 +14,6 @@ use super::{StressError, config};
 use crate::jobs::{Machines, Workplace, create_data_dir, new_nonce, result_dir, system_files};
 use crate::launch::Spec;
 
-/// The files of a run.
-pub(super) struct RunFiles {
-    pub(super) run_id: String,
-    pub(super) nonce: String,
-    pub(super) results: ResultDir,
-    pub(super) history: PathBuf,
-}
-
 /// Creates the result directory and writes the files that are known before the run.
 pub(super) fn prepare(
     plan: &Plan,
@@ -45,33 +37,22 @@ pub(super) fn prepare(
 }
 
 pub(super) fn run_id(plan: &Plan) -> String {
-    format!(
-        "{}-{}-stress-s{}",
-        plan.job.system, plan.job.replicas, plan.seed
-    )
+    let (system, replicas) = (plan.job.system, plan.job.replicas);
+    format!("{system}-{replicas}-stress-s{}", plan.seed)
 }
 
 pub(super) fn history(plan: &Plan, results: &ResultDir) -> PathBuf {
-    results
-        .path()
-        .join("history")
-        .join(format!("{}.jsonl", run_id(plan)))
+    let name = format!("history/{}.jsonl", run_id(plan));
+    results.path().join(name)
 }
 
-impl RunFiles {
-    /// Creates the directories of the run's files.
-    pub(super) fn create(plan: &Plan, place: &Workplace) -> Result<RunFiles, ResultsError> {
-        for name in ["history", "verdict"] {
-            let path = place.results.path().join(name);
-            fs::create_dir_all(&path).map_err(ResultsError::io("make", &path))?;
-        }
-        Ok(RunFiles {
-            run_id: run_id(plan),
-            nonce: place.nonce.clone(),
-            results: place.results.clone(),
-            history: history(plan, &place.results),
-        })
+/// Creates the directories of the run's files.
+pub(super) fn create_directories(results: &ResultDir) -> Result<(), ResultsError> {
+    for name in ["history", "verdict"] {
+        let path = results.path().join(name);
+        fs::create_dir_all(&path).map_err(ResultsError::io("make", &path))?;
     }
+    Ok(())
 }
 
 /// Returns the settings of the run's cluster.

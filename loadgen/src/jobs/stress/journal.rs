@@ -5,7 +5,7 @@
 //! So its recorded interval may be longer than the real one, by the waits for the lock, but never shorter.
 
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, BufWriter};
 use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -35,30 +35,9 @@ pub(super) struct Journal {
 #[derive(Debug)]
 struct HistoryLines {
     /// None after the end, and after an error.
-    writer: Option<Writer<FlushedFile>>,
+    writer: Option<Writer<BufWriter<File>>>,
     failed: Option<io::Error>,
-}
-
-/// A file with a buffer that is flushed at least every [`LONGEST_WAIT`] while lines are written.
-#[derive(Debug)]
-struct FlushedFile {
-    file: BufWriter<File>,
     flushed: Instant,
-}
-
-impl Write for FlushedFile {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write(bytes)?;
-        if self.flushed.elapsed() >= LONGEST_WAIT {
-            self.flush()?;
-        }
-        Ok(written)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.flushed = Instant::now();
-        self.file.flush()
-    }
 }
 
 impl Journal {
@@ -69,15 +48,13 @@ impl Journal {
         stop: Stop,
     ) -> io::Result<Self> {
         let began = Instant::now();
-        let buffer = FlushedFile {
-            file: BufWriter::with_capacity(BUFFER_BYTES, File::create_new(path)?),
-            flushed: began,
-        };
+        let buffer = BufWriter::with_capacity(BUFFER_BYTES, File::create_new(path)?);
         Ok(Journal {
             began,
             file: Mutex::new(HistoryLines {
                 writer: Some(Writer::with_retention(buffer, retain_messages)),
                 failed: None,
+                flushed: began,
             }),
             processes: AtomicU64::new(0),
             stop,
@@ -158,18 +135,24 @@ impl Journal {
             return Err(error);
         }
         match lines.writer.take() {
-            Some(writer) => writer.finish()?.file.get_ref().sync_all(),
+            Some(writer) => writer.finish()?.get_ref().sync_all(),
             None => Ok(()),
         }
     }
 
-    fn write(&self, line: impl FnOnce(&mut Writer<FlushedFile>, u64) -> io::Result<()>) {
+    fn write(&self, line: impl FnOnce(&mut Writer<BufWriter<File>>, u64) -> io::Result<()>) {
         let mut lines = lock(&self.file);
         let now = u64::try_from(self.began.elapsed().as_nanos()).expect("runs are bounded");
+        let is_due = lines.flushed.elapsed() >= LONGEST_WAIT;
         let Some(writer) = &mut lines.writer else {
             return;
         };
-        if let Err(error) = line(writer, now) {
+        let mut written = line(writer, now);
+        if is_due {
+            written = written.and_then(|()| writer.flush());
+            lines.flushed = Instant::now();
+        }
+        if let Err(error) = written {
             lines.failed = Some(error);
             lines.writer = None;
             self.stop.stop();

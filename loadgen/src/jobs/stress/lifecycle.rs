@@ -13,15 +13,13 @@ use telegraft_formats::results::{LogStorage, ResultsError};
 use telegraft_formats::workload::counted;
 use telegraft_generator::engine::LoadError;
 
-use super::files::{self, RunFiles};
 use super::journal::Journal;
-use super::load::{Checked, Running};
+use super::load::Running;
 use super::plan::{OnHosts, Plan};
 use super::progress::StressProgress;
-use super::rows::{self, Known};
 use super::summary::Kept;
 use super::verdict::{self, Facts};
-use super::{Job, StressError, StressResult, summary};
+use super::{Job, StressError, StressResult, files, rows, summary};
 use crate::jobs::{JobError, Workplace, generator};
 use crate::launch::pauses::Pauses;
 
@@ -102,7 +100,9 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult
 }
 
 async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, StressError> {
-    let (files, stop) = (RunFiles::create(&plan, place)?, &place.stop);
+    let (results, stop) = (&place.results, &place.stop);
+    files::create_directories(results)?;
+    let (run_id, history) = (files::run_id(&plan), files::history(&plan, results));
     let is_in_memory = plan.disk().is_some() || place.is_in_memory;
     let durability = if is_in_memory {
         LogStorage::Tmpfs
@@ -113,14 +113,12 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
     for line in &plan.notes() {
         progress.note(line);
     }
-    progress.phase(&format!(
-        "starting {}",
-        counted(plan.job.replicas, "replica")
-    ));
-    let journal = Journal::create(&files.history, plan.job.retain_messages, stop.clone());
+    let replicas = counted(plan.job.replicas, "replica");
+    progress.phase(&format!("starting {replicas}"));
+    let journal = Journal::create(&history, plan.job.retain_messages, stop.clone());
     let journal = journal
         .map(Arc::new)
-        .map_err(ResultsError::io("write", &files.history))?;
+        .map_err(ResultsError::io("write", &history))?;
     let starting = place
         .machines
         .start(files::spec(&plan), None, &place.data_dir);
@@ -128,20 +126,15 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
         return Err(StressError::Interrupted);
     };
     let mut cluster = started?;
-    let pauses = Pauses::watch()
-        .map_err(|error| JobError::in_run(&files.run_id)(LoadError::Thread(error)))?;
+    let pauses =
+        Pauses::watch().map_err(|error| JobError::in_run(&run_id)(LoadError::Thread(error)))?;
     let running = Running {
         plan: &plan,
-        files: &files,
+        place,
         journal,
-        stop,
         progress: &progress,
     };
-    let Checked {
-        mut loaded,
-        interrupted,
-        history,
-    } = match running.load_and_check(&mut *cluster).await {
+    let (mut loaded, history) = match running.load_and_check(&mut *cluster).await {
         Ok(checked) => checked,
         Err(error) => {
             // The first error matters more than how the replicas end.
@@ -170,30 +163,20 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
     }
     let facts = Facts {
         plan: &plan,
-        run_id: &files.run_id,
-        durability,
-        interrupted,
-        loaded: &loaded,
-    };
-    let verdict = facts.verdict(history);
-    verdict::write(&files.results, &verdict)?;
-    let mut events = [loaded.events.as_slice(), &loaded.leaders].concat();
-    events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
-    files.results.append_events(&events)?;
-    files.results.append_cluster(&loaded.seconds)?;
-    let paused = pauses.between(loaded.window.from, loaded.window.to);
-    let known = Known {
-        plan: &plan,
-        run_id: &files.run_id,
+        run_id: &run_id,
         durability,
         hosts,
         loaded: &loaded,
-        paused,
-        audit: verdict.audit(),
-        verdict: verdict.run_verdict(),
     };
+    let verdict = facts.verdict(history);
+    verdict::write(results, &verdict)?;
+    let mut events = [loaded.events.as_slice(), &loaded.leaders].concat();
+    events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    results.append_events(&events)?;
+    results.append_cluster(&loaded.seconds)?;
+    let paused = pauses.between(loaded.window.from, loaded.window.to);
     // Write the rows last, so that a run with rows has all its files.
-    rows::write(&files.results, &known)?;
+    rows::write(results, &facts, &verdict, paused)?;
     progress.finish();
     if verdict.is_well() {
         // Nothing needs the replicas' data any more.
@@ -203,13 +186,13 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
     let pause = Cause::Pause(paused.as_secs_f64());
     let warning = (!paused.is_zero()).then(|| format!("\n⚠ During the load, {pause}."));
     Ok(StressResult {
-        directory: files.results.path().to_owned(),
+        directory: results.path().to_owned(),
         summary: summary::text(
             &verdict,
             &plan,
             elections,
             &loaded.live.refused_reads(),
-            files.results.path(),
+            results.path(),
             kept.as_ref(),
         ) + &warning.unwrap_or_default(),
         verdict,

@@ -23,8 +23,7 @@ use crate::hosts::lock;
 pub(super) struct LiveState {
     /// The number of operations that succeeded.
     pub(super) ok: AtomicU64,
-    /// The number of operations that certainly had no effect.
-    pub(super) failed: AtomicU64,
+
     /// The number of operations that may have had an effect.
     pub(super) unknown: AtomicU64,
     /// The number of writes that a session has refused because they were below its window.
@@ -47,6 +46,8 @@ pub(super) struct LiveState {
     /// The number of reads of each kind that got 503.
     refused: Mutex<BTreeMap<Kind, u64>>,
     successes: Mutex<Successes>,
+    /// The last poll of the replicas.
+    pub(super) statuses: Mutex<Statuses>,
     stamps: Mutex<Stamps>,
     leaders: Mutex<Leaders>,
     /// Answers that no replica may give, whatever happens.
@@ -136,6 +137,7 @@ impl LiveState {
             }
         }
         found.into_iter().for_each(|text| self.add_wrong(|| text));
+        lock(&self.statuses).clone_from(&statuses);
         statuses
     }
 

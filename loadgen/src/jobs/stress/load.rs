@@ -1,5 +1,6 @@
 //! Loads a cluster while the nemesis carries out the schedule, and reads everything afterwards.
 
+use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
@@ -14,12 +15,12 @@ use telegraft_generator::driver::telegraft::routes::{Routes, RoutesError};
 use telegraft_generator::engine::collect::{Collected, Collector};
 use telegraft_generator::engine::recorder::{Recorder, Window};
 use telegraft_generator::engine::{SECONDS_CAPACITY, Stop};
+use telegraft_history::Verdict;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::client::{Probe, StressClient};
-use super::files::RunFiles;
 use super::journal::Journal;
 use super::listener::Listener;
 use super::live::LiveState;
@@ -30,8 +31,9 @@ use super::progress::StressProgress;
 use super::rows::{self, pass_seconds};
 use super::settle::{HEAL, Readers};
 use super::world::{Room, StressWorld, set_up};
-use super::{RunFailure, StressError, reread, verdict};
+use super::{RunFailure, StressError, files, reread, verdict};
 use crate::faults::Injector;
+use crate::jobs::Workplace;
 use crate::launch::Launcher;
 
 /// How long clients may take to end after the load: a little longer than the longest operation.
@@ -39,12 +41,16 @@ const LAST_OPERATIONS: Duration = Duration::from_secs(15);
 
 /// How long the listeners may take to reach the end of their rooms once the cluster has healed.
 const LAST_PAGES: Duration = Duration::from_secs(30);
+/// How often the run looks for a crashed replica after the load.
+const CRASH_POLL: Duration = Duration::from_secs(1);
 /// The number of clients for each listener.
 const CLIENTS_PER_LISTENER: usize = 4;
 
 /// The outcome of the load.
 pub(super) struct StressOutput {
     pub(super) state: NemesisState,
+    /// Whether the run was interrupted before the check of its history.
+    pub(super) is_interrupted: bool,
     /// The faults and their ends, in order.
     pub(super) events: Vec<EventRow>,
     /// The processor time of the replicas in the window, in seconds. Of a killed replica, the time since
@@ -68,20 +74,12 @@ pub(super) struct StressOutput {
     pub(super) failures: Vec<String>,
 }
 
-/// The outcome of the load, and the check of its history.
-pub(super) struct Checked {
-    pub(super) loaded: StressOutput,
-    /// Whether the run was interrupted before the check.
-    pub(super) interrupted: bool,
-    pub(super) history: telegraft_history::Verdict,
-}
-
 /// A run that has begun, with the handles that all its steps use.
 pub(super) struct Running<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) files: &'a RunFiles,
+    pub(super) place: &'a Workplace,
     pub(super) journal: Arc<Journal>,
-    pub(super) stop: &'a Stop,
+
     pub(super) progress: &'a StressProgress,
 }
 
@@ -90,52 +88,37 @@ impl Running<'_> {
     pub(super) async fn load_and_check(
         &self,
         cluster: &mut dyn Launcher,
-    ) -> Result<Checked, StressError> {
+    ) -> Result<(StressOutput, Verdict), StressError> {
         let Some(loaded) = self.load(cluster).await? else {
             return Err(StressError::Interrupted);
         };
-        let path = &self.files.history;
-        self.journal
-            .finish()
-            .map_err(ResultsError::io("write", path))?;
+        let path = &files::history(self.plan, &self.place.results);
+        let finished = self.journal.finish();
+        finished.map_err(ResultsError::io("write", path))?;
         self.progress.phase("checking the history");
-        let interrupted = self.stop.is_stopped();
+
         let check = verdict::check(path);
-        let history = if interrupted {
+        let history = if loaded.is_interrupted {
             check.await?
         } else {
             // An interruption during the check ends the run without a verdict.
-            let checked = self.stop.unless_stopped(check).await;
+            let checked = self.place.stop.unless_stopped(check).await;
             checked.unwrap_or_else(|| Err(StressError::Unchecked(path.clone())))?
         };
-        Ok(Checked {
-            loaded,
-            interrupted,
-            history,
-        })
+        Ok((loaded, history))
     }
 
     /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas have
     /// recovered, and reads everything. Returns `None` if the run was interrupted before the load.
     async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<StressOutput>, RunFailure> {
-        let Running {
-            plan,
-            files,
-            journal,
-            stop,
-            progress,
-        } = self;
-        let job = &plan.job;
+        let (plan, place, journal, progress) =
+            (self.plan, self.place, &self.journal, self.progress);
+        let (job, stop, run_id) = (&plan.job, &place.stop, files::run_id(plan));
         let promises = job.system.promises();
         let urls = cluster.urls();
         progress.phase("setting up users, rooms and sessions");
-        let setting_up = set_up(
-            &urls,
-            &files.nonce,
-            promises,
-            (job.rooms, job.clients),
-            journal,
-        );
+        let counts = (job.rooms, job.clients);
+        let setting_up = set_up(&urls, &place.nonce, promises, counts, journal);
         let Some(people) = stop.unless_stopped(setting_up).await else {
             return Ok(None);
         };
@@ -148,28 +131,16 @@ impl Running<'_> {
         let (began, cpu_before) = (SystemTime::now(), own_cpu_s());
         let recorder = Recorder::new(window, Stop::clone(stop), None);
         let recorder = Arc::new(Mutex::new(recorder));
-        let hlog = files.results.create_interval_hlog(&files.run_id, began)?;
-        let collector = Collector::new(&files.run_id, rows::kinds(plan), 1, window, hlog);
+        let hlog = place.results.create_interval_hlog(&run_id, began)?;
+        let collector = Collector::new(&run_id, rows::kinds(plan), 1, window, hlog);
         let (seconds, passed) = mpsc::channel(SECONDS_CAPACITY);
-        let live = Arc::new(LiveState::default());
-        let inspector = Inspector::new(&urls);
-        let connections = Connections::default();
-        let readers = Readers {
-            promises,
-            connections: connections.clone(),
-            routes: Arc::new(Routes::new(&urls, Targets::Any)?),
-            journal: Arc::clone(journal),
-            live: Arc::clone(&live),
-            nonce: files.nonce.clone(),
-            rooms: people.rooms.clone(),
-            ballast: people.ballast.0,
-            users: people.users.iter().map(|user| user.id).collect(),
-        };
+        let readers = Readers::new(&urls, promises, &place.nonce, journal, &people)?;
+        let (live, inspector) = (Arc::clone(&readers.live), Inspector::new(&urls));
         let (ballast, filler) = people.ballast;
         let world = Arc::new(StressWorld {
             drops_messages: plan.job.retain_messages.is_some(),
             promises,
-            nonce: files.nonce.clone(),
+            nonce: place.nonce.clone(),
             seed: plan.seed,
             rooms: people.rooms.into_iter().map(Room::new).collect(),
             users: people.users,
@@ -180,7 +151,7 @@ impl Running<'_> {
             stop: Stop::clone(stop),
             load_ends: Stop::default(),
         });
-        let mut clients = start_clients(&world, &connections, &urls, &people.sessions)?;
+        let mut clients = start_clients(&world, &readers.connections, &urls, &people.sessions)?;
         start_probes(&world, &readers, job.clients, &mut clients);
         let no_more_messages = Stop::default();
         let listeners = start_listeners(&world, &readers, job.clients, &no_more_messages);
@@ -195,9 +166,8 @@ impl Running<'_> {
             }
         };
         let mut nemesis = Nemesis {
-            injector: Injector::new(cluster, &files.run_id, window.from).witnessed_by(witness),
+            injector: Injector::new(cluster, &run_id, window.from).witnessed_by(witness),
             inspector: inspector.clone(),
-            journal: Arc::clone(journal),
             live: Arc::clone(&live),
             readers: readers.clone(),
             stop: Stop::clone(stop),
@@ -206,70 +176,71 @@ impl Running<'_> {
             slowness: plan.job.added.slowness(),
             state: NemesisState::default(),
         };
+        let slowness = nemesis.slowness;
         let faults = async {
-            let mut failures = Vec::new();
-            if let Err(failure) = nemesis.carry_out(plan).await {
-                failures.push(failure.to_string());
-            }
+            let mut failures = Vec::from_iter(nemesis.carry_out(plan).await.err());
+            failures.append(&mut nemesis.state.stalls);
             world.load_ends.stop();
-            if let Err(failure) = nemesis.heal().await {
-                failures.push(failure.to_string());
-            }
+            failures.extend(nemesis.heal().await.err());
             let cluster_cpu_s = nemesis.injector.cluster.cpu_s();
-            let recovery = start_recovery(readers.clone(), inspector.clone(), plan);
             // A client that waits for a replica that was down gets its answer soon.
-            let last = async { while clients.join_next().await.is_some() {} };
-            if timeout(LAST_OPERATIONS, last).await.is_err() {
-                failures.push(RunFailure::ClientsHang.to_string());
-                clients.shutdown().await;
-            }
-            over.stop();
-            (failures, recovery, cluster_cpu_s)
+            let last_operations = async {
+                let last = async { while clients.join_next().await.is_some() {} };
+                if timeout(LAST_OPERATIONS, last).await.is_err() {
+                    failures.push(RunFailure::ClientsHang);
+                    clients.shutdown().await;
+                }
+                over.stop();
+                own_cpu_s() - cpu_before
+            };
+            progress.phase("waiting until everyone has caught up");
+            let (ended, healing) = (Instant::now(), readers.settled(&inspector, HEAL * slowness));
+            let healing = async { healing.await.map(|_| ended.elapsed()) };
+            let healing = self.while_all_run(&*nemesis.injector.cluster, healing);
+            let (generator_cpu_s, healed) = tokio::join!(last_operations, healing);
+            let heal = healed.unwrap_or_else(|failure| {
+                failures.push(failure);
+                None
+            });
+            (failures, heal, cluster_cpu_s, generator_cpu_s)
         };
         // It is a task of its own, because the nemesis blocks this one while it asks hosts.
         let mut watching = JoinSet::new();
         watching.spawn(watch(
             inspector.clone(),
-            promises,
-            Arc::clone(&live),
-            Arc::clone(journal),
-            files.run_id.clone(),
+            readers.clone(),
+            run_id.clone(),
             window.from,
             over.clone(),
         ));
         let showing = progress.show(Arc::clone(&live), window.from, window.to, over.clone());
         let passing = pass_seconds(&recorder, seconds, over.clone());
         let collecting = collector.run(passed, |_| {});
-        let ((mut failures, recovery, cluster_cpu_s), mut watched, (), (), collected) =
+        let (ended, mut watched, (), (), collected) =
             tokio::join!(faults, watching.join_all(), showing, passing, collecting);
+        let (mut failures, heal, cluster_cpu_s, generator_cpu_s) = ended;
         let (leaders, seconds) = watched.pop().expect("it has one task");
         let collected = collected?;
-        let generator_cpu_s = own_cpu_s() - cpu_before;
-        let mut heal = None;
-        if !stop.is_stopped() {
+        let heal = heal.filter(|_| !stop.is_stopped());
+        if heal.is_some() {
             let reading = async {
-                self.read_everything(recovery, &inspector, &readers, &mut heal)
-                    .await?;
+                // The clients' last operations may have come after the recovery, so wait for these, too.
+                let index = readers.settled(&inspector, HEAL * slowness).await?;
+                progress.phase("reading all messages");
+                readers.read_all(&inspector, index, slowness).await?;
                 nemesis.state.note_final_reads();
                 no_more_messages.stop();
                 let ended = timeout(LAST_PAGES, listeners.join_all()).await;
-                ended
-                    .map(drop)
-                    .map_err(|_| RunFailure::ListenersBehind(LAST_PAGES))
+                ended.map_err(|_| RunFailure::ListenersBehind(LAST_PAGES))
             };
-            if let Some(Err(failure)) = stop.unless_stopped(reading).await {
-                failures.push(failure.to_string());
-            }
+            let reading = self.while_all_run(&*nemesis.injector.cluster, reading);
+            failures.extend(reading.await.err());
         }
+        let mut failures = Vec::from_iter(failures.iter().map(RunFailure::to_string));
         if promises.has(Promise::Metrics) {
             count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
         }
-        let Nemesis {
-            injector, state, ..
-        } = nemesis;
-        let Injector {
-            cluster, events, ..
-        } = injector;
+        let cluster = nemesis.injector.cluster;
         let died = cluster.ended().into_iter().map(|(_, message)| message);
         failures.extend(died);
         let links = cluster.link_counts().unwrap_or_else(|error| {
@@ -277,10 +248,11 @@ impl Running<'_> {
             LinkCounts::default()
         });
         Ok(Some(StressOutput {
+            is_interrupted: stop.is_stopped(),
             links,
             cuts_counted: cluster.counts_cuts(),
-            state,
-            events,
+            state: nemesis.state,
+            events: nemesis.injector.events,
             cluster_cpu_s,
             collected,
             window: window.until(stop),
@@ -294,43 +266,21 @@ impl Running<'_> {
         }))
     }
 
-    /// Waits until the replicas have recovered, sets `heal` to the time that it took, and reads every room
-    /// and every inbox.
-    async fn read_everything(
+    /// Does `work`, unless the run is stopped or a replica crashes first. Waiting for a crashed replica would be in vain.
+    async fn while_all_run<T>(
         &self,
-        mut recovery: JoinSet<Result<Duration, RunFailure>>,
-        inspector: &Inspector,
-        readers: &Readers,
-        heal: &mut Option<Duration>,
-    ) -> Result<(), RunFailure> {
-        self.progress.phase("waiting until everyone has caught up");
-        let recovered = recovery.join_next().await.expect("it has one task");
-        *heal = Some(recovered.map_err(|source| RunFailure::Task {
-            task: "waiting for the replicas",
-            source,
-        })??);
-        // The clients' last operations may have come after the recovery, so wait for these, too.
-        let slowness = self.plan.job.added.slowness();
-        let index = readers.settled(inspector, HEAL * slowness).await?;
-        self.progress.phase("reading all messages");
-        readers.read_all(inspector, index, slowness).await
+        cluster: &dyn Launcher,
+        work: impl Future<Output = Result<T, RunFailure>>,
+    ) -> Result<Option<T>, RunFailure> {
+        let mut work = pin!(self.place.stop.unless_stopped(work));
+        loop {
+            match timeout(CRASH_POLL, &mut work).await {
+                Ok(done) => return done.transpose(),
+                Err(_) if cluster.ended().is_empty() => {}
+                Err(_) => return Ok(None),
+            }
+        }
     }
-}
-
-/// Starts a task that waits until the replicas have recovered, and returns how long that took. The task
-/// ends when the set is dropped.
-fn start_recovery(
-    readers: Readers,
-    inspector: Inspector,
-    plan: &Plan,
-) -> JoinSet<Result<Duration, RunFailure>> {
-    let (stall_timeout, ended) = (HEAL * plan.job.added.slowness(), Instant::now());
-    let mut recovery = JoinSet::new();
-    recovery.spawn(async move {
-        readers.settled(&inspector, stall_timeout).await?;
-        Ok(ended.elapsed())
-    });
-    recovery
 }
 
 /// Starts the clients. One third follows the leader, one third stays with one replica each, and one third
@@ -342,23 +292,15 @@ fn start_clients(
     urls: &[String],
     sessions: &[Option<Keys>],
 ) -> Result<JoinSet<()>, RoutesError> {
-    let routes = [
-        Arc::new(Routes::new(urls, Targets::Leader)?),
-        Arc::new(Routes::new(urls, Targets::Any)?),
-        Arc::new(Routes::new(urls, Targets::RoundRobin)?),
-    ];
+    let routes = [Targets::Leader, Targets::Any, Targets::RoundRobin];
+    let routes = routes.map(|targets| Routes::new(urls, targets).map(Arc::new));
+    let routes = routes.into_iter().collect::<Result<Vec<_>, _>>()?;
     let mut clients = JoinSet::new();
     for (number, session) in (0_u32..).zip(sessions) {
         let third = number as usize % routes.len();
         let nth = number as usize / routes.len();
-        let client = StressClient::new(
-            Arc::clone(world),
-            number,
-            nth,
-            connections.clone(),
-            Arc::clone(&routes[third]),
-            *session,
-        );
+        let caller = Caller::new(connections.clone(), Arc::clone(&routes[third]), nth);
+        let client = StressClient::new(Arc::clone(world), number, caller, *session);
         clients.spawn(client.run());
     }
     Ok(clients)
@@ -376,15 +318,8 @@ fn start_probes(
     let probes = replicas.flat_map(|replica| [(replica, Probe::Reader), (replica, Probe::Writer)]);
     let first = u32::try_from(clients).expect("the clients are bounded");
     for (number, (replica, probe)) in (first..).zip(probes) {
-        let (connections, routes) = (readers.connections.clone(), Arc::clone(&readers.routes));
-        let client = StressClient::new(
-            Arc::clone(world),
-            number,
-            replica,
-            connections,
-            routes,
-            None,
-        );
+        let caller = readers.caller(replica);
+        let client = StressClient::new(Arc::clone(world), number, caller, None);
         tasks.spawn(client.probe(probe));
     }
     tasks.spawn(reread::after_each_election(
@@ -403,11 +338,7 @@ fn start_listeners(
     let mut listeners = JoinSet::new();
     if world.promises.has(Promise::Subscriptions) {
         for number in 0..clients.div_ceil(CLIENTS_PER_LISTENER) {
-            let caller = Caller::new(
-                readers.connections.clone(),
-                Arc::clone(&readers.routes),
-                number,
-            );
+            let caller = readers.caller(number);
             listeners.spawn(Listener::new(Arc::clone(world), number, caller, end.clone()).run());
         }
     }

@@ -107,6 +107,22 @@ pub struct Job {
     pub quiet: bool,
 }
 
+impl Job {
+    /// Returns the options of the command line that name the system and its settings, each after a space.
+    fn system_options(&self) -> String {
+        let mut options = Vec::from_iter(self.system.file().map(|file| file.option()));
+        options.extend(
+            self.retain_messages
+                .map(|it| format!("--retain-messages {it}")),
+        );
+        if self.mailbox != Mailbox::default() {
+            options.push(format!("--mailbox {}", self.mailbox));
+        }
+        options.extend(self.added.node_arguments());
+        options.iter().map(|it| format!(" {it}")).collect()
+    }
+}
+
 /// The outcome of a stress run. The files are in the result directory.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct StressResult {
@@ -130,16 +146,8 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
     let plan = Plan::of_job(job)?;
     let stop = Stop::default();
     let checking = async {
-        let (job, links) = (&plan.job, plan.links());
-        system_files::check(
-            job.system,
-            job.replicas,
-            links,
-            &job.binary,
-            &stop,
-            job.quiet,
-        )
-        .await?;
+        let (job, system, links) = (&plan.job, plan.job.system, plan.links());
+        system_files::check(system, job.replicas, links, &job.binary, &stop, job.quiet).await?;
         let needs = (job.replicas, plan.has_tls());
         Machines::prepare(&job.binary, job.hosts.as_ref(), needs, &stop, job.quiet).await
     };

@@ -1,19 +1,19 @@
 //! Polls the replicas during the faults for the leader, for digests that show whether they agree, and for the checkpoints
 //! that they have received.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use telegraft_formats::results::{ClusterRow, EventKind, EventRow, ReplicaRole, SCHEMA_VERSION};
-use telegraft_formats::systems::{Promise, Promises};
+use telegraft_formats::systems::Promise;
 use telegraft_generator::driver::telegraft::inspector::{Inspector, Statuses, leader};
 use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::journal::Journal;
 use super::live::LiveState;
+use super::settle::Readers;
 use crate::faults::event_row;
 
 /// How often the replicas are polled.
@@ -28,22 +28,17 @@ const MAX_SECONDS: u32 = 3600;
 /// Returns the changes of the leader, and the state of each replica in each second.
 pub(super) async fn watch(
     inspector: Inspector,
-    promises: Promises,
-    live: Arc<LiveState>,
-    journal: Arc<Journal>,
+    readers: Readers,
     run_id: String,
     from: Instant,
     stop: Stop,
 ) -> (Vec<EventRow>, Vec<ClusterRow>) {
+    let (live, promises) = (&readers.live, readers.promises);
     let mut ticks = interval(POLL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut rows, mut last, mut polls) = (Vec::new(), None, 0_u64);
     let mut seconds: Vec<ClusterRow> = Vec::new();
-    while !stop.is_stopped() {
-        tokio::select! {
-            _ = ticks.tick() => {}
-            () = stop.stopped() => break,
-        }
+    while !stop.is_stopped() && stop.unless_stopped(ticks.tick()).await.is_some() {
         let view = live.check_poll(inspector.statuses()).await;
         // A row has the state at the end of its second.
         let ended = u32::try_from(from.elapsed().as_secs())
@@ -68,22 +63,18 @@ pub(super) async fn watch(
             last = now;
         }
         if promises.has(Promise::Metrics) {
-            count_checkpoints(&inspector, &live, view.keys().copied().collect()).await;
+            count_checkpoints(&inspector, live, view.keys().copied().collect()).await;
         }
         polls += 1;
         if promises.has(Promise::Digest) && polls.is_multiple_of(POLLS_PER_DIGEST) {
-            record_digests(&inspector, &journal, &view).await;
+            record_digests(&inspector, &readers.journal, &view).await;
         }
     }
     (rows, seconds)
 }
 
 fn row(run_id: &str, second: u32, replica: u64, view: &Statuses) -> ClusterRow {
-    let longest = view
-        .values()
-        .map(|status| status.last_index)
-        .max()
-        .unwrap_or(0);
+    let longest = view.values().map(|status| status.last_index).max();
     let status = view.get(&replica);
     // The program of a system file may name any role.
     let role = status.map(|status| status.role.parse().unwrap_or(ReplicaRole::Follower));
@@ -96,7 +87,7 @@ fn row(run_id: &str, second: u32, replica: u64, view: &Statuses) -> ClusterRow {
         term: status.map(|status| status.term),
         applied_index: status.map(|status| status.applied_index),
         last_index: status.map(|status| status.last_index),
-        lag_entries: status.map(|status| longest - status.last_index),
+        lag_entries: status.map(|status| longest.unwrap_or(0) - status.last_index),
         ..ClusterRow::default()
     }
 }

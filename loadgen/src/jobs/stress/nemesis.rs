@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use members::{Away, all_join};
 use telegraft_cluster::client::distance::limit_across;
-use telegraft_cluster::local::{LinkCounts, LinkFault, Replica};
+use telegraft_cluster::local::{LinkCounts, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
 use telegraft_formats::results::stress::{FaultKind, Reached, Situation, Tallies, Tally};
@@ -19,14 +19,13 @@ use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::RunFailure;
-use super::journal::Journal;
 use super::live::LiveState;
 use super::plan::Plan;
 use super::settle::Readers;
 use super::successes::UnderFaults;
 use crate::faults::kind::{Action, Whom};
 use crate::faults::schedule::{ScheduledFault, fits};
-use crate::faults::targets::{Choice, Link, Target};
+use crate::faults::targets::{Choice, Target};
 use crate::faults::{Injector, Turn};
 
 /// How often the nemesis checks whether a replica has ended by itself.
@@ -53,7 +52,7 @@ const MAX_DEATHS: usize = 10;
 pub(super) struct Nemesis<'a> {
     pub(super) injector: Injector<'a>,
     pub(super) inspector: Inspector,
-    pub(super) journal: Arc<Journal>,
+
     pub(super) live: Arc<LiveState>,
     pub(super) readers: Readers,
     pub(super) stop: Stop,
@@ -92,7 +91,9 @@ pub(super) struct NemesisState {
     pub(super) tallies: Tallies,
     /// The last messages of replicas that ended by themselves.
     pub(super) deaths: Vec<String>,
-    /// Faults that did not begin, because no replica was left to hit or the load was over.
+    /// The stalls that fail the run.
+    pub(super) stalls: Vec<RunFailure>,
+    /// Faults that did not begin, because no replica was left to hit or the load was over, and stalls that do not fail the run.
     pub(super) notes: Vec<String>,
 }
 
@@ -108,13 +109,9 @@ impl NemesisState {
 /// A fault that has begun and not ended.
 #[derive(Debug)]
 struct Current {
-    action: Action,
+    target: Target,
     /// When it is to end.
     until: Instant,
-    /// The replicas that it hits.
-    hit: Vec<NodeId>,
-    /// The links that it hits.
-    links: BTreeMap<Link, LinkFault>,
     /// The counts of all links when it began.
     before: LinkCounts,
     /// For a full disk: each hit replica's life, and its count of full disks, when the fault began.
@@ -228,7 +225,7 @@ impl Nemesis<'_> {
         let Some((moment, turn, action)) = begins else {
             return ends;
         };
-        let actions = current.values().map(|current| &current.action);
+        let actions = current.values().map(|current| &current.target.action);
         let fits = fits(actions, &action, self.injector.cluster.replicas().len());
         match ends {
             Some(end) if !fits || end.0 <= moment => Some(end),
@@ -253,7 +250,8 @@ impl Nemesis<'_> {
             let away = &mut self.state.away;
             all_join(&self.inspector, &replicas, away, self.slowness).await?;
         }
-        self.journal.nemesis("heal", None, "everything is healed");
+        let journal = &self.readers.journal;
+        journal.nemesis("heal", None, "everything is healed");
         Ok(())
     }
 

@@ -1,13 +1,13 @@
-//! Converts the pages that replicas return into completions for the history.
+//! Makes the requests of the clients, and converts the answers into completions for the history.
 
 use bytes::Bytes;
-use telegraft_cluster::http::api::{InboxPage, MessagePage, NewMessage, Problem};
+use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewMessage, Problem};
 use telegraft_formats::systems::{Promise, Promises};
 use telegraft_generator::body;
 use telegraft_generator::body::MessageId;
-use telegraft_generator::driver::Trouble;
 use telegraft_generator::driver::telegraft::call::FailedTry;
-use telegraft_history::{Completion, Consistency};
+use telegraft_generator::driver::{Failed, Trouble};
+use telegraft_history::{Completion, Consistency, Op};
 
 use super::ReadError;
 use super::live::LiveState;
@@ -16,17 +16,50 @@ use super::live::LiveState;
 const MAX_SHOWN: usize = 64;
 
 /// Returns the id of a message in the history. The message's body begins with it.
-pub(super) fn id(nonce: &str, message: MessageId) -> String {
+fn id(nonce: &str, message: MessageId) -> String {
     format!("{nonce}-{}-{}", message.client, message.number)
 }
 
-/// Returns the body of a request that sends `message`, with a text of `bytes` bytes.
-pub(super) fn send_body(nonce: &str, message: MessageId, author: u64, bytes: usize) -> Bytes {
+/// Returns the operation that sends `message` with a text of `bytes` bytes, and the body of its request.
+pub(super) fn send(
+    nonce: &str,
+    message: MessageId,
+    room: u64,
+    author: u64,
+    bytes: usize,
+) -> (Op, Bytes) {
     let mut text = Vec::with_capacity(bytes);
     body::write(&mut text, nonce, message, bytes);
     let body = String::from_utf8(text).expect("ASCII").into();
     let json = serde_json::to_vec(&NewMessage { author, body });
-    json.expect("numbers and text have a JSON form").into()
+    let json = json.expect("numbers and text have a JSON form");
+    let id = id(nonce, message);
+    (Op::Send { room, id }, json.into())
+}
+
+/// Returns the outcome of a send to `room`, and notes an answer that no replica may give.
+pub(super) fn sent(answer: &Result<Bytes, Failed>, room: u64, live: &LiveState) -> Completion {
+    match answer.as_deref().map(serde_json::from_slice::<MessageSent>) {
+        Ok(Ok(sent)) => {
+            if sent.room_id != room {
+                let other = sent.room_id;
+                live.add_wrong(|| {
+                    format!("a message for room {room} was acknowledged for room {other}")
+                });
+            }
+            Completion::Sent {
+                seq: sent.seq,
+                log_index: sent.index,
+                term: sent.term,
+            }
+        }
+        Ok(Err(error)) => {
+            live.add_wrong(|| format!("a message was sent and the answer is {error}"));
+            Completion::Unknown
+        }
+        Err(failed) if failed.maybe => Completion::Unknown,
+        Err(_) => Completion::Fail,
+    }
 }
 
 /// Returns the id of the message with the body `text`. A body that differs from the sent one anywhere gets
@@ -98,6 +131,19 @@ pub(super) fn dropped_through(refusal: &FailedTry) -> Option<u64> {
     }
 }
 
+/// Parses the page that a read has returned.
+pub(super) fn parse(
+    op: &Op,
+    page: &Bytes,
+    nonce: &str,
+    live: &LiveState,
+) -> Result<Completion, ReadError> {
+    match *op {
+        Op::Read { room, replica, .. } => read(page, nonce, live, (room, replica)),
+        _ => inbox(page, nonce),
+    }
+}
+
 /// Parses a page of a room, and compares its times with those of earlier pages.
 pub(super) fn read(
     bytes: &Bytes,
@@ -116,7 +162,7 @@ pub(super) fn read(
 }
 
 /// Parses a page of an inbox.
-pub(super) fn inbox(bytes: &Bytes, nonce: &str) -> Result<Completion, ReadError> {
+fn inbox(bytes: &Bytes, nonce: &str) -> Result<Completion, ReadError> {
     let page: InboxPage<'_> = serde_json::from_slice(bytes)?;
     let cursor = page.cursor.parse();
     let cursor = cursor.map_err(|_| ReadError::Cursor(page.cursor.clone()))?;

@@ -6,7 +6,7 @@ use rand::TryRng as _;
 use rand::rngs::SysRng;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
-use telegraft_cluster::node::{MIN_SEGMENT_BYTES, Mailbox};
+use telegraft_cluster::node::MIN_SEGMENT_BYTES;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::systems::{Promise, SystemFile};
 use telegraft_formats::workload::units::duration_text;
@@ -196,33 +196,15 @@ impl Plan {
 
     /// Returns the command that repeats the run.
     pub(super) fn command(&self) -> String {
-        let Job {
-            replicas,
-            duration,
-            clients,
-            rooms,
-            ..
-        } = self.job;
-        let kinds: Vec<&str> = self.kinds.iter().map(|kind| kind.name()).collect();
+        let job = &self.job;
+        let (replicas, clients, rooms, seed) = (job.replicas, job.clients, job.rooms, self.seed);
+        let duration = duration_text(job.duration);
+        let kinds = Vec::from_iter(self.kinds.iter().map(|kind| kind.name())).join(",");
         let mut command = format!(
-            "telegraft stress --replicas {replicas} --duration {} --seed {} --faults {} \
-             --clients {clients} --rooms {rooms}",
-            duration_text(duration),
-            self.seed,
-            kinds.join(",")
+            "telegraft stress --replicas {replicas} --duration {duration} --seed {seed} --faults {kinds} \
+             --clients {clients} --rooms {rooms}"
         );
-        if let Some(file) = self.job.system.file() {
-            command.push_str(&format!(" {}", file.option()));
-        }
-        if let Some(messages) = self.job.retain_messages {
-            command.push_str(&format!(" --retain-messages {messages}"));
-        }
-        if self.job.mailbox == Mailbox::Fifo {
-            command.push_str(" --mailbox fifo");
-        }
-        for argument in self.job.added.node_arguments() {
-            command.push_str(&format!(" {argument}"));
-        }
+        command.push_str(&self.job.system_options());
         if self.job.namespaces {
             command.push_str(" --netns");
         }
@@ -251,11 +233,8 @@ impl Plan {
     pub(super) fn text(&self) -> String {
         let mut text = format!("{}\n\n", self.command());
         let notes = self.notes();
-        for line in &notes {
-            text.push_str(&format!("{line}\n"));
-        }
         if !notes.is_empty() {
-            text.push('\n');
+            text.push_str(&format!("{}\n\n", notes.join("\n")));
         }
         if self.sequence.situations.is_empty() {
             return format!("{text}{}\n", self.schedule);

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use serde::Serialize;
 use telegraft_cluster::node::Mailbox;
+use telegraft_formats::results::stress::StressVerdict;
 use telegraft_formats::results::{
-    ArrivalModel, AuditResult, LogStorage, Measure, Measures, Operation, OrOther, ReadConsistency,
-    ReplicaMailbox, ResultDir, ResultsError, RunLine, RunRow, RunVerdict, Word as _, utc,
+    ArrivalModel, Measure, Measures, Operation, ReadConsistency, ReplicaMailbox, ResultDir,
+    ResultsError, RunLine, RunRow, Word as _, utc,
 };
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::Promise;
@@ -19,8 +20,8 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::config;
-use super::load::StressOutput;
 use super::plan::Plan;
+use super::verdict::Facts;
 use crate::hosts::lock;
 use crate::jobs::run::all;
 
@@ -61,20 +62,6 @@ pub(super) async fn pass_seconds(
     }
 }
 
-/// The values from which the rows are made.
-pub(super) struct Known<'a> {
-    pub(super) plan: &'a Plan,
-    pub(super) run_id: &'a str,
-    pub(super) durability: LogStorage,
-    /// The host of each replica, if they ran on hosts.
-    pub(super) hosts: Vec<String>,
-    pub(super) loaded: &'a StressOutput,
-    /// For how long this process stood still in the window.
-    pub(super) paused: Duration,
-    pub(super) audit: OrOther<AuditResult>,
-    pub(super) verdict: RunVerdict,
-}
-
 /// The configuration of a run. Runs that differ only in their seed are comparable and have the same hash.
 #[derive(Serialize)]
 struct HashedStressSettings<'a> {
@@ -96,32 +83,37 @@ struct HashedStressSettings<'a> {
     added: Option<Added>,
 }
 
-/// Writes the rows and the latency histograms.
+/// Writes the rows and the latency histograms. This process stood still for the time of `paused`.
 ///
 /// # Errors
 /// When a file cannot be written.
-pub(super) fn write(results: &ResultDir, known: &Known<'_>) -> Result<(), ResultsError> {
-    let mut log = results.create_total_hlog(known.run_id, known.loaded.began)?;
-    for kind in kinds(known.plan) {
-        let counts = &known.loaded.collected.total[kind.index()];
-        let length = known.loaded.window.length();
+pub(super) fn write(
+    results: &ResultDir,
+    facts: &Facts<'_>,
+    verdict: &StressVerdict,
+    paused: Duration,
+) -> Result<(), ResultsError> {
+    let mut log = results.create_total_hlog(facts.run_id, facts.loaded.began)?;
+    for kind in kinds(facts.plan) {
+        let counts = &facts.loaded.collected.total[kind.index()];
+        let length = facts.loaded.window.length();
         collect::write(&mut log, kind, Duration::ZERO, length, counts)?;
     }
     log.finish()?;
-    results.append_intervals(&known.loaded.collected.rows)?;
-    let total = &known.loaded.collected.total;
-    let rows = kinds(known.plan)
+    results.append_intervals(&facts.loaded.collected.rows)?;
+    let total = &facts.loaded.collected.total;
+    let rows = kinds(facts.plan)
         .into_iter()
-        .map(|kind| known.row(Operation::Kind(kind), &total[kind.index()]))
-        .chain([known.row(Operation::All, &all(total))]);
+        .map(|kind| facts.row(Operation::Kind(kind), &total[kind.index()], verdict))
+        .chain([facts.row(Operation::All, &all(total), verdict)]);
     let mut measures = Measures::default();
-    measures.set(Measure::PausedMs, Some(known.paused.as_millis() as f64));
-    let line = |row| RunLine::new(row, known.plan.job.added.clone()).with(measures.clone());
+    measures.set(Measure::PausedMs, Some(paused.as_millis() as f64));
+    let line = |row| RunLine::new(row, facts.plan.job.added.clone()).with(measures.clone());
     results.append_lines(&Vec::from_iter(rows.map(line)))
 }
 
-impl Known<'_> {
-    fn row(&self, op: Operation, counts: &Counts) -> RunRow {
+impl Facts<'_> {
+    fn row(&self, op: Operation, counts: &Counts, verdict: &StressVerdict) -> RunRow {
         let job = &self.plan.job;
         let seconds = self.loaded.window.length().as_secs_f64().max(1e-3);
         let configuration = HashedStressSettings {
@@ -163,8 +155,8 @@ impl Known<'_> {
             started_at: utc::rfc3339(self.loaded.began),
             generator_cpu_cores: self.loaded.generator_cpu_s.max(0.0) / seconds,
             cluster_cpu_cores: self.loaded.cluster_cpu_s.max(0.0) / seconds,
-            audit: self.audit.clone(),
-            verdict: self.verdict.into(),
+            audit: verdict.audit(),
+            verdict: verdict.run_verdict().into(),
             steady: "not judged: faults".into(),
             tls: Some(super::files::spec(self.plan).tls.into()),
             hosts: (!self.hosts.is_empty()).then(|| self.hosts.join(" ")),

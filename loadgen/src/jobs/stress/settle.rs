@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use telegraft_formats::systems::{Promise, Promises};
+use telegraft_formats::workload::Targets;
 use telegraft_generator::driver::telegraft::call::{Caller, Request};
 use telegraft_generator::driver::telegraft::connections::Connections;
 use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
@@ -19,8 +19,9 @@ use super::journal::Journal;
 use super::live::LiveState;
 use super::pages::{self, Answer};
 use super::whole_limit;
+use super::world::StressPeople;
 use super::{ReadError, RunFailure};
-use crate::check::interface::stall::{self, Wait};
+use crate::check::interface::stall::Wait;
 
 /// How long the replicas may show no progress after the faults. One that was down may have to replay the whole run.
 pub(super) const HEAL: Duration = Duration::from_secs(60);
@@ -79,6 +80,31 @@ where
 }
 
 impl Readers {
+    pub(super) fn new(
+        urls: &[String],
+        promises: Promises,
+        nonce: &str,
+        journal: &Arc<Journal>,
+        people: &StressPeople,
+    ) -> Result<Readers, RunFailure> {
+        Ok(Readers {
+            promises,
+            connections: Connections::default(),
+            routes: Arc::new(Routes::new(urls, Targets::Any)?),
+            journal: Arc::clone(journal),
+            live: Arc::default(),
+            nonce: nonce.to_owned(),
+            rooms: people.rooms.clone(),
+            ballast: people.ballast.0,
+            users: people.users.iter().map(|user| user.id).collect(),
+        })
+    }
+
+    /// Returns a caller whose first choice is the replica at `place`.
+    pub(super) fn caller(&self, place: ReplicaIndex) -> Caller {
+        Caller::new(self.connections.clone(), Arc::clone(&self.routes), place)
+    }
+
     /// Waits until there is a leader and all replicas have applied its whole log. Returns the last index.
     ///
     /// # Errors
@@ -104,7 +130,7 @@ impl Readers {
             if wait.is_over(&view) {
                 return Err(RunFailure::NotHealed {
                     limit: wait.began.elapsed(),
-                    replicas: stall::explain(&view, &ids),
+                    replicas: wait.explain(&view, &ids),
                 });
             }
             if let Some((id, term)) = wait.reader(&view).filter(|_| !caught_up) {
@@ -136,22 +162,16 @@ impl Readers {
                 let readers = self.clone();
                 tasks.spawn(async move {
                     let has_no_leader = |trouble| matches!(trouble, Trouble::Status(503 | 504));
-                    despite_elections(slowness, has_no_leader, || {
-                        readers.one(place, consistency, index)
-                    })
-                    .await
+                    let read = || readers.one(place, consistency, index);
+                    despite_elections(slowness, has_no_leader, read).await
                 });
             }
         }
         if !self.promises.has(Promise::AnyReplica) {
             let (readers, inspector) = (self.clone(), inspector.clone());
             tasks.spawn(async move {
-                despite_elections(
-                    slowness,
-                    |trouble| trouble.is_transient(),
-                    || readers.leader(&inspector),
-                )
-                .await
+                let read = || readers.leader(&inspector);
+                despite_elections(slowness, |trouble| trouble.is_transient(), read).await
             });
         }
         while let Some(read) = tasks.join_next().await {
@@ -169,10 +189,7 @@ impl Readers {
             self.journal.digest(*id, answer.index, &answer.digest);
         }
         match ids.iter().find(|id| !digests.contains_key(id)) {
-            Some(id) => Err(RunFailure::NoDigest {
-                replica: *id,
-                index,
-            }),
+            Some(&replica) => Err(RunFailure::NoDigest { replica, index }),
             None => Ok(()),
         }
     }
@@ -203,7 +220,7 @@ impl Readers {
         consistency: Consistency,
         limits: Limits,
     ) -> ReplicaReader<'_> {
-        let mut caller = Caller::new(self.connections.clone(), Arc::clone(&self.routes), place);
+        let mut caller = self.caller(place);
         caller.limits = limits.with_distance();
         ReplicaReader {
             readers: self,
@@ -259,19 +276,17 @@ impl ReplicaReader<'_> {
         limit: u32,
         min_index: u64,
     ) -> Result<(), RunFailure> {
-        let (live, replica) = (&self.readers.live, self.place as u64 + 1);
-        let parse = |bytes: &Bytes, nonce: &str| pages::read(bytes, nonce, live, (room, replica));
         loop {
             let op = Op::Read {
                 room,
                 after,
                 limit,
                 consistency: self.consistency,
-                replica,
+                replica: self.place as u64 + 1,
                 min_index,
             };
             let path = pages::read_path(room, after, limit, self.consistency, min_index);
-            let next = match self.ask(&op, &path, parse).await? {
+            let next = match self.ask(&op, &path).await? {
                 Answer::Completed(Completion::Read { values, .. })
                     if values.len() == limit as usize =>
                 {
@@ -300,8 +315,7 @@ impl ReplicaReader<'_> {
                 replica: self.place as u64 + 1,
             };
             let path = pages::inbox_path(user, after, PAGE, self.consistency);
-            let page = self.ask(&op, &path, pages::inbox).await?;
-            match page {
+            match self.ask(&op, &path).await? {
                 Answer::Dropped { through } if through > after => after = through,
                 Answer::Completed(Completion::Inbox { values, cursor, .. })
                     if values.len() == PAGE as usize && cursor > after =>
@@ -314,30 +328,20 @@ impl ReplicaReader<'_> {
     }
 
     /// Reads one page and writes the operation into the history.
-    async fn ask(
-        &self,
-        op: &Op,
-        path: &str,
-        parse: impl Fn(&Bytes, &str) -> Result<Completion, ReadError>,
-    ) -> Result<Answer, RunFailure> {
-        let Readers { journal, nonce, .. } = self.readers;
-        let request = Request::get(path);
+    async fn ask(&self, op: &Op, path: &str) -> Result<Answer, RunFailure> {
+        let (journal, live) = (&self.readers.journal, &self.readers.live);
+        let (request, mut tries) = (Request::get(path), Tries::default());
         journal.invoke(self.process, op);
-        let answer = self
-            .caller
-            .try_once(&request, self.place, &mut Tries::default())
-            .await;
+        let answer = self.caller.try_once(&request, self.place, &mut tries).await;
         if let Some(through) = answer.as_ref().err().and_then(pages::dropped_through) {
             journal.dropped(self.process, op, through);
             return Ok(Answer::Dropped { through });
         }
         if let Err(refusal) = &answer {
-            self.readers
-                .live
-                .read_failed(op.kind(), refusal.failed.trouble);
+            live.read_failed(op.kind(), refusal.failed.trouble);
         }
         let answer = answer.map_err(|refusal| ReadError::Request(refusal.failed));
-        let page = answer.and_then(|bytes| parse(&bytes, nonce));
+        let page = answer.and_then(|bytes| pages::parse(op, &bytes, &self.readers.nonce, live));
         journal.complete(self.process, op, page.as_ref().unwrap_or(&Completion::Fail));
         page.map(Answer::Completed)
             .map_err(|reason| RunFailure::Read {

@@ -43,15 +43,10 @@ pub(super) fn text(
     }
     reasons(verdict, &mut lines);
     lines.push(String::new());
-    if let (Some(shown), Some(first)) = (
-        verdict.check.first_shown(),
-        verdict.check.violations.first(),
-    ) {
-        let text = format!(
-            "{:.1} s after the load began, by {}",
-            shown.as_secs_f64(),
-            first.rule
-        );
+    let first = verdict.check.violations.first();
+    if let Some((shown, first)) = verdict.check.first_shown().zip(first) {
+        let (seconds, rule) = (shown.as_secs_f64(), &first.rule);
+        let text = format!("{seconds:.1} s after the load began, by {rule}");
         lines.push(field("First seen", &text));
     }
     situations_tested(verdict, plan, &mut lines);
@@ -89,38 +84,7 @@ pub(super) fn text(
         };
         lines.push(field("Elections", &text));
     }
-    let links = &verdict.link_totals;
-    if links.frames > 0 && plan.job.system.file().is_some() {
-        let text = format!(
-            "{} pieces of traffic: {} late, {} held back by cuts; {} connections broken",
-            links.frames, links.delayed, links.dropped_by_cuts, links.broken
-        );
-        lines.push(field("Links", &text));
-    } else if links.frames > 0 {
-        lines.push(field(
-            "Links",
-            &format!(
-                "{} frames: {} lost, {} doubled, {} overtaken, {} late, {} dropped by cuts; \
-                 {} connections broken",
-                links.frames,
-                links.lost,
-                links.duplicated,
-                links.reordered,
-                links.delayed,
-                links.dropped_by_cuts,
-                links.broken
-            ),
-        ));
-    }
-    if links.frames == 0 && verdict.cuts_counted && links.dropped_by_cuts + links.broken > 0 {
-        lines.push(field(
-            "Cuts",
-            &format!(
-                "{} packets vanished, {} were answered by a reset",
-                links.dropped_by_cuts, links.broken
-            ),
-        ));
-    }
+    lines.extend(links(verdict, plan));
     if let Some(ms) = verdict.heal_ms {
         let text = format!("{:.2} s after the load and the last fault", ms / 1e3);
         lines.push(field("Healed", &text));
@@ -146,6 +110,27 @@ pub(super) fn text(
     lines.push(field("Again", &verdict.command));
     lines.push(field("Results", &directory.display().to_string()));
     lines.join("\n")
+}
+
+/// Returns the line about the links, if anything has passed them or was cut.
+fn links(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
+    let all = &verdict.link_totals;
+    let (frames, late, cut, broken) = (all.frames, all.delayed, all.dropped_by_cuts, all.broken);
+    if frames == 0 {
+        let text = format!("{cut} packets vanished, {broken} were answered by a reset");
+        return (verdict.cuts_counted && cut + broken > 0).then(|| field("Cuts", &text));
+    }
+    let text = match plan.job.system.file() {
+        Some(_) => format!("{frames} pieces of traffic: {late} late, {cut} held back by cuts"),
+        None => format!(
+            "{frames} frames: {} lost, {} doubled, {} overtaken, {late} late, {cut} dropped by cuts",
+            all.lost, all.duplicated, all.reordered
+        ),
+    };
+    Some(field(
+        "Links",
+        &format!("{text}; {broken} connections broken"),
+    ))
 }
 
 /// Adds why the judgement is not `consistent`. One mistake often breaks a rule many times, so each rule and

@@ -18,12 +18,13 @@ use super::{StressError, config};
 /// The highest number of violations that are listed and drawn.
 pub(super) const MAX_DRAWN: usize = 20;
 
-/// The values from which the verdict is made, apart from the history.
+/// The values from which the verdict and the rows are made, apart from the history.
 pub(super) struct Facts<'a> {
     pub(super) plan: &'a Plan,
     pub(super) run_id: &'a str,
     pub(super) durability: LogStorage,
-    pub(super) interrupted: bool,
+    /// The host of each replica, if they ran on hosts.
+    pub(super) hosts: Vec<String>,
     pub(super) loaded: &'a StressOutput,
 }
 
@@ -33,7 +34,7 @@ impl Facts<'_> {
         let loaded = self.loaded;
         let wrong = loaded.live.wrong();
         let (mut never, mut untested) = (Vec::new(), Vec::new());
-        if !self.interrupted {
+        if !loaded.is_interrupted {
             let (job, under_faults) = (&self.plan.job, loaded.state.under_faults);
             never = missing(&loaded.state.tallies);
             untested = unchecked(&check, job.replicas, job.system.promises());
@@ -41,7 +42,7 @@ impl Facts<'_> {
         }
         let judgement = Judgement::of(
             !check.is_consistent() || !wrong.is_empty(),
-            self.interrupted,
+            loaded.is_interrupted,
             !loaded.failures.is_empty() || !loaded.state.deaths.is_empty(),
             !never.is_empty() || !untested.is_empty(),
         );

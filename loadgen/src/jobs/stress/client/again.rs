@@ -25,11 +25,8 @@ impl StressClient {
     /// already; its check notices a message that appears twice.
     pub(super) async fn repeat(&mut self, first: &Acknowledged) {
         let world = Arc::clone(&self.world);
-        let request = Request::send(
-            first.room_id,
-            first.body.clone(),
-            Some(key(self.session_id(), first.sequence)),
-        );
+        let key = key(self.session_id(), first.sequence);
+        let request = Request::send(first.room_id, first.body.clone(), Some(key));
         let place = self.draws.place(self.caller.routes.count());
         self.caller.limits = ONCE.with_distance();
         let mut tries = Tries::default();
@@ -38,17 +35,15 @@ impl StressClient {
             answer = self.caller.once(&request, place, &mut tries) => answer,
             () = world.stop.stopped() => return,
         };
-        world
-            .live
-            .retries
-            .fetch_add(tries.attempts, Ordering::Relaxed);
+        let live = &world.live;
+        live.retries.fetch_add(tries.attempts, Ordering::Relaxed);
         let newest = self.sequence.saturating_sub(1);
         let window = self.session.and_then(|session| session.window);
         let is_forgotten = window.is_some_and(|window| newest - first.sequence >= window);
         if let Some(wrong) = judge(first, &answer, is_forgotten) {
             let (session, sequence) = (self.session_id(), first.sequence);
             let text = || format!("write {sequence} of session {session}, sent again: {wrong}");
-            world.live.add_wrong(text);
+            live.add_wrong(text);
         }
     }
 }

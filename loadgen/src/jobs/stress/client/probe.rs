@@ -36,12 +36,9 @@ impl StressClient {
         self.caller.transport = Transport::Http;
         // Few clients may draw no lease read in a short run, and the verdict needs one.
         let mut consistencies = vec![Consistency::Linearizable];
-        consistencies.extend(
-            world
-                .promises
-                .has(Promise::Lease)
-                .then_some(Consistency::Lease),
-        );
+        if world.promises.has(Promise::Lease) {
+            consistencies.push(Consistency::Lease);
+        }
         for consistency in consistencies.into_iter().cycle() {
             tokio::time::sleep(self.think_time()).await;
             if world.is_over() {

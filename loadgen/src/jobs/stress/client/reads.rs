@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use bytes::Bytes;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Kind;
 use telegraft_generator::driver::telegraft::call::Request;
@@ -13,7 +12,6 @@ use telegraft_history::{Completion, Consistency, Op};
 use tokio::time::Instant;
 
 use super::{PAGE, PROBE, READ, StressClient};
-use crate::jobs::stress::ReadError;
 use crate::jobs::stress::live::Readable;
 use crate::jobs::stress::pages::{self, Answer};
 use crate::jobs::stress::world::Room;
@@ -55,7 +53,6 @@ impl StressClient {
         consistency: Consistency,
         min_index: u64,
     ) {
-        let world = Arc::clone(&self.world);
         let place = self.next_place();
         let op = Op::Read {
             room: room.id,
@@ -66,14 +63,7 @@ impl StressClient {
             min_index,
         };
         let path = pages::read_path(room.id, after, limit, consistency, min_index);
-        let answered = self.ask(Kind::Read, op, &path, place, |bytes| {
-            pages::read(
-                bytes,
-                &world.nonce,
-                &world.live,
-                (room.id, place as u64 + 1),
-            )
-        });
+        let answered = self.ask(op, &path, place);
         if let Answer::Completed(Completion::Read { values, .. }) = answered.await
             && let Some((seq, _)) = values.last()
         {
@@ -100,10 +90,7 @@ impl StressClient {
             replica: place as u64 + 1,
         };
         let path = pages::inbox_path(user, after, limit, consistency);
-        let answered = self.ask(Kind::Inbox, op, &path, place, |bytes| {
-            pages::inbox(bytes, &world.nonce)
-        });
-        let next = match answered.await {
+        let next = match self.ask(op, &path, place).await {
             Answer::Completed(Completion::Inbox { cursor, .. }) => cursor,
             Answer::Completed(_) => after,
             // Mostly start again with 0: the offered cursor is often outdated before the next read.
@@ -114,23 +101,24 @@ impl StressClient {
     }
 
     /// Asks the replica at `place`, without retries: a failed read had no effect.
-    async fn ask(
-        &mut self,
-        kind: Kind,
-        op: Op,
-        path: &str,
-        place: ReplicaIndex,
-        parse: impl Fn(&Bytes) -> Result<Completion, ReadError>,
-    ) -> Answer {
+    async fn ask(&mut self, op: Op, path: &str, place: ReplicaIndex) -> Answer {
         let world = Arc::clone(&self.world);
         let request = Request::get(path);
         self.caller.limits = if self.is_probe { PROBE } else { READ }.with_distance();
         let (mut tries, began) = (Tries::default(), Instant::now());
-        let (replica, source) = match &op {
-            Op::Inbox { user, replica, .. } => (*replica, Readable::Inbox(*user)),
-            Op::Read { room, replica, .. } => (*replica, Readable::Room(*room)),
+        let (kind, source, consistency, min_index) = match op {
+            Op::Inbox {
+                user, consistency, ..
+            } => (Kind::Inbox, Readable::Inbox(user), consistency, 0),
+            Op::Read {
+                room,
+                consistency,
+                min_index,
+                ..
+            } => (Kind::Read, Readable::Room(room), consistency, min_index),
             Op::Send { .. } => unreachable!("only reads are asked"),
         };
+        let replica = place as u64 + 1;
         let life = world.live.life(replica);
         // Look this up before the request: a later answer to another client does not count.
         let knew = world.live.knew(replica, source, life);
@@ -144,10 +132,10 @@ impl StressClient {
             None => Completion::Fail,
             Some(Ok(bytes)) => {
                 world.live.answered(replica, source, life);
-                if matches!(op, Op::Read { consistency, .. } if consistency.is_fresh()) {
+                if kind == Kind::Read && consistency.is_fresh() {
                     world.live.successes().note_read(began);
                 }
-                parse(&bytes).unwrap_or_else(|why| {
+                pages::parse(&op, &bytes, &world.nonce, &world.live).unwrap_or_else(|why| {
                     world.live.add_wrong(|| format!("{op:?}: {why}"));
                     Completion::Fail
                 })
@@ -162,17 +150,7 @@ impl StressClient {
                 }
                 let failed = refusal.failed;
                 world.live.read_failed(op.kind(), failed.trouble);
-                let must_know = !matches!(
-                    op,
-                    Op::Read {
-                        consistency: Consistency::Local,
-                        min_index: 0,
-                        ..
-                    } | Op::Inbox {
-                        consistency: Consistency::Local,
-                        ..
-                    }
-                );
+                let must_know = consistency != Consistency::Local || min_index > 0;
                 // A local read may fail on a replica that was just started and has not applied its log
                 // yet, but not if the same process has answered for the source before.
                 let must_know = must_know || (knew && world.live.knew(replica, source, life));

@@ -1,8 +1,5 @@
 //! Removes a replica from the cluster, and lets it join again.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use telegraft_cluster::local::Replica;
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use telegraft_generator::driver::telegraft::members::Member;
@@ -17,8 +14,8 @@ use crate::jobs::stress::settle::HEAL;
 /// A replica that is no member for a while.
 #[derive(Debug)]
 pub(super) struct Away {
-    /// Whether the cluster has removed it.
-    is_removed: Arc<AtomicBool>,
+    /// Stopped once the cluster has removed it.
+    membership: Stop,
     /// Lets it join again.
     back: Stop,
     /// Ends when the replica votes again. Dropping it gives the replica up.
@@ -28,16 +25,15 @@ pub(super) struct Away {
 impl Away {
     /// Begins to remove a replica. Other faults can delay this.
     pub(super) fn begin(inspector: &Inspector, replica: &Replica) -> Self {
-        let is_removed = Arc::new(AtomicBool::new(false));
-        let back = Stop::default();
+        let (membership, back) = (Stop::default(), Stop::default());
         let member = Member::new(inspector.clone(), replica);
         let mut task = JoinSet::new();
         task.spawn({
-            let (is_removed, back) = (Arc::clone(&is_removed), back.clone());
+            let (membership, back) = (membership.clone(), back.clone());
             async move {
                 while !back.is_stopped() {
                     if member.leave().await {
-                        is_removed.store(true, Ordering::Relaxed);
+                        membership.stop();
                         break;
                     }
                     sleep(POLL).await;
@@ -47,7 +43,7 @@ impl Away {
             }
         });
         Away {
-            is_removed,
+            membership,
             back,
             task,
         }
@@ -55,7 +51,7 @@ impl Away {
 
     /// Whether the cluster has removed the replica.
     pub(super) fn is_removed(&self) -> bool {
-        self.is_removed.load(Ordering::Relaxed)
+        self.membership.is_stopped()
     }
 
     /// Lets the replica join again. Other faults can delay this.

@@ -13,9 +13,11 @@ use telegraft_generator::driver::telegraft::inspector::leader;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH, Target};
+use crate::check::interface::stall::Wait;
 use crate::faults::kind::{Action, Shape, Style, Whom};
 use crate::faults::schedule::LEAD;
 use crate::faults::targets::Choice;
+use crate::hosts::lock;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::client::PROBE;
 use crate::jobs::stress::live::LiveState;
@@ -37,6 +39,10 @@ const DEAF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_s
 const MISSED_SENDS: (u64, u64) = (500, 50);
 /// How long a follower falls behind, unless it has missed too few sends by then.
 const FALLING_BEHIND: Duration = Duration::from_secs(3);
+/// A majority that has had a leader for this long without applying an entry has stalled. Its situation then gets more time.
+const STALL: Duration = Duration::from_secs(5);
+/// A stall of this length fails the run. It does so in `--situations` if an election takes half a second.
+const LONG_STALL: Duration = Duration::from_secs(20);
 /// The number of reads for a replaced leader. One that wakes up may learn of its successor after the first.
 const OLD_LEADER_READS: usize = 3;
 /// The limits of these reads at a paused leader. If its queue of connections is full, the kernel tries again after a second.
@@ -75,8 +81,8 @@ impl Nemesis<'_> {
             let is_tested = loaded.test(*situation).await? && has_hit;
             self.state.tested.insert(*situation, is_tested);
         }
-        self.journal
-            .nemesis("heal", None, "the fixed sequence is over");
+        let journal = &self.readers.journal;
+        journal.nemesis("heal", None, "the fixed sequence is over");
         Ok(())
     }
 
@@ -192,13 +198,6 @@ impl UnderLoad<'_, '_> {
         self.nemesis.rush(false).await;
         begun
     }
-
-    async fn until(&mut self, is_true: impl Fn(&LiveState) -> bool) -> Played {
-        require(
-            self.nemesis.wait(self.until, is_true).await?,
-            "the time was up",
-        )
-    }
 }
 
 impl Actions for UnderLoad<'_, '_> {
@@ -213,10 +212,8 @@ impl Actions for UnderLoad<'_, '_> {
         let mut followers = self.without(&leader);
         // A replica that has not led yet goes first, because nothing has shown its state.
         followers.sort_by_key(|id| self.nemesis.live.successes().has_led(*id));
-        Ok((
-            *leader.first().ok_or(Miss::Chance("no replica runs"))?,
-            followers,
-        ))
+        let leader = leader.first().ok_or(Miss::Chance("no replica runs"))?;
+        Ok((*leader, followers))
     }
 
     async fn deafen(&mut self, leader: NodeId) -> Played {
@@ -262,9 +259,10 @@ impl Actions for UnderLoad<'_, '_> {
         self.nemesis
             .wait(limit, |live| sent(live) >= MISSED_SENDS.0)
             .await?;
-        let has_sent = self.until(|live| sent(live) >= MISSED_SENDS.1).await;
+        let is_far_behind = |live: &LiveState| sent(live) >= MISSED_SENDS.1;
+        let has_sent = self.nemesis.wait(self.until, is_far_behind).await?;
         self.nemesis.rush(false).await;
-        has_sent
+        require(has_sent, "the time was up")
     }
 
     async fn pause_leader(&mut self, _: NodeId) -> Played {
@@ -286,10 +284,32 @@ impl Actions for UnderLoad<'_, '_> {
     async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
         let (since, outside) = (self.since, self.without(among));
         let leader = |live: &LiveState| live.leader.load(Ordering::Relaxed);
-        self.until(|live| {
+        let serves = |live: &LiveState| {
             among.contains(&leader(live)) && live.successes().has_sent(since, &outside)
-        })
-        .await?;
+        };
+        let [stall, long_stall] = [STALL, LONG_STALL].map(|it| it * self.nemesis.slowness);
+        let mut wait = Wait::new(long_stall);
+        while !self.nemesis.wait(Instant::now() + POLL, serves).await? {
+            let mut statuses = lock(&self.nemesis.live.statuses).clone();
+            statuses.retain(|id, _| among.contains(id));
+            // The wait is not over yet if the leader may still be going back through a follower's log.
+            let (is_over, idle) = (wait.is_over(&statuses), wait.leader_idle());
+            let text = format!(
+                "the cluster stalled: a linked majority had a leader, but served nobody for {} s",
+                idle.as_secs()
+            );
+            let has_time =
+                Instant::now() < self.until || (stall..long_stall + stall).contains(&idle);
+            if is_over && idle >= long_stall {
+                let text = text + &wait.explain(&statuses, among);
+                self.nemesis.state.stalls.push(RunFailure::Stalled(text));
+            } else if self.nemesis.reached(Instant::now()).await? && has_time {
+                continue;
+            } else if idle >= stall {
+                self.nemesis.state.notes.push(text);
+            }
+            return Err(Miss::Chance("the time was up"));
+        }
         self.outside = outside;
         Ok(leader(&self.nemesis.live))
     }
@@ -298,12 +318,8 @@ impl Actions for UnderLoad<'_, '_> {
     async fn ask_old_leader(&mut self, old: NodeId) -> Played {
         let send = self.nemesis.live.successes().newest_send(&[old]);
         let send = send.ok_or(Miss::Chance("no other replica has acknowledged a send"))?;
-        let is_paused = self
-            .nemesis
-            .injector
-            .running()
-            .iter()
-            .all(|it| it.id != old);
+        let running = self.nemesis.injector.running();
+        let is_paused = running.iter().all(|it| it.id != old);
         let limits = if is_paused { WAKING } else { PROBE };
         let readers = self.nemesis.readers.clone();
         let read = |_| readers.room_after(old, send.room, send.seq.saturating_sub(1), limits);

@@ -89,19 +89,14 @@ impl Nemesis<'_> {
         target: Target,
         lasts: Duration,
     ) -> Result<(), RunFailure> {
-        let Target {
-            action,
-            hit,
-            links,
-            leader,
-        } = target;
+        let (action, hit) = (target.action, target.hit.clone());
         let kind = action.kind();
         let whom = if kind.is_of_links() {
-            links_text(links.keys())
+            links_text(target.links.keys())
         } else {
             ids_text(&hit)
         };
-        let led = match leader {
+        let led = match target.leader {
             Some(id) => format!("{id} leads"),
             None => "nobody is known to lead".to_owned(),
         };
@@ -114,48 +109,44 @@ impl Nemesis<'_> {
             disk_fulls.insert(*id, (self.live.life(*id), count));
         }
         let mut current = Current {
-            action,
+            target,
             until: Instant::now() + lasts,
-            hit,
-            links,
             before: self.link_counts()?,
             disk_fulls,
             had_effect: false,
         };
         // Write this first, so that the effects come after it in the history.
-        match current.hit.as_slice() {
-            [] => self.injector.record(kind.begin(), 0, &detail),
-            hit => {
-                for id in hit {
-                    self.injector.record(kind.begin(), *id, &detail);
-                }
-            }
+        if hit.is_empty() {
+            self.injector.record(kind.begin(), 0, &detail);
+        }
+        for id in &hit {
+            self.injector.record(kind.begin(), *id, &detail);
         }
         match action {
             Action::Kill(_) => {
-                self.injector.kill_together(&current.hit).await?;
+                self.injector.kill_together(&hit).await?;
                 current.had_effect = true;
             }
             Action::Pause(_) => {
-                for id in &current.hit {
+                for id in &hit {
                     self.injector.pause(*id).await?;
                 }
                 current.had_effect = true;
             }
             Action::Restart(_) => {
-                for id in &current.hit {
+                for id in &hit {
                     current.had_effect |= self.restart(*id).await?;
                 }
             }
             Action::DiskFull(_) => {
-                for id in &current.hit {
+                for id in &hit {
                     self.injector.fill_disk(*id)?;
                 }
                 self.live.flood.store(FLOOD, Ordering::Relaxed);
             }
             Action::Members(_) => {
                 let mut replicas = self.injector.cluster.replicas().into_iter();
-                let replica = replicas.find(|replica| current.hit.contains(&replica.id));
+                let replica = replicas.find(|replica| hit.contains(&replica.id));
                 self.state.away = replica.map(|replica| Away::begin(&self.inspector, &replica));
             }
             _ => {}
@@ -193,14 +184,14 @@ impl Nemesis<'_> {
         let Some(current) = self.state.current.remove(&id) else {
             return Ok(());
         };
-        let kind = current.action.kind();
+        let kind = current.target.action.kind();
         // If this fails, end the fault first and return the error afterwards.
         let had_effect = self.had_effect(&current).await;
         if matches!(had_effect, Ok(true)) {
             self.state.tallies.entry(kind).or_default().happened += 1;
         }
         let end = kind.end();
-        for id in &current.hit {
+        for id in &current.target.hit {
             // Undo only what the fault still does: a paused replica that has ended by itself was restarted
             // since.
             match kind {
@@ -220,7 +211,8 @@ impl Nemesis<'_> {
             self.live.flood.store(0, Ordering::Relaxed);
         }
         if kind.is_of_links() {
-            self.injector.record(end, 0, &current.action.to_string());
+            self.injector
+                .record(end, 0, &current.target.action.to_string());
         }
         self.live.fault_ends(id);
         had_effect.map(drop)
@@ -239,7 +231,7 @@ impl Nemesis<'_> {
             self.over.min(Instant::now() + EXTENSION * self.slowness)
         };
         while let Some(current) = self.state.current.get(&id) {
-            let first = self.is_first(current.action.kind());
+            let first = self.is_first(current.target.action.kind());
             if !first || self.had_effect(current).await? || Instant::now() >= until {
                 break;
             }
@@ -261,7 +253,7 @@ impl Nemesis<'_> {
         }
         let now = self.link_counts()?;
         let before = current.before;
-        Ok(match current.action.kind() {
+        Ok(match current.target.action.kind() {
             FaultKind::Kill | FaultKind::Pause | FaultKind::Restart => false,
             FaultKind::Partition => {
                 // All cuts belong to this fault: there is one partition at a time.
@@ -304,7 +296,7 @@ impl Nemesis<'_> {
     /// Gives the links the current faults.
     fn set_links(&mut self) -> Result<(), RunFailure> {
         let current = self.state.current.values();
-        let faults = current.flat_map(|current| current.links.clone());
+        let faults = current.flat_map(|current| current.target.links.clone());
         Ok(self.injector.set_links(faults)?)
     }
 }

@@ -3,23 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use telegraft_cluster::http::api::MessageSent;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::Promises;
-use telegraft_formats::workload::Targets;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_generator::body::MessageId;
 use telegraft_generator::driver::Tries;
-use telegraft_generator::driver::telegraft::call::{Caller, Request};
-use telegraft_generator::driver::telegraft::connections::Connections;
-use telegraft_generator::driver::telegraft::routes::Routes;
-use telegraft_history::{Completion, Op};
+use telegraft_generator::driver::telegraft::call::Request;
+use telegraft_history::Completion;
 
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::settle::Readers;
-use crate::jobs::stress::whole_limit;
 use crate::jobs::stress::world::set_up;
-use crate::jobs::stress::{RunFailure, pages};
+use crate::jobs::stress::{RunFailure, pages, whole_limit};
 
 pub(super) struct Clients {
     pub(super) readers: Readers,
@@ -39,17 +34,7 @@ impl Clients {
         Ok(Clients {
             author: people.users[0].id,
             messages: 0,
-            readers: Readers {
-                promises,
-                connections: Connections::default(),
-                routes: Arc::new(Routes::new(urls, Targets::Any)?),
-                journal,
-                live: Arc::default(),
-                nonce: nonce.to_owned(),
-                rooms: people.rooms,
-                ballast: people.ballast.0,
-                users: people.users.iter().map(|user| user.id).collect(),
-            },
+            readers: Readers::new(urls, promises, nonce, &journal, &people)?,
         })
     }
 
@@ -73,32 +58,15 @@ impl Clients {
         let (readers, author) = (self.readers.clone(), self.author);
         async move {
             let (room, journal) = (readers.rooms[0], &readers.journal);
-            let body = pages::send_body(&readers.nonce, message, author, MIN_BODY_BYTES);
+            let (op, body) = pages::send(&readers.nonce, message, room, author, MIN_BODY_BYTES);
             let request = Request::send(room, body, None);
             let place = usize::try_from(id - 1).expect("replicas are few");
-            let mut caller = Caller::new(readers.connections, readers.routes, place);
+            let mut caller = readers.caller(place);
             caller.limits = whole_limit(limit);
-            let op = Op::Send {
-                room,
-                id: pages::id(&readers.nonce, message),
-            };
             let process = journal.process();
             journal.invoke(process, &op);
             let answer = caller.once(&request, place, &mut Tries::default()).await;
-            let completion = match answer.as_deref().map(serde_json::from_slice::<MessageSent>) {
-                Ok(Ok(sent)) => Completion::Sent {
-                    seq: sent.seq,
-                    log_index: sent.index,
-                    term: sent.term,
-                },
-                Ok(Err(error)) => {
-                    let text = || format!("a message was sent and the answer is {error}");
-                    readers.live.add_wrong(text);
-                    Completion::Unknown
-                }
-                Err(failed) if failed.maybe => Completion::Unknown,
-                Err(_) => Completion::Fail,
-            };
+            let completion = pages::sent(&answer, room, &readers.live);
             let trouble = answer.err().map(|failed| failed.trouble);
             journal.complete_send(process, &op, &completion, id, trouble);
             matches!(completion, Completion::Sent { .. })

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use telegraft_formats::results::ResultsError;
-use telegraft_history::{Rule, USUAL_CAUSE};
+use telegraft_history::{EventType, Rule, USUAL_CAUSE};
 
 use super::harness::Harness;
 use super::mistakes::{self as m, Mistake};
@@ -17,6 +17,8 @@ pub(super) struct Evidence {
     violations: Vec<String>,
     /// Whether the history contradicted itself before the first fault. The situation is not the cause then.
     precedes_faults: bool,
+    /// Whether a message has two places that was acknowledged or read before the first fault. No election can have moved it.
+    has_old_message_moved: bool,
 }
 
 impl Evidence {
@@ -27,6 +29,10 @@ impl Evidence {
         let first_fault = harness.first_fault.unwrap_or(Duration::MAX);
         let precedes_faults = verdict.first_shown().is_some_and(|at| at < first_fault);
         let mut found = verdict.violations;
+        let moved = found.iter().filter(|it| it.rule == Rule::Duplicate.name());
+        let has_old_message_moved = moved.flat_map(|it| &it.excerpt).any(|line| {
+            line.kind == EventType::Ok && line.at_ns as f64 / 1e9 < first_fault.as_secs_f64()
+        });
         // Old reads come last, because replicas that differ cause them too. Other violations may follow from earlier ones. Of
         // those that one answer shows, a message that has moved tells most, and then the rule that is easiest to understand.
         found.sort_by_key(|it| {
@@ -45,6 +51,7 @@ impl Evidence {
         Ok(Evidence {
             violations,
             precedes_faults,
+            has_old_message_moved,
         })
     }
 
@@ -59,6 +66,10 @@ impl Evidence {
         let rule = first.and_then(|text| Some(text.split_once(':')?.0));
         let mut causes = exposes.to_vec();
         causes.retain(|mistake| rule.is_some_and(|rule| fits(*mistake, rule)));
+        if self.has_old_message_moved && first.is_some() {
+            causes.retain(|it| [m::REPLAYS, m::SNAPSHOT_NOT_STORED].contains(it));
+            causes.push(m::APPLIES_DIFFERENTLY);
+        }
         let stays = |line: &&str| causes.is_empty() || !line.trim_start().starts_with(USUAL_CAUSE);
         let texts = self.violations.iter();
         let texts = texts.map(|text| Vec::from_iter(text.lines().filter(stays)).join("\n"));
@@ -87,6 +98,10 @@ fn fits(mistake: Mistake, rule: &str) -> bool {
         m::NO_PREV_LOG_TERM,
         m::NO_MINIMUM,
         m::COMMITS_OLD_TERMS,
+        m::ANSWERS_BY_INDEX,
+        m::SNAPSHOT_NOT_STORED,
+        m::INSIDE_SNAPSHOT,
+        m::OLD_SNAPSHOT,
     ];
     match rule.parse() {
         Ok(rule) if is_old_read(rule) => reads,
@@ -110,6 +125,7 @@ mod tests {
                 "{rule}: Something is wrong.\n  {USUAL_CAUSE} A guess."
             )],
             precedes_faults,
+            has_old_message_moved: false,
         };
         let (texts, causes) = evidence.explain(&[m::READS_ALONE, m::FEW_COPIES]);
         (texts[0].contains("A guess"), causes)
@@ -125,5 +141,16 @@ mod tests {
         assert_eq!(explained("lost", true), (true, vec![]));
         assert_eq!(explained("duplicate", false), (true, vec![]));
         assert_eq!(explained("term-went-down", false), (true, vec![]));
+    }
+
+    #[test]
+    fn a_message_from_before_the_faults_that_has_moved_is_not_blamed_on_an_election() {
+        let evidence = Evidence {
+            violations: vec!["duplicate: A message has two seqs.".to_owned()],
+            precedes_faults: false,
+            has_old_message_moved: true,
+        };
+        let (_, causes) = evidence.explain(&[m::NO_PREV_LOG_TERM, m::NO_MINIMUM]);
+        assert_eq!(causes, [m::APPLIES_DIFFERENTLY]);
     }
 }

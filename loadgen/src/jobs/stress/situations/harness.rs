@@ -1,40 +1,37 @@
 //! The actions of the scripts. Each acts on the cluster or waits for an effect, and notes a step for the user.
 
+mod links;
+mod sends;
+
 use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{iter, slice};
 
 use futures_util::future::join_all;
 use serde::Serialize;
-use telegraft_cluster::local::{Hold, LinkCut, LinkFault, LocalCluster, LocalError};
+use telegraft_cluster::local::{Hold, LocalCluster, LocalError};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, Word as _};
-use telegraft_formats::workload::counted;
 use telegraft_generator::driver::START_LIMIT;
 use telegraft_generator::driver::telegraft::inspector::{Inspector, Statuses, leader};
-use telegraft_history::USUAL_CAUSE;
-use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::clients::Clients;
+use super::mistakes::Mistake;
 use super::seen::{Pace, Seen};
-use crate::check::interface::stall::{self, WRONG_LAST_INDEX, Wait};
+use crate::check::interface::stall::Wait;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::leaders::CONFIRMATION;
 use crate::jobs::stress::sequence::Actions;
 
 /// The pause between two polls of the replicas.
 const POLL: Duration = Duration::from_millis(8);
-/// The most sends that begin together. A small server may have a short queue of connections.
-const BURST: usize = 40;
 /// More entries than most programs put into one AppendEntries.
 pub(super) const MANY: usize = 200;
 /// The entries that a cut-off leader cannot commit. They outnumber those that its successors append meanwhile.
 pub(super) const UNCOMMITTED: usize = 25;
-/// How long a send stays open, unless a script gives it up.
-const OPEN_SEND: Duration = Duration::from_secs(60);
 const DEPOSED: &str = "the leader was deposed during a step";
 /// A delay that no message outlasts.
 const FOR_EVER: Duration = Duration::from_secs(3600);
@@ -87,6 +84,10 @@ pub(super) struct Harness {
     pub(super) first_fault: Option<Duration>,
     /// From 1.
     pub(super) nth_try: u32,
+    /// Whether a correct program may lose the script's races in every try, for example because it dials slowly.
+    pub(super) may_skip: bool,
+    /// The script's mistakes, without those that the outcome of a step has ruled out.
+    pub(super) suspects: Vec<Mistake>,
     pub(super) steps: Vec<Step>,
     pub(super) clients: Clients,
     /// The sends that nobody waits for.
@@ -100,6 +101,8 @@ pub(super) struct Harness {
     paused: BTreeSet<NodeId>,
     /// The replicas that have missed the last poll.
     silent: Vec<NodeId>,
+    /// Whether any status had a last index above its applied index.
+    has_shown_unapplied: bool,
     began: Instant,
 }
 
@@ -124,6 +127,8 @@ impl Harness {
             stall_timeout: pace.stall_timeout(false),
             first_fault: None,
             nth_try: 1,
+            may_skip: false,
+            suspects: Vec::new(),
             steps: Vec::new(),
             clients,
             open: JoinSet::new(),
@@ -133,6 +138,7 @@ impl Harness {
             down: BTreeSet::new(),
             paused: BTreeSet::new(),
             silent: Vec::new(),
+            has_shown_unapplied: false,
             began: Instant::now(),
         };
         harness.fault(EventKind::Start, &harness.all(), "start");
@@ -166,13 +172,8 @@ impl Harness {
         let poll = async { Statuses::from_iter(join_all(asked).await.into_iter().flatten()) };
         let statuses = self.clients.readers.live.check_poll(poll).await;
         // A replica may miss a poll on a busy machine, so the scripts go on with its last status.
-        self.silent = Vec::from_iter(
-            self.seen
-                .0
-                .keys()
-                .copied()
-                .filter(|id| !statuses.contains_key(id)),
-        );
+        self.silent = Vec::from_iter(self.seen.0.keys().copied());
+        self.silent.retain(|id| !statuses.contains_key(id));
         for (id, status) in statuses {
             if status.leads() && !(self.seen.leads(id) && self.seen.term(id) == status.term) {
                 let (term, last) = (status.term, status.last_index);
@@ -180,6 +181,7 @@ impl Harness {
                     "{id} leads term {term}, and its log ends at {last}"
                 ));
             }
+            self.has_shown_unapplied |= status.last_index > status.applied_index;
             self.seen.0.insert(id, status);
         }
         Ok(())
@@ -199,7 +201,8 @@ impl Harness {
             if has_happened(&self.seen) || is_last {
                 return Ok(has_happened(&self.seen));
             }
-            sleep(POLL).await;
+            // A poll must fit into the time that a message needs on a slow link.
+            sleep(POLL.min(self.pace.delay / 2)).await;
         }
     }
 
@@ -235,13 +238,14 @@ impl Harness {
     fn go_on(&self, wait: &mut Wait, what: &str) -> Played {
         let is_sound = self.clients.readers.live.wrong().is_empty();
         require(is_sound, "a status showed a violation")?;
-        if !wait.is_over(&self.seen.0) {
-            return Ok(());
-        }
+
         let (mut ids, mut statuses) = (self.linked.clone(), self.seen.0.clone());
         ids.retain(|id| !self.down.contains(id) && !self.paused.contains(id));
-        statuses.retain(|id, _| !self.silent.contains(id));
-        let states = stall::explain(&statuses, &ids);
+        statuses.retain(|id, _| ids.contains(id) && !self.silent.contains(id));
+        if !wait.is_over(&statuses) {
+            return Ok(());
+        }
+        let states = wait.explain(&statuses, &ids);
         Err(Miss::Timeout(format!("{what}{states}")))
     }
 
@@ -275,117 +279,17 @@ impl Harness {
     }
 }
 
-// Links
-impl Harness {
-    fn note_links(&mut self, text: String) {
-        self.first_fault.get_or_insert(self.began.elapsed());
-        (self.clients.readers.journal).nemesis(EventKind::Partition.name(), None, &text);
-        self.note(text);
-    }
-
-    /// Cuts all other links first. A cut breaks the connections, and drops what is on its way.
-    fn relink(&mut self, is_linked: impl Fn(NodeId, NodeId) -> bool) -> Played {
-        let all = self.all();
-        let pairs = all
-            .iter()
-            .flat_map(|from| all.iter().map(|to| (*from, *to)));
-        let pairs = pairs.filter(|(from, to)| from != to);
-        let (linked, cut): (Vec<_>, Vec<_>) = pairs.partition(|(from, to)| is_linked(*from, *to));
-        self.linked = all.clone();
-        self.linked
-            .retain(|id| linked.iter().any(|(from, _)| from == id));
-        let reset = LinkFault::cut(LinkCut::Reset);
-        for (pairs, fault) in [(cut, reset), (linked, LinkFault::default())] {
-            for (from, to) in pairs {
-                self.cluster.set_link(from, to, fault)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Links these replicas with each other at full speed, and cuts all other links.
-    pub(super) fn link_only(&mut self, ids: &[NodeId]) -> Played {
-        self.relink(|from, to| ids.contains(&from) && ids.contains(&to))?;
-        self.note_links(match ids.len() {
-            0 => "cut all links".to_owned(),
-            all if all == self.inspectors.len() => "mend all links".to_owned(),
-            _ => format!("link only {}", list(ids)),
-        });
-        Ok(())
-    }
-
-    /// Links `center` with each of the others, and cuts all other links.
-    pub(super) fn link_star(&mut self, center: NodeId, others: &[NodeId]) -> Played {
-        let is_ray = |from, to| from == center && others.contains(&to);
-        self.relink(|from, to| is_ray(from, to) || is_ray(to, from))?;
-        self.note_links(format!("link only {center} with each of {}", list(others)));
-        Ok(())
-    }
-
-    fn delay(&mut self, from: NodeId, to: NodeId, delay: Duration) -> Played {
-        let fault = LinkFault {
-            delay,
-            ..LinkFault::default()
-        };
-        Ok(self.cluster.set_link(from, to, fault)?)
-    }
-
-    pub(super) fn slow(&mut self, a: NodeId, b: NodeId) -> Played {
-        let delay = self.pace.delay();
-        self.delay(a, b, delay)?;
-        self.delay(b, a, delay)?;
-        let ms = delay.as_millis();
-        self.note_links(format!("delay messages between {a} and {b} by {ms} ms"));
-        Ok(())
-    }
-
-    /// Stops the messages of one direction, also those on their way.
-    pub(super) fn mute(&mut self, from: NodeId, to: NodeId) -> Played {
-        self.delay(from, to, FOR_EVER)?;
-        self.note_links(format!("stop all messages from {from} to {to}"));
-        Ok(())
-    }
-
-    /// Lets new connections wait in the proxy, with their first bytes, until the replicas are linked.
-    pub(super) fn stall(&mut self, a: NodeId, b: NodeId) -> Played {
-        for (from, to) in [(a, b), (b, a)] {
-            (self.cluster).set_link(from, to, LinkFault::cut(LinkCut::Silent))?;
-        }
-        self.note_links(format!("let messages between {a} and {b} wait"));
-        Ok(())
-    }
-
-    fn hold_of(&self, from: NodeId, to: NodeId) -> watch::Sender<Hold> {
-        self.cluster.hold(from, to).expect("the proxies pass bytes")
-    }
-
-    /// Takes a step in holding back the next message from one replica to another, with its connection.
-    pub(super) fn hold(&mut self, from: NodeId, to: NodeId, step: Hold) {
-        self.hold_of(from, to).send_replace(step);
-        self.note_links(match step {
-            Hold::Released => format!("deliver the held message from {from} to {to}"),
-            Hold::Detached => {
-                format!("break the held connection at {from}, so that it dials again")
-            }
-            _ => format!("hold back the next message from {from} to {to}"),
-        });
-    }
-
-    /// Waits until that message is in the proxy.
-    pub(super) async fn held(&mut self, from: NodeId, to: NodeId) -> Played {
-        let hold = self.hold_of(from, to);
-        let is_held = self.within(self.pace.elections(2), |_| *hold.borrow() == Hold::Holding);
-        require(is_held.await?, "no message came that could be held")?;
-        self.look().await
-    }
-}
-
 // Processes
 impl Harness {
     pub(super) async fn kill(&mut self, ids: &[NodeId]) -> Played {
         self.fault(EventKind::Kill, ids, "kill");
         self.down.extend(ids);
         Ok(self.cluster.kill_together(ids).await?)
+    }
+
+    pub(super) async fn restart(&mut self, id: NodeId) -> Played {
+        self.kill(&[id]).await?;
+        self.start(&[id]).await
     }
 
     pub(super) async fn pause(&mut self, id: NodeId) -> Played {
@@ -400,101 +304,6 @@ impl Harness {
             self.cluster.resume(id).await?;
         }
         Ok(())
-    }
-}
-
-// Clients
-impl Harness {
-    /// Sends messages, and waits until all are acknowledged.
-    pub(super) async fn send(&mut self, leader: NodeId, count: usize) -> Played {
-        let (mut left, term) = (count, self.seen.term(leader));
-        let what = format!("{leader} acknowledges {}", counted(count, "send"));
-        let mut wait = Wait::new(self.stall_timeout);
-        // A burst can keep a slow leader from its heartbeats, so later tries are gentler.
-        let most = (BURST >> (self.nth_try - 1)).max(2);
-        while left > 0 {
-            let mut burst = JoinSet::from_iter(
-                (0..left.min(most)).map(|_| self.clients.send(leader, OPEN_SEND)),
-            );
-            while !burst.is_empty() {
-                match timeout(self.pace.elections(1), burst.join_next()).await {
-                    Ok(Some(Ok(true))) => (left, wait) = (left - 1, Wait::new(self.stall_timeout)),
-                    // A new leader may refuse sends for a moment, and a deposed one may never answer.
-                    _ => {
-                        self.linger(POLL).await?;
-                        require(!self.seen.is_deposed(leader, term), DEPOSED)?;
-                        self.go_on(&mut wait, &what)?;
-                    }
-                }
-            }
-        }
-        self.note(what);
-        Ok(())
-    }
-
-    /// Opens one send after the other, without waiting, until the first is acknowledged.
-    pub(super) async fn send_until_acknowledged(&mut self, leader: NodeId) -> Played {
-        for _ in 0..2 * BURST {
-            self.open.spawn(self.clients.send(leader, OPEN_SEND));
-            if let Ok(answer) = timeout(self.pace.delay() / 2, self.open.join_next()).await {
-                let is_acknowledged = matches!(answer, Some(Ok(true)));
-                require(is_acknowledged, "the leader stopped acknowledging sends")?;
-                self.note(format!("{leader} acknowledges the first of several sends"));
-                return Ok(());
-            }
-        }
-        Err(Miss::Chance("the leader acknowledged none of the sends"))
-    }
-
-    /// Begins sends, and waits only until they are in the leader's log. A program may take fewer at a time, or join them.
-    pub(super) async fn open_writes(&mut self, leader: NodeId, count: usize) -> Played {
-        while self.open.try_join_next().is_some() {}
-        if self.offer_writes(leader, count).await? {
-            return Ok(());
-        }
-        let (term, end) = (self.seen.term(leader), self.seen.last(leader));
-        require(
-            self.open.try_join_next().is_none(),
-            "the leader took no more sends",
-        )?;
-        let has_ended = |now: &Seen| now.last(leader) > end || now.is_deposed(leader, term);
-        if self
-            .within(self.pace.stall_timeout(true), has_ended)
-            .await?
-        {
-            return require(self.seen.last(leader) > end, DEPOSED);
-        }
-        Err(Miss::Timeout(format!(
-            "the open sends raise the last_index of {leader} above {end}\n  {USUAL_CAUSE} {WRONG_LAST_INDEX}"
-        )))
-    }
-
-    /// Whether a send that nobody waits for was acknowledged.
-    pub(super) fn has_acknowledged(&mut self) -> bool {
-        iter::from_fn(|| self.open.try_join_next()).any(|answer| matches!(answer, Ok(true)))
-    }
-
-    /// Like [`open_writes`](Self::open_writes), for a leader that may refuse them. Returns whether its log has grown.
-    pub(super) async fn offer_writes(&mut self, leader: NodeId, count: usize) -> Played<bool> {
-        self.look().await?;
-        let (start, mut opened) = (self.seen.last(leader), 0);
-        while opened < count {
-            for _ in 0..BURST.min(count - opened) {
-                self.open.spawn(self.clients.send(leader, OPEN_SEND));
-                opened += 1;
-            }
-            let is_done =
-                |now: &Seen| now.last(leader) >= start + opened as u64 || !now.leads(leader);
-            if !self.within(self.pace.elections(1), is_done).await? || !self.seen.leads(leader) {
-                break;
-            }
-        }
-        let last = self.seen.last(leader);
-        let sends = counted(opened, "send");
-        self.note(format!(
-            "open {sends} at {leader}, whose log then ends at {last}"
-        ));
-        Ok(last > start)
     }
 }
 
@@ -580,11 +389,10 @@ impl Actions for Harness {
 
     async fn ask_old_leader(&mut self, old: NodeId) -> Played {
         self.note(format!("ask {old} to read"));
-        let read = self
-            .clients
-            .read(old, self.pace.elections(1) + self.pace.delay());
+        let limit = self.pace.elections(1) + self.pace.round_trips(1) / 2;
+        let read = self.clients.read(old, limit);
         let waking = async {
-            sleep(self.pace.delay()).await;
+            sleep(self.pace.round_trips(1) / 2).await;
             self.resume(old).await
         };
         tokio::join!(read, waking).1
@@ -612,12 +420,8 @@ impl Harness {
         self.link_only(&self.all())?;
         for id in self.all() {
             self.resume(id).await?;
-            for hold in self
-                .all()
-                .into_iter()
-                .filter_map(|to| self.cluster.hold(id, to))
-            {
-                hold.send_replace(Hold::Released);
+            for to in self.without(&[id]) {
+                self.hold_of(id, to).send_replace(Hold::Released);
             }
         }
         self.start(&Vec::from_iter(self.down.clone())).await?;

@@ -30,8 +30,8 @@ pub(super) const ANSWERS_BY_INDEX: Mistake = Mistake {
     rule: "Figure 2, Leaders: answer after the client's own entry is applied. Compare its term.",
 };
 pub(super) const WRONG_CATCH_UP: Mistake = Mistake {
-    what: "A follower that catches up skips or repeats entries.",
-    rule: "Figure 2, All Servers: apply each entry once, in order, up to commitIndex.",
+    what: "A follower that catches up skips or repeats entries, or installs a snapshot wrongly.",
+    rule: "Figure 2, All Servers: apply each entry once, in order, up to commitIndex. Figure 13: a snapshot replaces the state.",
 };
 pub(super) const LOG_NOT_STORED: Mistake = Mistake {
     what: "Entries are not stored, or are stored only after the answer.",
@@ -100,4 +100,26 @@ pub(super) const KEEPS_MATCH_INDEX: Mistake = Mistake {
 pub(super) const OLD_REPLIES: Mistake = Mistake {
     what: "A leader counts a reply to AppendEntries of its earlier term.",
     rule: "Figure 2, State: matchIndex belongs to one term. Drop replies to requests of earlier terms.",
+};
+pub(super) const TAKES_OLD_TERM: Mistake = Mistake {
+    what: "A replica takes the term of a reply because it is above that of the request.",
+    rule: "Figure 2, All Servers: compare the term of a reply with currentTerm when the reply arrives.",
+};
+pub(super) const SNAPSHOT_NOT_STORED: Mistake = Mistake {
+    what: "A follower does not store an installed snapshot with its last index and term, or does not load it at a restart.",
+    rule: "Figure 13, 5 and §7: a snapshot replaces entries, so it is on stable storage before they are discarded.",
+};
+pub(super) const INSIDE_SNAPSHOT: Mistake = Mistake {
+    what: "A follower mishandles an AppendEntries that begins inside its snapshot.",
+    rule: "§7: the entries of a snapshot are committed, so they match the leader's. Keep them, and the entries after them.",
+};
+pub(super) const OLD_SNAPSHOT: Mistake = Mistake {
+    what: "A follower installs a snapshot that is older than its own state, and drops later entries.",
+    rule: "Figure 13, 6 and §7: keep the entries that follow a snapshot, and ignore one whose entries are already committed.",
+};
+/// No script aims at this one. Any situation can show it.
+pub(super) const APPLIES_DIFFERENTLY: Mistake = Mistake {
+    what: "A message that was committed before the first fault has two places. So the replicas may have applied the same log \
+           differently, for example by skipping an entry.",
+    rule: "Figure 2, All Servers: apply each entry once, in order, up to commitIndex.",
 };

@@ -4,7 +4,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `scripts.rs`, `mistakes.rs` | the situations, and the mistakes that they expose |
-//! | `harness.rs`, `seen.rs`, `clients.rs` | the actions of the scripts |
+//! | `harness.rs`, `harness/`, `seen.rs`, `clients.rs` | the actions of the scripts |
 //! | `tries.rs`, `evidence.rs` | trying a script until it is reached; the violations of a try, and the mistakes that fit them |
 //! | `report.rs` | the printed lines, and `situations.json` |
 
@@ -25,8 +25,6 @@ pub use report::{Outcome, Report};
 pub(super) use scripts::ALL;
 use scripts::Script;
 use telegraft_cluster::local::Links;
-use telegraft_cluster::node::Mailbox;
-use telegraft_cluster::say;
 use telegraft_formats::results::ResultsError;
 use telegraft_generator::engine::Stop;
 use tries::Runner;
@@ -74,17 +72,9 @@ impl Request {
 
     /// Returns the command that runs some situations again.
     fn command(&self, names: &[&str]) -> String {
-        let mut words = vec!["telegraft stress".to_owned()];
-        words.extend(self.job.system.file().map(|file| file.option()));
-        if self.job.mailbox != Mailbox::default() {
-            words.push(format!("--mailbox {}", self.job.mailbox));
-        }
-        words.extend(self.job.added.node_arguments());
-        let (replicas, names) = (self.job.replicas, names.join(","));
-        format!(
-            "{} --replicas {replicas} --situations {names}",
-            words.join(" ")
-        )
+        let (options, replicas) = (self.job.system_options(), self.job.replicas);
+        let names = names.join(",");
+        format!("telegraft stress{options} --replicas {replicas} --situations {names}")
     }
 }
 
@@ -113,9 +103,7 @@ pub fn run<'a>(
         let mut runner = Runner::new(request, new_nonce()?, histories, data.clone());
         let mut finished = Vec::new();
         let playing = async {
-            if let Some(election) = runner.measure_pace().await?.filter(|_| !job.quiet) {
-                say!("an election takes about {} ms", election.as_millis());
-            }
+            runner.measure_pace().await?;
             for script in &request.scripts {
                 let result = runner.result(script).await?;
                 show(&result.line());

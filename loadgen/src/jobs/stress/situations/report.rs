@@ -117,10 +117,14 @@ impl SituationResult {
             let text = text.into_iter().flat_map(|text| text.lines());
             lines.extend(text.map(|line| format!("    {}", printable(&line.replace('\t', "  ")))));
         }
-        if !self.causes.is_empty() {
-            lines.push("  The usual causes in this situation:".to_owned());
-            list(&self.causes, lines);
-        }
+        lines.extend(match self.causes.len() {
+            0 => None,
+            1 => Some("  The usual cause in this situation:".to_owned()),
+            _ => {
+                Some("  The observations single out no cause. These mistakes fit them:".to_owned())
+            }
+        });
+        list(&self.causes, lines);
         let logs = self.data.as_ref().map(|data| data.join("node-<id>.log"));
         for (name, path) in [("History", &self.history), ("Logs", &logs)] {
             lines.extend(path.iter().map(|it| format!("  {name}: {}", it.display())));
@@ -197,12 +201,11 @@ impl Report {
         use Outcome::{Failed, NotReached, Passed, Skipped, Violated};
         let mut lines = vec![String::new()];
         self.wrong().for_each(|result| result.details(&mut lines));
-        let count = |of| self.situations.iter().filter(|it| it.outcome == of).count();
-        let counts = [Passed, Violated, Failed, NotReached, Skipped].map(|of| (count(of), of));
-        let counts = counts
-            .iter()
-            .filter(|(count, of)| *count > 0 || *of == Passed);
-        let counts: Vec<String> = counts.map(|(count, of)| format!("{count} {of}")).collect();
+        let mut counts = Vec::new();
+        for of in [Passed, Violated, Failed, NotReached, Skipped] {
+            let count = self.situations.iter().filter(|it| it.outcome == of).count();
+            counts.extend((count > 0 || of == Passed).then(|| format!("{count} {of}")));
+        }
         let outcome = self.outcome().to_string().to_uppercase();
         lines.push(format!(
             "{outcome} ({}): {}",

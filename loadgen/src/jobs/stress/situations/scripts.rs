@@ -1,7 +1,8 @@
 //! The situations. Each is a script for a fresh cluster, to be read beside the extended Raft paper.
 //!
 //! A script only brings a situation about. It asserts nothing about the program: the check of the history judges the answers.
-//! `../sequence.rs` has the five that an ordinary run has too, and `harness.rs` has the actions. After a script, the harness repairs everything and reads all messages.
+//! `../sequence.rs` has the five that an ordinary run has too, and `harness.rs` has the actions. After a script, the
+//! harness repairs everything and reads all messages.
 
 use futures_util::future::LocalBoxFuture;
 use telegraft_cluster::local::Hold;
@@ -24,8 +25,18 @@ pub(in crate::jobs::stress) struct Script {
     pub(super) play: fn(&mut Harness) -> LocalBoxFuture<'_, Played>,
 }
 
+/// The mistakes that the return of an old leader exposes. The first needs a restart.
+const OLD_LEADER: &[Mistake] = &[
+    m::TERM_NOT_STORED,
+    m::VOTES_BY_LENGTH,
+    m::STAYS_LEADER,
+    m::ACCEPTS_OLD_TERM,
+    m::NO_PREV_LOG_TERM,
+    m::ANSWERS_BY_INDEX,
+];
+
 /// The simple situations come first, because a basic mistake shows in many later ones too.
-pub(in crate::jobs::stress) static ALL: [Script; 19] = [
+pub(in crate::jobs::stress) static ALL: [Script; 25] = [
     Script {
         name: "isolated-leader",
         text: Situation::IsolatedLeader.text(),
@@ -72,19 +83,14 @@ pub(in crate::jobs::stress) static ALL: [Script; 19] = [
         name: "old-leader",
         text: "the old leader returns to one follower only",
         replicas: 3,
-        exposes: &[m::VOTES_BY_LENGTH, m::STAYS_LEADER, m::ACCEPTS_OLD_TERM],
+        exposes: OLD_LEADER.split_at(1).1,
         play: |h| Box::pin(old_leader(h, Restart::No)),
     },
     Script {
         name: "old-leader-restart",
         text: "the old leader returns to a restarted follower",
         replicas: 3,
-        exposes: &[
-            m::TERM_NOT_STORED,
-            m::VOTES_BY_LENGTH,
-            m::STAYS_LEADER,
-            m::ACCEPTS_OLD_TERM,
-        ],
+        exposes: OLD_LEADER,
         play: |h| Box::pin(old_leader(h, Restart::Yes)),
     },
     Script {
@@ -141,7 +147,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 19] = [
         text: "an AppendEntries arrives after later ones",
         replicas: 3,
         exposes: &[m::ALWAYS_TRUNCATES],
-        play: |h| Box::pin(late_entries(h)),
+        play: |h| Box::pin(late_request(h, Late::Entries)),
     },
     Script {
         name: "late-vote",
@@ -149,6 +155,48 @@ pub(in crate::jobs::stress) static ALL: [Script; 19] = [
         replicas: 3,
         exposes: &[m::OLD_VOTES],
         play: |h| Box::pin(late_vote(h)),
+    },
+    Script {
+        name: "late-refusal",
+        text: "a refusal of AppendEntries arrives two terms later",
+        replicas: 3,
+        exposes: &[m::TAKES_OLD_TERM],
+        play: |h| Box::pin(late_refusal(h, Restart::No)),
+    },
+    Script {
+        name: "late-vote-refusal",
+        text: "a refusal of a vote arrives two terms later",
+        replicas: 3,
+        exposes: &[m::TAKES_OLD_TERM],
+        play: |h| Box::pin(late_refusal(h, Restart::Yes)),
+    },
+    Script {
+        name: "snapshot-restart",
+        text: "a follower installs a snapshot, restarts, and leads",
+        replicas: 3,
+        exposes: &[m::SNAPSHOT_NOT_STORED, m::WRONG_CATCH_UP],
+        play: |h| Box::pin(snapshot_restart(h)),
+    },
+    Script {
+        name: "snapshot-ahead",
+        text: "a follower's snapshot is ahead of the new leader's",
+        replicas: 3,
+        exposes: &[m::INSIDE_SNAPSHOT, m::OLD_SNAPSHOT],
+        play: |h| Box::pin(snapshot_ahead(h)),
+    },
+    Script {
+        name: "snapshot-late-entries",
+        text: "an AppendEntries arrives after a newer snapshot",
+        replicas: 3,
+        exposes: &[m::INSIDE_SNAPSHOT, m::ALWAYS_TRUNCATES],
+        play: |h| Box::pin(late_request(h, Late::CoveredEntries)),
+    },
+    Script {
+        name: "snapshot-late",
+        text: "a snapshot arrives after a newer one",
+        replicas: 3,
+        exposes: &[m::OLD_SNAPSHOT, m::ALWAYS_TRUNCATES],
+        play: |h| Box::pin(late_request(h, Late::Snapshot)),
     },
     Script {
         name: "leads-twice",
@@ -176,6 +224,15 @@ enum Restart {
 enum Reply {
     InTime,
     Late,
+}
+
+/// The request that reaches a follower late.
+#[derive(PartialEq)]
+enum Late {
+    Entries,
+    /// Entries that the follower's snapshot has by then.
+    CoveredEntries,
+    Snapshot,
 }
 
 /// §5.4.1. The voter keeps hearing from the leader, so the outdated replica is the only candidate.
@@ -210,7 +267,14 @@ async fn old_leader(h: &mut Harness, restart: Restart) -> Played {
     if restart == Restart::Yes {
         h.start(&[follower]).await?;
     }
-    h.serve(&[old, follower]).await.map(drop)
+    // The old leader wins only by a mistake of terms or votes. If it loses, the follower must repair its log.
+    let ruled_out = if h.serve(&[old, follower]).await? == old {
+        [m::NO_PREV_LOG_TERM, m::ANSWERS_BY_INDEX]
+    } else {
+        [m::VOTES_BY_LENGTH, m::STAYS_LEADER]
+    };
+    h.suspects.retain(|it| !ruled_out.contains(it));
+    Ok(())
 }
 
 /// Other messages are committed at the indexes for which the old leader's clients wait.
@@ -233,28 +297,38 @@ async fn two_elections(h: &mut Harness, restart: Restart) -> Played {
     h.open_writes(old, UNCOMMITTED).await?;
     let second = h.serve(&[a, b]).await?;
     h.send(second, 5).await?;
-    h.kill(&[second]).await?;
-    h.start(&[second]).await?;
-    let third = h.serve(&[a, b]).await?;
-    if restart == Restart::Yes {
-        h.kill(&[old]).await?;
-        h.start(&[old]).await?;
-    }
+    h.restart(second).await?;
+    let third = if restart == Restart::Yes {
+        let third = h.serve(&[a, b]).await?;
+        h.restart(old).await?;
+        third
+    } else {
+        // The third leader commits nothing before it meets the old one. Otherwise it might take a snapshot, and send that
+        // instead of the AppendEntries that the old leader must refuse.
+        h.slow(a, b)?;
+        h.elect(&[a, b]).await?
+    };
     h.promote(old, third).await
+}
+
+/// Commits an entry on a leader and one follower, and cuts all links before the follower learns of the commit.
+async fn commit_unannounced(h: &mut Harness, leader: NodeId, follower: NodeId) -> Played {
+    h.link_only(&[leader, follower])?;
+    h.slow(leader, follower)?;
+    h.send(leader, 1).await?;
+    h.link_only(&[])?;
+    h.look().await?;
+    let is_unaware = h.seen.applied(follower) < h.seen.last(follower);
+    require(is_unaware, "the follower learned of the commit")
 }
 
 /// §8. The next leader has an acknowledged entry, and does not know that it is committed.
 async fn read_at_election(h: &mut Harness) -> Played {
     let [old, next, outdated] = h.begin().await?;
-    h.link_only(&[old, next])?;
-    h.slow(old, next)?;
-    h.send(old, 1).await?;
+    commit_unannounced(h, old, next).await?;
     h.link_only(&[next, outdated])?;
     h.slow(next, outdated)?;
     h.kill(&[old]).await?;
-    h.look().await?;
-    let is_unaware = h.seen.applied(next) < h.seen.last(next);
-    require(is_unaware, "the follower learned of the commit")?;
     h.serve(&[next, outdated]).await.map(drop)
 }
 
@@ -361,7 +435,7 @@ async fn figure_8(h: &mut Harness) -> Played {
             "the leader sent all {old} old entries together with one of its own term"
         )));
     }
-    h.linger(h.pace.delay()).await?;
+    h.linger(h.pace.round_trips(1) / 2).await?;
     let has_told_nobody = has_committed && !h.has_acknowledged();
     // (d) S5 is elected again, and overwrites them.
     h.link_only(&[s5, voter])?;
@@ -380,12 +454,21 @@ async fn figure_8(h: &mut Harness) -> Played {
     })
 }
 
-/// §5.3. Only the follower has the last acknowledged entries when an old AppendEntries reaches it.
-async fn late_entries(h: &mut Harness) -> Played {
+/// §5.3 and §7. Only the follower has the last acknowledged entries when an old request reaches it.
+async fn late_request(h: &mut Harness, late: Late) -> Played {
     let [old, follower, outdated] = h.begin().await?;
     let (term, start) = (h.seen.term(old), h.seen.last(old));
-    h.hold(old, follower, Hold::Wanted);
-    h.open_writes(old, 1).await?;
+    h.may_skip = late != Late::Entries;
+    if late == Late::Snapshot {
+        // The leader discards the entries that the follower misses, so its first request has a snapshot.
+        h.kill(&[follower]).await?;
+        h.send_to_snapshot(old, 0).await?;
+        h.hold(old, follower, Hold::Wanted);
+        h.start(&[follower]).await?;
+    } else {
+        h.hold(old, follower, Hold::Wanted);
+        h.open_writes(old, 1).await?;
+    }
     h.held(old, follower).await?;
     // A program with one connection must dial again before the follower times out. So every second try waits for no other one.
     let is_overtaken = h.within(h.pace.round_trips(h.nth_try % 2), |now| {
@@ -399,6 +482,9 @@ async fn late_entries(h: &mut Harness) -> Played {
     })
     .await?;
     h.link_only(&[old, follower])?;
+    if late != Late::Entries {
+        h.send_to_snapshot(old, 0).await?;
+    }
     h.send(old, 3).await?;
     h.slow(old, follower)?;
     h.send(old, 1).await?;
@@ -408,7 +494,72 @@ async fn late_entries(h: &mut Harness) -> Played {
     h.hold(old, follower, Hold::Released);
     h.linger(h.pace.round_trips(1)).await?;
     h.link_only(&[follower, outdated])?;
-    h.serve(&[follower, outdated]).await.map(drop)
+    if h.serve(&[follower, outdated]).await? == follower && late != Late::Entries {
+        // The follower's state machine may still have what its log has lost. The other replica has only that log.
+        h.promote(outdated, follower).await?;
+    }
+    Ok(())
+}
+
+/// §7. The snapshot has the leader's whole log, so no later entry makes the follower store it again.
+async fn snapshot_restart(h: &mut Harness) -> Played {
+    let [leader, follower, _] = h.begin().await?;
+    let start = h.seen.last(leader);
+    h.kill(&[follower]).await?;
+    h.send_to_snapshot(leader, 0).await?;
+    h.start(&[follower]).await?;
+    h.until("the follower catches up", |now| {
+        now.applied(follower) > start
+    })
+    .await?;
+    h.restart(follower).await?;
+    h.promote(follower, leader).await
+}
+
+/// §7. Only the old leader knows that the last entry of its snapshot is committed. Both logs then get different entries, so
+/// that the next leader must go back, and may go back into that snapshot.
+async fn snapshot_ahead(h: &mut Harness) -> Played {
+    let [old, next, voter] = h.begin().await?;
+    h.may_skip = true;
+    h.send_to_snapshot(old, 1).await?;
+    commit_unannounced(h, old, next).await?;
+    h.offer_writes(old, 3).await?;
+    elect_in_vain(h, voter, next).await?;
+    h.offer_writes(next, 3).await?;
+    // After another election, nextIndex points past the different entries.
+    h.restart(next).await?;
+    h.link_only(&[old, next])?;
+    h.serve(&[old, next]).await.map(drop)
+}
+
+/// §5.1. A follower refuses a request of the old leader, whose term is lower. The refusal arrives after another election. After a
+/// restart, the request is for a vote.
+async fn late_refusal(h: &mut Harness, restart: Restart) -> Played {
+    let [old, a, b] = h.begin().await?;
+    h.may_skip = true;
+    h.link_only(&[a, b])?;
+    if restart == Restart::Yes {
+        // The old leader will ask in the next term, so the others must pass that one.
+        h.kill(&[old]).await?;
+        let second = h.elect(&[a, b]).await?;
+        h.restart(second).await?;
+    }
+    let new = h.serve(&[a, b]).await?;
+    let follower = if new == a { b } else { a };
+    let is_behind = h.seen.term(old) < h.seen.term(follower);
+    require(is_behind, "the old leader began a new term by itself")?;
+    h.hold(follower, old, Hold::Wanted);
+    h.link_star(follower, &[old, new])?;
+    if restart == Restart::Yes {
+        h.start(&[old]).await?;
+    }
+    h.held(follower, old).await?;
+    h.link_only(&[old, new])?;
+    h.restart(new).await?;
+    h.serve(&[old, new]).await?;
+    h.link_only(&[])?;
+    h.hold(follower, old, Hold::Released);
+    h.linger(h.pace.round_trips(1)).await
 }
 
 /// §5.2. A vote is held back. The others commit entries, and the candidate gets the vote in a later election.

@@ -52,33 +52,49 @@ impl Seen {
     }
 }
 
-/// The time from the loss of the leader until another replica leads. All times of a script follow from it.
+/// The delays of a slow link for programs that give up their calls soon. With the first, a round trip takes as long as in the
+/// networks of courses.
+const SHORT_DELAYS: [Duration; 2] = [Duration::from_millis(12), Duration::from_millis(4)];
+
+/// The times of a script, which follow from those of the program.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Pace(pub(super) Duration);
+pub(super) struct Pace {
+    /// The time from the loss of the leader until another replica leads.
+    election: Duration,
+    /// The delay of a slow link. A script can act while a message is on its way, and replies still arrive in time.
+    pub(super) delay: Duration,
+}
 
 impl Pace {
-    /// The pace until one is measured.
-    pub(super) const ASSUMED: Pace = Pace(Duration::from_secs(2));
-    /// A measured election may be shorter by chance, if it had begun before the leader was cut off.
-    pub(super) const SHORTEST: Pace = Pace(Duration::from_millis(150));
+    /// The time of an election until one is measured.
+    pub(super) const ASSUMED: Duration = Duration::from_secs(2);
+
+    pub(super) fn new(election: Duration) -> Pace {
+        // A measured election may be shorter by chance, if it had begun before the leader was cut off.
+        let election = election.max(Duration::from_millis(150));
+        let delay = usual_delay(election);
+        Pace { election, delay }
+    }
+
+    /// Takes the next shorter delay. Returns false if there is none.
+    pub(super) fn shorten_delay(&mut self) -> bool {
+        let shorter = SHORT_DELAYS.into_iter().find(|it| *it < self.delay);
+        self.delay = shorter.unwrap_or(self.delay);
+        shorter.is_some()
+    }
 
     pub(super) fn elections(self, count: u32) -> Duration {
-        self.0 * count
+        self.election * count
     }
 
-    /// The delay of a slow link. A script can act while a message is on its way, and votes still arrive in time.
-    pub(super) fn delay(self) -> Duration {
-        (self.0 / 5).clamp(Duration::from_millis(20), Duration::from_millis(100))
-    }
-
-    /// The time of round trips on a slow link.
+    /// The time of round trips with the usual delay. It leaves a program time to act on the messages.
     pub(super) fn round_trips(self, count: u32) -> Duration {
-        self.delay() * 2 * count
+        usual_delay(self.election) * 2 * count
     }
 
     /// Multiplies the time that a cluster has for its recovery.
     pub(super) fn slowness(self) -> u32 {
-        self.0.div_duration_f64(Pace::ASSUMED.0).ceil().max(1.0) as u32
+        self.election.div_duration_f64(Pace::ASSUMED).ceil() as u32
     }
 
     /// How long a cluster may stand still while a script waits for it. Some programs dial again only after ten seconds. A
@@ -90,4 +106,8 @@ impl Pace {
             Duration::from_secs(15) + self.elections(10)
         }
     }
+}
+
+fn usual_delay(election: Duration) -> Duration {
+    (election / 5).min(Duration::from_millis(100))
 }

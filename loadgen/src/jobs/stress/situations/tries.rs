@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::local::LocalCluster;
+use telegraft_cluster::say;
 use telegraft_formats::results::ResultsError;
 use telegraft_generator::engine::Stop;
 use tokio::time::Instant;
@@ -19,6 +20,7 @@ use super::seen::Pace;
 use super::{LINKS, Request, USUAL_REPLICAS};
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
+use crate::jobs::stress::sequence::Actions as _;
 use crate::launch::Spec;
 
 /// The most tries of a script. One in which an election goes another way takes only seconds.
@@ -49,7 +51,7 @@ impl<'a> Runner<'a> {
             nonce,
             histories,
             data,
-            pace: Pace::ASSUMED,
+            pace: Pace::new(Pace::ASSUMED),
             is_wrong: false,
         }
     }
@@ -87,30 +89,40 @@ impl<'a> Runner<'a> {
         Ok(Harness::new(cluster, clients, self.pace))
     }
 
-    /// Times two elections, and takes the shorter one, because the other may have had a split vote. If the program fails
-    /// here, the situations will say how.
-    pub(super) async fn measure_pace(&mut self) -> Result<Option<Duration>, StressError> {
+    /// Times two elections, and takes the shorter one, because the other may have had a split vote. Then tries elections on a
+    /// slow link, with ever shorter delays: a program may give up a call before its reply arrives. If the program fails here,
+    /// the situations will say how.
+    pub(super) async fn measure_pace(&mut self) -> Result<(), StressError> {
         if self.request.job.replicas < USUAL_REPLICAS {
-            return Ok(None);
+            return Ok(());
         }
         let (history, data) = self.files("pace");
         let mut harness = self.harness(USUAL_REPLICAS, &history, &data).await?;
         let mut times = Vec::new();
         for _ in 0..MAX_TRIES {
-            match time_election(&mut harness).await {
-                Ok(time) => times.push(time),
+            let is_slow = times.len() == 2;
+            match replace_leader(&mut harness, is_slow).await {
+                Ok(_) if is_slow => {
+                    self.pace = harness.pace;
+                    break;
+                }
+                Ok(time) => {
+                    times.push(time);
+                    self.pace = Pace::new(time.min(times[0]));
+                    harness.pace = self.pace;
+                }
+                Err(Miss::Timeout(_)) if is_slow && harness.pace.shorten_delay() => {}
                 Err(Miss::Chance(_)) => {}
                 Err(_) => break,
-            }
-            if times.len() == 2 {
-                break;
             }
         }
         drop(harness);
         let _ = (fs::remove_file(history), fs::remove_dir_all(data));
-        let shortest = times.into_iter().min();
-        self.pace = shortest.map_or(self.pace, |time| Pace(time.max(Pace::SHORTEST.0)));
-        Ok(shortest)
+        if let Some(time) = times.iter().min().filter(|_| !self.request.job.quiet) {
+            let (time, delay) = (time.as_millis(), self.pace.delay.as_millis());
+            say!("an election takes about {time} ms, and slow links get a delay of {delay} ms");
+        }
+        Ok(())
     }
 
     /// Tries a script until it has an outcome.
@@ -128,6 +140,10 @@ impl<'a> Runner<'a> {
             let played = match self.harness(replicas, &history, &data).await {
                 Ok(mut harness) => {
                     harness.stall_timeout = self.pace.stall_timeout(self.is_wrong);
+                    if timeouts > 0 {
+                        // The program's calls may get through a slow link only now and then.
+                        harness.pace.shorten_delay();
+                    }
                     play(script, harness, &history, &mut result).await?
                 }
                 // The outcomes so far must not get lost.
@@ -173,13 +189,19 @@ impl<'a> Runner<'a> {
     }
 }
 
-async fn time_election(harness: &mut Harness) -> Played<Duration> {
-    let [old, a, b] = harness.begin().await?;
+/// Cuts the leader off, and returns the time until another replica leads. On a slow link, that one must also serve.
+async fn replace_leader(harness: &mut Harness, is_slow: bool) -> Played<Duration> {
+    harness.link_only(&harness.all())?;
+    harness.stall_timeout = harness.pace.stall_timeout(false);
+    let [_, a, b] = harness.begin().await?;
     harness.link_only(&[a, b])?;
     let cut = Instant::now();
-    harness.elect(&[a, b]).await?;
-    let time = cut.elapsed();
-    harness.link_only(&[old, a, b]).map(|()| time)
+    if is_slow {
+        harness.stall_timeout = harness.pace.stall_timeout(true);
+        harness.slow(a, b)?;
+        harness.serve(&[a, b]).await?;
+    }
+    harness.elect(&[a, b]).await.map(|_| cut.elapsed())
 }
 
 /// Makes one try, and puts its steps and violations into `outcome`. Violations count even if the situation was not reached.
@@ -190,7 +212,12 @@ async fn play(
     result: &mut SituationResult,
 ) -> Result<Played, StressError> {
     harness.nth_try = result.tries;
-    let mut played = (script.play)(&mut harness).await;
+    harness.suspects = script.exposes.to_vec();
+    let may_skip = |harness: &Harness| harness.may_skip && harness.nth_try > MAX_TRIES / 2;
+    let mut played = match (script.play)(&mut harness).await {
+        Err(Miss::Chance(why)) if may_skip(&harness) => Err(Miss::Design(why.to_owned())),
+        played => played,
+    };
     played = harness.confirm_rivals().await.and(played);
     // A cluster that has broken a promise may never recover, so check before waiting for that.
     if !Evidence::of(&harness, history).await?.is_empty() {
@@ -202,12 +229,8 @@ async fn play(
     let evidence = Evidence::of(&harness, history).await?;
     // The place of a crash tells more than the situation.
     result.has_crashed = matches!(played, Err(Miss::Crash(_)));
-    let exposes = if result.has_crashed {
-        &[]
-    } else {
-        script.exposes
-    };
-    (result.violations, result.causes) = evidence.explain(exposes);
+    harness.suspects.retain(|_| !result.has_crashed);
+    (result.violations, result.causes) = evidence.explain(&harness.suspects);
     result.steps = std::mem::take(&mut harness.steps);
     Ok(played)
 }

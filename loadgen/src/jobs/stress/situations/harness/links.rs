@@ -1,0 +1,114 @@
+//! The actions on the links between replicas.
+
+use std::time::Duration;
+
+use telegraft_cluster::local::{Hold, LinkCut, LinkFault};
+use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::{EventKind, Word as _};
+use tokio::sync::watch;
+
+use super::{Actions as _, FOR_EVER, Harness, Played, list, require};
+
+impl Harness {
+    fn note_links(&mut self, text: String) {
+        self.first_fault.get_or_insert(self.began.elapsed());
+        (self.clients.readers.journal).nemesis(EventKind::Partition.name(), None, &text);
+        self.note(text);
+    }
+
+    /// Cuts all other links first. A cut breaks the connections, and drops what is on its way.
+    fn relink(&mut self, is_linked: impl Fn(NodeId, NodeId) -> bool) -> Played {
+        let all = self.all();
+        let pairs = all
+            .iter()
+            .flat_map(|from| all.iter().map(|to| (*from, *to)));
+        let pairs = pairs.filter(|(from, to)| from != to);
+        let (linked, cut): (Vec<_>, Vec<_>) = pairs.partition(|(from, to)| is_linked(*from, *to));
+        self.linked = all.clone();
+        self.linked
+            .retain(|id| linked.iter().any(|(from, _)| from == id));
+        let reset = LinkFault::cut(LinkCut::Reset);
+        for (pairs, fault) in [(cut, reset), (linked, LinkFault::default())] {
+            for (from, to) in pairs {
+                self.cluster.set_link(from, to, fault)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Links these replicas with each other at full speed, and cuts all other links.
+    pub(in super::super) fn link_only(&mut self, ids: &[NodeId]) -> Played {
+        self.relink(|from, to| ids.contains(&from) && ids.contains(&to))?;
+        self.note_links(match ids.len() {
+            0 => "cut all links".to_owned(),
+            all if all == self.inspectors.len() => "mend all links".to_owned(),
+            _ => format!("link only {}", list(ids)),
+        });
+        Ok(())
+    }
+
+    /// Links `center` with each of the others, and cuts all other links.
+    pub(in super::super) fn link_star(&mut self, center: NodeId, others: &[NodeId]) -> Played {
+        let is_ray = |from, to| from == center && others.contains(&to);
+        self.relink(|from, to| is_ray(from, to) || is_ray(to, from))?;
+        self.note_links(format!("link only {center} with each of {}", list(others)));
+        Ok(())
+    }
+
+    fn delay(&mut self, from: NodeId, to: NodeId, delay: Duration) -> Played {
+        let fault = LinkFault {
+            delay,
+            ..LinkFault::default()
+        };
+        Ok(self.cluster.set_link(from, to, fault)?)
+    }
+
+    pub(in super::super) fn slow(&mut self, a: NodeId, b: NodeId) -> Played {
+        let delay = self.pace.delay;
+        self.delay(a, b, delay)?;
+        self.delay(b, a, delay)?;
+        let ms = delay.as_millis();
+        self.note_links(format!("delay messages between {a} and {b} by {ms} ms"));
+        Ok(())
+    }
+
+    /// Stops the messages of one direction, also those on their way.
+    pub(in super::super) fn mute(&mut self, from: NodeId, to: NodeId) -> Played {
+        self.delay(from, to, FOR_EVER)?;
+        self.note_links(format!("stop all messages from {from} to {to}"));
+        Ok(())
+    }
+
+    /// Lets new connections wait in the proxy, with their first bytes, until the replicas are linked.
+    pub(in super::super) fn stall(&mut self, a: NodeId, b: NodeId) -> Played {
+        for (from, to) in [(a, b), (b, a)] {
+            (self.cluster).set_link(from, to, LinkFault::cut(LinkCut::Silent))?;
+        }
+        self.note_links(format!("let messages between {a} and {b} wait"));
+        Ok(())
+    }
+
+    pub(super) fn hold_of(&self, from: NodeId, to: NodeId) -> watch::Sender<Hold> {
+        self.cluster.hold(from, to).expect("the proxies pass bytes")
+    }
+
+    /// Takes a step in holding back the next message from one replica to another, with its connection.
+    pub(in super::super) fn hold(&mut self, from: NodeId, to: NodeId, step: Hold) {
+        self.hold_of(from, to).send_replace(step);
+        self.note_links(match step {
+            Hold::Released => format!("deliver the held message from {from} to {to}"),
+            Hold::Detached => {
+                format!("break the held connection at {from}, so that it dials again")
+            }
+            _ => format!("hold back the next message from {from} to {to}"),
+        });
+    }
+
+    /// Waits until that message is in the proxy.
+    pub(in super::super) async fn held(&mut self, from: NodeId, to: NodeId) -> Played {
+        let hold = self.hold_of(from, to);
+        let is_held = self.within(self.pace.elections(4), |_| *hold.borrow() == Hold::Holding);
+        require(is_held.await?, "no message came that could be held")?;
+        self.look().await
+    }
+}
