@@ -118,7 +118,6 @@ pub(super) struct StressClient {
     world: Arc<StressWorld>,
     /// The client's number, unique in the run.
     number: u32,
-
     /// The client's current process in the history.
     process: u64,
     caller: Caller,
@@ -141,8 +140,7 @@ pub(super) struct StressClient {
 }
 
 impl StressClient {
-    /// Creates a client.  Every second client uses a
-    /// WebSocket, if the system has them.
+    /// Creates a client. Every second one uses a WebSocket, if the system has them.
     pub(super) fn new(
         world: Arc<StressWorld>,
         number: u32,

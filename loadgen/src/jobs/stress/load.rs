@@ -79,7 +79,6 @@ pub(super) struct Running<'a> {
     pub(super) plan: &'a Plan,
     pub(super) place: &'a Workplace,
     pub(super) journal: Arc<Journal>,
-
     pub(super) progress: &'a StressProgress,
 }
 
@@ -96,7 +95,6 @@ impl Running<'_> {
         let finished = self.journal.finish();
         finished.map_err(ResultsError::io("write", path))?;
         self.progress.phase("checking the history");
-
         let check = verdict::check(path);
         let history = if loaded.is_interrupted {
             check.await?

@@ -52,7 +52,6 @@ const MAX_DEATHS: usize = 10;
 pub(super) struct Nemesis<'a> {
     pub(super) injector: Injector<'a>,
     pub(super) inspector: Inspector,
-
     pub(super) live: Arc<LiveState>,
     pub(super) readers: Readers,
     pub(super) stop: Stop,

@@ -325,7 +325,6 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
     let Some(outage_ns) = verdicts(stress).map(|it| it.check.longest_outage_ns).max() else {
         return Vec::new();
     };
-
     let behind = staleness(stress, |it| it.milliseconds);
     let counts = [
         ("Operations", sum(stress.iter().map(Stress::operations))),

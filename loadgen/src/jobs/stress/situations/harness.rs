@@ -238,7 +238,6 @@ impl Harness {
     fn go_on(&self, wait: &mut Wait, what: &str) -> Played {
         let is_sound = self.clients.readers.live.wrong().is_empty();
         require(is_sound, "a status showed a violation")?;
-
         let (mut ids, mut statuses) = (self.linked.clone(), self.seen.0.clone());
         ids.retain(|id| !self.down.contains(id) && !self.paused.contains(id));
         statuses.retain(|id, _| ids.contains(id) && !self.silent.contains(id));

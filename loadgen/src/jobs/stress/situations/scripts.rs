@@ -41,7 +41,13 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "isolated-leader",
         text: Situation::IsolatedLeader.text(),
         replicas: 3,
-        exposes: &[m::READS_ALONE, m::FEW_COPIES, m::REFUSES_OPEN_WRITES],
+        exposes: &[
+            m::READS_ALONE,
+            m::FEW_COPIES,
+            m::ANSWERS_BY_INDEX,
+            m::STAYS_LEADER,
+            m::REFUSES_OPEN_WRITES,
+        ],
         play: |h| Box::pin(h.play(Situation::IsolatedLeader)),
     },
     Script {
@@ -50,6 +56,13 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         replicas: 3,
         exposes: &[m::READS_ALONE],
         play: |h| Box::pin(h.play(Situation::PausedLeader)),
+    },
+    Script {
+        name: "outdated-candidate",
+        text: "a follower misses entries, and then asks for votes",
+        replicas: 3,
+        exposes: &[m::VOTES_FOR_ANY_LOG, m::FEW_VOTES],
+        play: |h| Box::pin(outdated_candidate(h)),
     },
     Script {
         name: "killed-leader",
@@ -64,13 +77,6 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         replicas: 1,
         exposes: &[m::LOG_NOT_STORED, m::REPLAYS],
         play: |h| Box::pin(h.play(Situation::KilledCluster)),
-    },
-    Script {
-        name: "outdated-candidate",
-        text: "a follower misses entries, and then asks for votes",
-        replicas: 3,
-        exposes: &[m::VOTES_FOR_ANY_LOG, m::FEW_VOTES],
-        play: |h| Box::pin(outdated_candidate(h)),
     },
     Script {
         name: "lagging-follower",
