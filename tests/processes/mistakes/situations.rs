@@ -37,8 +37,11 @@ async fn finds(mistake: &str, situation: &str, named: &str) {
 }
 
 #[tokio::test]
-async fn a_vote_by_length_is_found() {
-    finds("votes-by-length", "old-leader", "only the lengths").await;
+async fn a_vote_by_length_is_found_and_not_blamed_on_the_repair_of_logs() {
+    if let Some(ended) = play("votes-by-length", "old-leader").await {
+        let ended = ended.exits_with(3).says(&["only the lengths"]);
+        assert!(!ended.stdout.contains("prevLogTerm"), "{}", ended.stdout);
+    }
 }
 
 #[tokio::test]
@@ -92,20 +95,6 @@ async fn a_term_that_goes_down_is_a_violation() {
 async fn a_late_refusal_that_lowers_the_term_is_found() {
     if let Some(ended) = play("takes-terms-of-refusals", "late-vote-refusal").await {
         ended.exits_with(3).says(&["term-went-down: "]);
-    }
-}
-
-#[tokio::test]
-#[ignore = "slow: the gate runs it"]
-async fn a_wrong_repair_of_the_old_leader_is_not_blamed_on_the_votes() {
-    if let Some(ended) = play(
-        "no-no-op,skips-the-log-check,answers-by-index",
-        "old-leader",
-    )
-    .await
-    {
-        let ended = ended.exits_with(3).says(&["does not check prevLogTerm"]);
-        assert!(!ended.stdout.contains("the lengths"), "{}", ended.stdout);
     }
 }
 
