@@ -25,6 +25,8 @@ const QUOTED_LINES: usize = 12;
 const QUOTED_CHARS: usize = 1000;
 /// How Go and Java begin the report of a crash, which goes on with the place. Python and Rust end with what matters.
 const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread \""];
+/// How Python begins the complaints that it prints while it shuts down, after the exception that matters.
+const AFTERMATH: [&str; 2] = ["Exception ignored in", "Task was destroyed but"];
 /// The interval at which a process's state is checked while waiting for its end.
 pub(super) const POLL: Duration = Duration::from_millis(5);
 /// The time limit for a killed process to disappear. Only a process that hangs in the kernel takes
@@ -174,7 +176,11 @@ fn excerpt(log: &str) -> String {
     let mut lines: Vec<&str> = log.lines().collect();
     let end = lines.len().saturating_sub(QUOTED_LINES);
     let is_crash = |line: &&str| CRASHES.iter().any(|start| line.starts_with(start));
-    lines.drain(..lines.iter().rposition(is_crash).unwrap_or(end).min(end));
+    let is_aftermath = |line: &&str| AFTERMATH.iter().any(|start| line.starts_with(start));
+    let aftermath = lines.iter().position(is_aftermath);
+    let exception = aftermath.map(|at| at.saturating_sub(QUOTED_LINES));
+    let crash = lines.iter().rposition(is_crash).or(exception);
+    lines.drain(..crash.unwrap_or(end).min(end));
     if lines.len() > 2 * QUOTED_LINES {
         lines.splice(QUOTED_LINES..lines.len() - QUOTED_LINES, ["[…]"]);
     }
@@ -209,5 +215,13 @@ mod tests {
         assert!(quoted.starts_with("panic: no\n\traft.go:7\n"), "{quoted}");
         assert!(quoted.ends_with("goroutine\nend"), "{quoted}");
         assert_eq!(quoted.lines().count(), 2 * QUOTED_LINES + 1);
+    }
+
+    #[test]
+    fn an_exception_is_quoted_despite_the_complaints_of_pythons_shutdown() {
+        let before = "a line\n".repeat(50);
+        let after = "Task was destroyed but it is pending!\n".repeat(50);
+        let quoted = excerpt(&format!("{before}RuntimeError: the crash\n{after}"));
+        assert!(quoted.contains("RuntimeError: the crash\n[…]"), "{quoted}");
     }
 }
