@@ -20,7 +20,7 @@ use super::verdict::{is_overloaded, steadiness};
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunContext, RunError};
 use crate::check::flushes;
 use crate::faults::FaultError;
-use crate::faults::planned::{Steered, steer};
+use crate::faults::planned::{Injected, inject};
 use crate::jobs::Progress;
 use crate::launch::Launcher;
 use crate::launch::machine::listen_overflows;
@@ -99,12 +99,12 @@ impl Run {
         };
         progress.stage("warming up");
         let overflows_before = listen_overflows();
-        let steering = async {
+        let injecting = async {
             let Some(launcher) = launcher.as_deref_mut() else {
                 return Ok(None);
             };
             let (driver, faults) = (driver::of(self.system), &scenario.workload().faults);
-            let steered = steer(
+            let injected = inject(
                 driver,
                 launcher,
                 &self.id,
@@ -113,7 +113,7 @@ impl Run {
                 self.added.slowness(),
                 context.stop,
             );
-            steered.await.map(Some)
+            injected.await.map(Some)
         };
         let loading = self.load(
             scenario,
@@ -125,8 +125,8 @@ impl Run {
                 progress.tick(&tick, leader);
             },
         );
-        let (measured, steered) = tokio::join!(loading, steering);
-        let (mut measured, steered) = (measured?, steered?);
+        let (measured, injected) = tokio::join!(loading, injecting);
+        let (mut measured, injected) = (measured?, injected?);
         measured.flushes_per_write = flushes_per_write;
         let first = &mut measured.clients[0];
         if let Some(listeners) = listeners {
@@ -154,7 +154,7 @@ impl Run {
                 * length.div_duration_f64(polled);
         }
         let overflows = listen_overflows().zip(overflows_before);
-        let first_fault = steered.as_ref().and_then(|it| Some(it.hits.first()?.0));
+        let first_fault = injected.as_ref().and_then(|it| Some(it.hits.first()?.0));
         let is_overloaded = is_overloaded(scenario, &measured, first_fault);
         let overflows = overflows.map(|(now, before)| now.saturating_sub(before) as f64);
         let paused_ms = pauses.since(start).as_millis() as f64;
@@ -162,31 +162,31 @@ impl Run {
         measures.set(MeasuredColumn::Overloaded, Some(f64::from(is_overloaded)));
         measures.set(MeasuredColumn::PausedMs, Some(paused_ms));
         measures.set(MeasuredColumn::ListenOverflows, overflows);
-        let facts = match launcher.zip(steered) {
-            Some((launcher, steered)) => {
+        let facts = match launcher.zip(injected) {
+            Some((launcher, injected)) => {
                 self.check_proxies(launcher, &measured)?;
                 let audit = self
                     .elect_and_audit(
                         scenario,
-                        (launcher, &steered),
+                        (launcher, &injected),
                         context,
                         &mut measured,
                         (progress, &pauses),
                     )
                     .await?;
-                measured.notes.extend(steered.notes);
+                measured.notes.extend(injected.notes);
                 // The share of other programs needs the processor time of all replicas, and all of them on this machine.
                 if self.hosts.is_empty() {
-                    let others = share_of_others(&measured, steered.used.cpu_s);
+                    let others = share_of_others(&measured, injected.used.cpu_s);
                     measured.measures.set(MeasuredColumn::MachineOthers, others);
                 }
-                for (name, used) in steered.used.hosts {
+                for (name, used) in injected.used.hosts {
                     measured.add_host(name, used);
                 }
                 ClusterFacts {
-                    cluster_cpu_s: steered.used.cpu_s,
-                    events: steered.events,
-                    faults: steered.hits,
+                    cluster_cpu_s: injected.used.cpu_s,
+                    events: injected.events,
+                    faults: injected.hits,
                     audit,
                 }
             }
@@ -226,7 +226,7 @@ impl Run {
     async fn elect_and_audit(
         &self,
         scenario: &Scenario,
-        (launcher, steered): (&mut dyn Launcher, &Steered),
+        (launcher, injected): (&mut dyn Launcher, &Injected),
         context: &RunContext<'_>,
         measured: &mut Measured,
         (progress, pauses): (&Progress, &Pauses),
@@ -240,12 +240,12 @@ impl Run {
             let impossible = audit::Verdict::Impossible(texts.join("\n"));
             return Ok(self.without_audit(measured, impossible));
         }
-        for id in steered.down.iter().copied() {
+        for id in injected.down.iter().copied() {
             let action = "restart";
             let restarted = launcher.restart(id).await;
             restarted.map_err(|source| FaultError::Replica { action, id, source })?;
         }
-        let cluster = (launcher, &steered.members[..]);
+        let cluster = (launcher, &injected.members[..]);
         if !context.stop.is_stopped() {
             self.hold_elections(
                 scenario,
@@ -260,7 +260,7 @@ impl Run {
                 return Ok(self.without_audit(measured, audit::Verdict::Skipped));
             }
         }
-        let members = steered.members.iter();
+        let members = injected.members.iter();
         let endpoints: Vec<Endpoint> = members.map(|it| it.url.clone().into()).collect();
         let context = RunContext {
             endpoints: &endpoints,

@@ -1,7 +1,7 @@
-//! The nemesis: carries out the course and the random faults, and checks that they have an effect.
+//! The nemesis: carries out the fixed sequence and the random faults, and checks that they have an effect.
 
-mod course;
 mod members;
+mod sequence;
 mod strike;
 
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use members::{Away, all_join};
 use telegraft_cluster::client::distance::limit_across;
-use telegraft_cluster::local::{LinkCounts, LinkFault, Replica};
+use telegraft_cluster::local::{LinkCounts, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
 use telegraft_formats::results::stress::{FaultKind, Reached, Situation, Tallies, Tally};
@@ -19,14 +19,13 @@ use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::RunFailure;
-use super::journal::Journal;
 use super::live::LiveState;
 use super::plan::Plan;
 use super::settle::Readers;
 use super::successes::UnderFaults;
 use crate::faults::kind::{Action, Whom};
 use crate::faults::schedule::{ScheduledFault, fits};
-use crate::faults::targets::{Aim, Choice, Link};
+use crate::faults::targets::{Choice, Target};
 use crate::faults::{Injector, Turn};
 
 /// How often the nemesis checks whether a replica has ended by itself.
@@ -53,7 +52,6 @@ const MAX_DEATHS: usize = 10;
 pub(super) struct Nemesis<'a> {
     pub(super) injector: Injector<'a>,
     pub(super) inspector: Inspector,
-    pub(super) journal: Arc<Journal>,
     pub(super) live: Arc<LiveState>,
     pub(super) readers: Readers,
     pub(super) stop: Stop,
@@ -69,8 +67,8 @@ pub(super) struct Nemesis<'a> {
 /// Names a fault of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum FaultId {
-    /// The course has one fault at a time.
-    Course,
+    /// The fixed sequence has one fault at a time.
+    Fixed,
     /// The index among the random faults.
     Random(usize),
 }
@@ -84,22 +82,24 @@ pub(super) struct NemesisState {
     first_fault: Option<Instant>,
     /// What has succeeded from then to the end of the load; none if no fault began.
     pub(super) under_faults: Option<UnderFaults>,
-    /// The situations of the course that were tried.
-    pub(super) course: Reached,
+    /// The situations of the fixed sequence that were tried.
+    pub(super) tested: Reached,
     /// The replica that a fault has removed from the members.
     away: Option<Away>,
     /// The number of faults of each kind, and how many had an effect.
     pub(super) tallies: Tallies,
     /// The last messages of replicas that ended by themselves.
     pub(super) deaths: Vec<String>,
-    /// Faults that did not begin, because no replica was left to hit or the load was over.
+    /// The stalls that fail the run.
+    pub(super) stalls: Vec<RunFailure>,
+    /// Faults that did not begin, because no replica was left to hit or the load was over, and stalls that do not fail the run.
     pub(super) notes: Vec<String>,
 }
 
 impl NemesisState {
-    /// Notes the reads after the load. They show what the restarted replicas have, if the course had no time for that.
+    /// Notes the reads after the load. They show what the restarted replicas have, if the fixed sequence had no time for that.
     pub(super) fn note_final_reads(&mut self) {
-        if let Some(is_reached) = self.course.get_mut(&Situation::KilledCluster) {
+        if let Some(is_reached) = self.tested.get_mut(&Situation::KilledCluster) {
             *is_reached = true;
         }
     }
@@ -108,13 +108,9 @@ impl NemesisState {
 /// A fault that has begun and not ended.
 #[derive(Debug)]
 struct Current {
-    action: Action,
+    target: Target,
     /// When it is to end.
     until: Instant,
-    /// The replicas that it hits.
-    hit: Vec<NodeId>,
-    /// The links that it hits.
-    links: BTreeMap<Link, LinkFault>,
     /// The counts of all links when it began.
     before: LinkCounts,
     /// For a full disk: each hit replica's life, and its count of full disks, when the fault began.
@@ -124,7 +120,7 @@ struct Current {
 }
 
 impl Nemesis<'_> {
-    /// Carries out the course and the schedule, and restarts replicas that end by themselves, until the load is over.
+    /// Carries out the fixed sequence and the schedule, and restarts replicas that end by themselves, until the load is over.
     ///
     /// # Errors
     /// When a fault cannot be carried out.
@@ -132,11 +128,11 @@ impl Nemesis<'_> {
         let tallies = plan.kinds.iter().map(|kind| (*kind, Tally::default()));
         self.state.tallies = tallies.collect();
         let mut start = self.from;
-        if !plan.course.situations.is_empty() {
-            self.take_course(&plan.course, plan.seed).await?;
+        if !plan.sequence.situations.is_empty() {
+            self.run_sequence(&plan.sequence, plan.seed).await?;
             start = Instant::now();
         }
-        let required = plan.course.other_kinds.len();
+        let required = plan.sequence.other_kinds.len();
         let left = self.over.saturating_duration_since(start);
         self.follow(&plan.schedule.within(left, required), start, required)
             .await?;
@@ -218,7 +214,7 @@ impl Nemesis<'_> {
     ) -> Option<(Instant, Turn)> {
         let current = &self.state.current;
         let ends = current.iter().filter_map(|(id, current)| match id {
-            FaultId::Course => None,
+            FaultId::Fixed => None,
             FaultId::Random(nth) => Some((current.until, Turn::Ends(*nth))),
         });
         let ends = ends.min();
@@ -228,7 +224,7 @@ impl Nemesis<'_> {
         let Some((moment, turn, action)) = begins else {
             return ends;
         };
-        let actions = current.values().map(|current| &current.action);
+        let actions = current.values().map(|current| &current.target.action);
         let fits = fits(actions, &action, self.injector.cluster.replicas().len());
         match ends {
             Some(end) if !fits || end.0 <= moment => Some(end),
@@ -253,7 +249,8 @@ impl Nemesis<'_> {
             let away = &mut self.state.away;
             all_join(&self.inspector, &replicas, away, self.slowness).await?;
         }
-        self.journal.nemesis("heal", None, "everything is healed");
+        let journal = &self.readers.journal;
+        journal.nemesis("heal", None, "everything is healed");
         Ok(())
     }
 

@@ -18,12 +18,13 @@ use super::{StressError, config};
 /// The highest number of violations that are listed and drawn.
 pub(super) const MAX_DRAWN: usize = 20;
 
-/// The values from which the verdict is made, apart from the history.
+/// The values from which the verdict and the rows are made, apart from the history.
 pub(super) struct Facts<'a> {
     pub(super) plan: &'a Plan,
     pub(super) run_id: &'a str,
     pub(super) durability: LogStorage,
-    pub(super) interrupted: bool,
+    /// The host of each replica, if they ran on hosts.
+    pub(super) hosts: Vec<String>,
     pub(super) loaded: &'a StressOutput,
 }
 
@@ -33,7 +34,7 @@ impl Facts<'_> {
         let loaded = self.loaded;
         let wrong = loaded.live.wrong();
         let (mut never, mut untested) = (Vec::new(), Vec::new());
-        if !self.interrupted {
+        if !loaded.is_interrupted {
             let (job, under_faults) = (&self.plan.job, loaded.state.under_faults);
             never = missing(&loaded.state.tallies);
             untested = unchecked(&check, job.replicas, job.system.promises());
@@ -41,7 +42,7 @@ impl Facts<'_> {
         }
         let judgement = Judgement::of(
             !check.is_consistent() || !wrong.is_empty(),
-            self.interrupted,
+            loaded.is_interrupted,
             !loaded.failures.is_empty() || !loaded.state.deaths.is_empty(),
             !never.is_empty() || !untested.is_empty(),
         );
@@ -84,7 +85,7 @@ impl Facts<'_> {
             durability: self.durability.name().to_owned(),
             faults: loaded.state.tallies.clone(),
             course: Situation::ALL
-                .map(|of| (of, loaded.state.course.get(&of) == Some(&true)))
+                .map(|of| (of, loaded.state.tested.get(&of) == Some(&true)))
                 .into(),
             skipped: self.plan.skipped.clone(),
             passed_over: loaded.state.notes.clone(),
@@ -162,7 +163,7 @@ mod tests {
     use super::*;
 
     /// How long a test waits before it fails. What it waits for takes a moment.
-    const PATIENCE: Duration = Duration::from_secs(30);
+    const TIMEOUT: Duration = Duration::from_secs(30);
 
     #[tokio::test]
     async fn dropping_the_future_stops_the_check() {
@@ -178,9 +179,9 @@ mod tests {
         tokio::select! {
             biased;
             _ = work => panic!("the work was not told to stop"),
-            () = async { begins.recv_timeout(PATIENCE).expect("it begins") } => {}
+            () = async { begins.recv_timeout(TIMEOUT).expect("it begins") } => {}
         }
-        stops.recv_timeout(PATIENCE).expect("it stops");
+        stops.recv_timeout(TIMEOUT).expect("it stops");
     }
 
     #[test]

@@ -16,7 +16,7 @@ use super::{Current, EXTENSION, FaultId, LAST_ANSWERS, Nemesis, OVERTIME, POLL};
 use crate::faults::FaultError;
 use crate::faults::kind::Action;
 use crate::faults::schedule::ScheduledFault;
-use crate::faults::targets::{Aim, links_text};
+use crate::faults::targets::{Target, links_text};
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::plan::FLOOD;
 
@@ -36,13 +36,15 @@ impl Nemesis<'_> {
     ) -> Result<(), RunFailure> {
         let (action, at) = (self.fitted(fault.action), fault.at);
         let leader = self.leader_for(action).await;
-        let aim = self.choice(leader, action.kind(), fault.draw).aim(action);
-        if let Some(why) = self.obstacle(&aim, is_required) {
+        let target = self
+            .choice(leader, action.kind(), fault.draw)
+            .target(action);
+        if let Some(why) = self.obstacle(&target, is_required) {
             self.state.notes.push(format!("{action} at {at:?}: {why}"));
             return Ok(());
         }
         self.rush(true).await;
-        let begun = self.strike(FaultId::Random(nth), aim, fault.lasts).await;
+        let begun = self.strike(FaultId::Random(nth), target, fault.lasts).await;
         self.rush(false).await;
         begun
     }
@@ -66,14 +68,14 @@ impl Nemesis<'_> {
     }
 
     /// Says why a random fault cannot begin.
-    fn obstacle(&self, aim: &Aim, is_required: bool) -> Option<&'static str> {
+    fn obstacle(&self, target: &Target, is_required: bool) -> Option<&'static str> {
         let is_away = self.state.away.as_ref().is_some_and(|away| !away.is_over());
         if !is_required && Instant::now() >= self.over {
             // Earlier faults have lasted longer than planned.
             Some("the load was over before it could begin")
-        } else if aim.action.kind() == FaultKind::Members && is_away {
+        } else if target.action.kind() == FaultKind::Members && is_away {
             Some("another replica has not joined again yet")
-        } else if aim.hit.is_empty() && aim.links.is_empty() {
+        } else if target.hit.is_empty() && target.links.is_empty() {
             Some("no replica runs that it could hit")
         } else {
             None
@@ -84,22 +86,17 @@ impl Nemesis<'_> {
     pub(super) async fn strike(
         &mut self,
         id: FaultId,
-        aim: Aim,
+        target: Target,
         lasts: Duration,
     ) -> Result<(), RunFailure> {
-        let Aim {
-            action,
-            hit,
-            links,
-            leader,
-        } = aim;
+        let (action, hit) = (target.action, target.hit.clone());
         let kind = action.kind();
         let whom = if kind.is_of_links() {
-            links_text(links.keys())
+            links_text(target.links.keys())
         } else {
             ids_text(&hit)
         };
-        let led = match leader {
+        let led = match target.leader {
             Some(id) => format!("{id} leads"),
             None => "nobody is known to lead".to_owned(),
         };
@@ -112,48 +109,44 @@ impl Nemesis<'_> {
             disk_fulls.insert(*id, (self.live.life(*id), count));
         }
         let mut current = Current {
-            action,
+            target,
             until: Instant::now() + lasts,
-            hit,
-            links,
             before: self.link_counts()?,
             disk_fulls,
             had_effect: false,
         };
         // Write this first, so that the effects come after it in the history.
-        match current.hit.as_slice() {
-            [] => self.injector.record(kind.begin(), 0, &detail),
-            hit => {
-                for id in hit {
-                    self.injector.record(kind.begin(), *id, &detail);
-                }
-            }
+        if hit.is_empty() {
+            self.injector.record(kind.begin(), 0, &detail);
+        }
+        for id in &hit {
+            self.injector.record(kind.begin(), *id, &detail);
         }
         match action {
             Action::Kill(_) => {
-                self.injector.kill_together(&current.hit).await?;
+                self.injector.kill_together(&hit).await?;
                 current.had_effect = true;
             }
             Action::Pause(_) => {
-                for id in &current.hit {
+                for id in &hit {
                     self.injector.pause(*id).await?;
                 }
                 current.had_effect = true;
             }
             Action::Restart(_) => {
-                for id in &current.hit {
+                for id in &hit {
                     current.had_effect |= self.restart(*id).await?;
                 }
             }
             Action::DiskFull(_) => {
-                for id in &current.hit {
+                for id in &hit {
                     self.injector.fill_disk(*id)?;
                 }
                 self.live.flood.store(FLOOD, Ordering::Relaxed);
             }
             Action::Members(_) => {
                 let mut replicas = self.injector.cluster.replicas().into_iter();
-                let replica = replicas.find(|replica| current.hit.contains(&replica.id));
+                let replica = replicas.find(|replica| hit.contains(&replica.id));
                 self.state.away = replica.map(|replica| Away::begin(&self.inspector, &replica));
             }
             _ => {}
@@ -191,14 +184,14 @@ impl Nemesis<'_> {
         let Some(current) = self.state.current.remove(&id) else {
             return Ok(());
         };
-        let kind = current.action.kind();
+        let kind = current.target.action.kind();
         // If this fails, end the fault first and return the error afterwards.
         let had_effect = self.had_effect(&current).await;
         if matches!(had_effect, Ok(true)) {
             self.state.tallies.entry(kind).or_default().happened += 1;
         }
         let end = kind.end();
-        for id in &current.hit {
+        for id in &current.target.hit {
             // Undo only what the fault still does: a paused replica that has ended by itself was restarted
             // since.
             match kind {
@@ -218,7 +211,8 @@ impl Nemesis<'_> {
             self.live.flood.store(0, Ordering::Relaxed);
         }
         if kind.is_of_links() {
-            self.injector.record(end, 0, &current.action.to_string());
+            self.injector
+                .record(end, 0, &current.target.action.to_string());
         }
         self.live.fault_ends(id);
         had_effect.map(drop)
@@ -237,7 +231,7 @@ impl Nemesis<'_> {
             self.over.min(Instant::now() + EXTENSION * self.slowness)
         };
         while let Some(current) = self.state.current.get(&id) {
-            let first = self.is_first(current.action.kind());
+            let first = self.is_first(current.target.action.kind());
             if !first || self.had_effect(current).await? || Instant::now() >= until {
                 break;
             }
@@ -259,7 +253,7 @@ impl Nemesis<'_> {
         }
         let now = self.link_counts()?;
         let before = current.before;
-        Ok(match current.action.kind() {
+        Ok(match current.target.action.kind() {
             FaultKind::Kill | FaultKind::Pause | FaultKind::Restart => false,
             FaultKind::Partition => {
                 // All cuts belong to this fault: there is one partition at a time.
@@ -302,7 +296,7 @@ impl Nemesis<'_> {
     /// Gives the links the current faults.
     fn set_links(&mut self) -> Result<(), RunFailure> {
         let current = self.state.current.values();
-        let faults = current.flat_map(|current| current.links.clone());
+        let faults = current.flat_map(|current| current.target.links.clone());
         Ok(self.injector.set_links(faults)?)
     }
 }

@@ -1,4 +1,4 @@
-//! Goes through the course while the clients load the cluster. Each fault lasts until its situation is reached, or its time is up.
+//! Goes through the fixed sequence while the clients load the cluster. Each fault lasts until its situation is reached, or its time is up.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,14 +12,16 @@ use telegraft_generator::driver::Limits;
 use telegraft_generator::driver::telegraft::inspector::leader;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Aim, FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH};
+use super::{FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH, Target};
+use crate::check::interface::stall::Wait;
 use crate::faults::kind::{Action, Shape, Style, Whom};
 use crate::faults::schedule::LEAD;
 use crate::faults::targets::Choice;
+use crate::hosts::lock;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::client::PROBE;
-use crate::jobs::stress::course::{Course, LONGEST_SITUATION, Verbs};
 use crate::jobs::stress::live::LiveState;
+use crate::jobs::stress::sequence::{Actions, FixedSequence, LONGEST_SITUATION};
 use crate::jobs::stress::situations::{Miss, Played, require};
 use crate::jobs::stress::whole_limit;
 
@@ -37,26 +39,30 @@ const DEAF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_s
 const MISSED_SENDS: (u64, u64) = (500, 50);
 /// How long a follower falls behind, unless it has missed too few sends by then.
 const FALLING_BEHIND: Duration = Duration::from_secs(3);
+/// A majority that has had a leader for this long without applying an entry has stalled. Its situation then gets more time.
+const STALL: Duration = Duration::from_secs(5);
+/// A stall of this length fails the run. It does so in `--situations` if an election takes half a second.
+const LONG_STALL: Duration = Duration::from_secs(20);
 /// The number of reads for a replaced leader. One that wakes up may learn of its successor after the first.
 const OLD_LEADER_READS: usize = 3;
 /// The limits of these reads at a paused leader. If its queue of connections is full, the kernel tries again after a second.
 const WAKING: Limits = whole_limit(Duration::from_secs(3));
 
 impl Nemesis<'_> {
-    /// Goes through the course, and notes which situations it has reached.
-    pub(super) async fn take_course(
+    /// Goes through the fixed sequence, and notes which situations it has reached.
+    pub(super) async fn run_sequence(
         &mut self,
-        course: &Course,
+        sequence: &FixedSequence,
         seed: u64,
     ) -> Result<(), RunFailure> {
-        let count = u32::try_from(course.situations.len()).expect("there are five");
+        let count = u32::try_from(sequence.situations.len()).expect("there are five");
         let [shortest, longest] =
             [SHORTEST_SITUATION, LONGEST_SITUATION].map(|it| it * self.slowness);
-        let least = (course.longest.saturating_sub(LEAD) / count).min(shortest);
+        let least = (sequence.longest.saturating_sub(LEAD) / count).min(shortest);
         self.fill_log().await?;
-        for (later, situation) in (0..count).rev().zip(&course.situations) {
+        for (later, situation) in (0..count).rev().zip(&sequence.situations) {
             let now = Instant::now();
-            let until = self.from + course.longest - least * later;
+            let until = self.from + sequence.longest - least * later;
             let until = until.clamp(now + least, now + longest);
             let leader = self.steady((until - least).min(now + longest / 2)).await?;
             if self.stop.is_stopped() {
@@ -73,13 +79,14 @@ impl Nemesis<'_> {
             // Without a known leader, the fault hits any replica.
             let has_hit = leader.is_some() || *situation == Situation::KilledCluster;
             let is_tested = loaded.test(*situation).await? && has_hit;
-            self.state.course.insert(*situation, is_tested);
+            self.state.tested.insert(*situation, is_tested);
         }
-        self.journal.nemesis("heal", None, "the course is over");
+        let journal = &self.readers.journal;
+        journal.nemesis("heal", None, "the fixed sequence is over");
         Ok(())
     }
 
-    /// Lets the clients hurry before the first fault. The course has few quiet moments, and some mistakes need a long log.
+    /// Lets the clients hurry before the first fault. The fixed sequence has few quiet moments, and some mistakes need a long log.
     async fn fill_log(&mut self) -> Result<(), RunFailure> {
         let until = self.from + LEAD;
         self.rush(true).await;
@@ -138,7 +145,7 @@ impl Nemesis<'_> {
     }
 }
 
-/// One situation of the course.
+/// One situation of the fixed sequence.
 struct UnderLoad<'a, 'b> {
     nemesis: &'a mut Nemesis<'b>,
     choice: Choice,
@@ -168,17 +175,17 @@ impl UnderLoad<'_, '_> {
             Err(Miss::Run(failure)) => return Err(failure),
             Err(_) => false,
         };
-        self.nemesis.end(FaultId::Course).await.map(|()| is_tested)
+        self.nemesis.end(FaultId::Fixed).await.map(|()| is_tested)
     }
 
     /// Begins a fault, and ends the previous one. Links that both cut are never open in between.
-    async fn switch_to(&mut self, aim: Aim) -> Played {
+    async fn switch_to(&mut self, target: Target) -> Played {
         let tallies = &mut self.nemesis.state.tallies;
-        tallies.entry(aim.action.kind()).or_default().scheduled += 1;
-        let ended = self.nemesis.release(FaultId::Course).await;
-        // The course ends its faults itself, so they need no length.
+        tallies.entry(target.action.kind()).or_default().scheduled += 1;
+        let ended = self.nemesis.release(FaultId::Fixed).await;
+        // The fixed sequence ends its faults itself, so they need no length.
         self.nemesis
-            .strike(FaultId::Course, aim, Duration::ZERO)
+            .strike(FaultId::Fixed, target, Duration::ZERO)
             .await?;
         self.since = Instant::now();
         Ok(ended?)
@@ -187,20 +194,13 @@ impl UnderLoad<'_, '_> {
     /// Begins a fault while all clients write.
     async fn surprise(&mut self, action: Action) -> Played {
         self.nemesis.rush(true).await;
-        let begun = self.switch_to(self.choice.aim(action)).await;
+        let begun = self.switch_to(self.choice.target(action)).await;
         self.nemesis.rush(false).await;
         begun
     }
-
-    async fn until(&mut self, is_true: impl Fn(&LiveState) -> bool) -> Played {
-        require(
-            self.nemesis.wait(self.until, is_true).await?,
-            "the time was up",
-        )
-    }
 }
 
-impl Verbs for UnderLoad<'_, '_> {
+impl Actions for UnderLoad<'_, '_> {
     const KILLS: usize = 1;
 
     fn all(&self) -> Vec<NodeId> {
@@ -212,15 +212,13 @@ impl Verbs for UnderLoad<'_, '_> {
         let mut followers = self.without(&leader);
         // A replica that has not led yet goes first, because nothing has shown its state.
         followers.sort_by_key(|id| self.nemesis.live.successes().has_led(*id));
-        Ok((
-            *leader.first().ok_or(Miss::Chance("no replica runs"))?,
-            followers,
-        ))
+        let leader = leader.first().ok_or(Miss::Chance("no replica runs"))?;
+        Ok((*leader, followers))
     }
 
     async fn deafen(&mut self, leader: NodeId) -> Played {
         self.nemesis.rush(true).await;
-        self.switch_to(self.choice.aim(cut(Shape::LeaderDeaf)))
+        self.switch_to(self.choice.target(cut(Shape::LeaderDeaf)))
             .await?;
         let (mut pause, longest) = (DEAF.0, limit_across(DEAF.1));
         while self.nemesis.reached(Instant::now() + pause).await? && self.since.elapsed() < longest
@@ -261,9 +259,10 @@ impl Verbs for UnderLoad<'_, '_> {
         self.nemesis
             .wait(limit, |live| sent(live) >= MISSED_SENDS.0)
             .await?;
-        let has_sent = self.until(|live| sent(live) >= MISSED_SENDS.1).await;
+        let is_far_behind = |live: &LiveState| sent(live) >= MISSED_SENDS.1;
+        let has_sent = self.nemesis.wait(self.until, is_far_behind).await?;
         self.nemesis.rush(false).await;
-        has_sent
+        require(has_sent, "the time was up")
     }
 
     async fn pause_leader(&mut self, _: NodeId) -> Played {
@@ -279,16 +278,38 @@ impl Verbs for UnderLoad<'_, '_> {
     }
 
     async fn start(&mut self, _: &[NodeId]) -> Played {
-        Ok(self.nemesis.end(FaultId::Course).await?)
+        Ok(self.nemesis.end(FaultId::Fixed).await?)
     }
 
     async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
         let (since, outside) = (self.since, self.without(among));
         let leader = |live: &LiveState| live.leader.load(Ordering::Relaxed);
-        self.until(|live| {
+        let serves = |live: &LiveState| {
             among.contains(&leader(live)) && live.successes().has_sent(since, &outside)
-        })
-        .await?;
+        };
+        let [stall, long_stall] = [STALL, LONG_STALL].map(|it| it * self.nemesis.slowness);
+        let mut wait = Wait::new(long_stall);
+        while !self.nemesis.wait(Instant::now() + POLL, serves).await? {
+            let mut statuses = lock(&self.nemesis.live.statuses).clone();
+            statuses.retain(|id, _| among.contains(id));
+            // The wait is not over yet if the leader may still be going back through a follower's log.
+            let (is_over, idle) = (wait.is_over(&statuses), wait.leader_idle());
+            let text = format!(
+                "the cluster stalled: a linked majority had a leader, but served nobody for {} s",
+                idle.as_secs()
+            );
+            let has_time =
+                Instant::now() < self.until || (stall..long_stall + stall).contains(&idle);
+            if is_over && idle >= long_stall {
+                let text = text + &wait.explain(&statuses, among);
+                self.nemesis.state.stalls.push(RunFailure::Stalled(text));
+            } else if self.nemesis.reached(Instant::now()).await? && has_time {
+                continue;
+            } else if idle >= stall {
+                self.nemesis.state.notes.push(text);
+            }
+            return Err(Miss::Chance("the time was up"));
+        }
         self.outside = outside;
         Ok(leader(&self.nemesis.live))
     }
@@ -297,12 +318,8 @@ impl Verbs for UnderLoad<'_, '_> {
     async fn ask_old_leader(&mut self, old: NodeId) -> Played {
         let send = self.nemesis.live.successes().newest_send(&[old]);
         let send = send.ok_or(Miss::Chance("no other replica has acknowledged a send"))?;
-        let is_paused = self
-            .nemesis
-            .injector
-            .running()
-            .iter()
-            .all(|it| it.id != old);
+        let running = self.nemesis.injector.running();
+        let is_paused = running.iter().all(|it| it.id != old);
         let limits = if is_paused { WAKING } else { PROBE };
         let readers = self.nemesis.readers.clone();
         let read = |_| readers.room_after(old, send.room, send.seq.saturating_sub(1), limits);
@@ -310,7 +327,7 @@ impl Verbs for UnderLoad<'_, '_> {
         let waking = async {
             if is_paused {
                 sleep(ASK).await;
-                self.nemesis.end(FaultId::Course).await?;
+                self.nemesis.end(FaultId::Fixed).await?;
             }
             Ok(())
         };
