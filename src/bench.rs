@@ -244,12 +244,9 @@ fn with_advice(error: JobError, files: &str) -> Failure {
 /// Returns what the user should know beside the report. `files` are the options that name programs and hosts.
 fn notes(outcome: &SuiteTotals, files: &str, quiet: bool) -> Vec<String> {
     let mut notes = outcome.notes.clone();
-    notes.extend(
-        outcome
-            .lost_host
-            .iter()
-            .map(|lost| format!("telegraft: {lost}")),
-    );
+    if let Some(lost) = &outcome.lost_host {
+        notes.push(format!("telegraft: {lost}"));
+    }
     if quiet {
         return notes;
     }

@@ -148,11 +148,10 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         })
     };
     let exit = exit(&outcome);
-    let lost = outcome
-        .lost_host
-        .iter()
-        .map(|lost| format!("telegraft: {lost}"));
-    let notes: Vec<String> = outcome.notes.iter().cloned().chain(lost).collect();
+    let mut notes = outcome.notes.clone();
+    if let Some(lost) = &outcome.lost_host {
+        notes.push(format!("telegraft: {lost}"));
+    }
     publish::finish(exit, &outcome.directory, &notes, quiet, text)
 }
 

@@ -4,47 +4,27 @@ use std::ffi::OsStr;
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{Command, CommandFactory as _};
-use telegraft_formats::suite::{built_in_suites, built_in_workloads};
+use telegraft_formats::suite::{BuiltIn, built_in_suites, built_in_workloads};
 
 use crate::cli::Cli;
 
-/// Words that users try as commands. Each has the real command line to suggest, and a description of what that does.
-const SUGGESTIONS: [(&str, &str, &str); 5] = [
-    (
-        "paper",
-        "report results/exam --paper paper",
-        "writes a paper from the results of `bench exam`",
-    ),
-    (
-        "page",
-        "cluster --page",
-        "shows a running cluster in a browser",
-    ),
-    (
-        "demo",
-        "cluster --page",
-        "shows a running cluster in a browser",
-    ),
-    (
-        "status",
-        "admin status",
-        "shows the replicas of a running cluster",
-    ),
-    ("run", "bench", "runs a benchmark"),
-];
-
+/// For a word that users try as a command, returns the real command line and what that does.
 fn tip(word: &str) -> Option<String> {
-    if let Some((_, arguments, effect)) = SUGGESTIONS.iter().find(|(typed, ..)| *typed == word) {
-        return Some(format!("`telegraft {arguments}` {effect}"));
-    }
-    let kinds = [
-        ("suite", built_in_suites()),
-        ("workload", built_in_workloads()),
-    ];
-    let (kind, _) = kinds
-        .iter()
-        .find(|(_, all)| all.iter().any(|it| it.name == word))?;
-    Some(format!("`telegraft bench {word}` runs this {kind}"))
+    let is_among = |all: &[BuiltIn]| all.iter().any(|it| it.name == word);
+    let bench = format!("bench {word}");
+    let (arguments, effect) = match word {
+        "paper" => (
+            "report results/exam --paper paper",
+            "writes a paper from the results of `bench exam`",
+        ),
+        "page" | "demo" => ("cluster --page", "shows a running cluster in a browser"),
+        "status" => ("admin status", "shows the replicas of a running cluster"),
+        "run" => ("bench", "runs a benchmark"),
+        _ if is_among(&built_in_suites()) => (bench.as_str(), "runs this suite"),
+        _ if is_among(&built_in_workloads()) => (bench.as_str(), "runs this workload"),
+        _ => return None,
+    };
+    Some(format!("`telegraft {arguments}` {effect}"))
 }
 
 /// Improves the error if the program's `first` argument is an unknown command. A hidden command is never suggested.

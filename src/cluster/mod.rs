@@ -129,9 +129,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let data_dir = match &args.data_dir {
         Some(dir) => dir.clone(),
         None => {
-            temporary = tempfile::Builder::new()
-                .prefix("telegraft-cluster-")
-                .tempdir()
+            temporary = tempfile::TempDir::with_prefix("telegraft-cluster-")
                 .map_err(Failure::io("create a directory for the replicas' data"))?;
             temporary.path().to_owned()
         }

@@ -251,21 +251,12 @@ impl Agent {
         Ok(json(addresses))
     }
 
-    fn reserve(
-        &self,
-        Reservation {
-            spec,
-            cluster_id,
-            placement,
-        }: Reservation,
-    ) -> Result<Reserved, String> {
+    fn reserve(&self, reservation: Reservation) -> Result<Reserved, String> {
+        let (spec, cluster_id) = (reservation.spec, reservation.cluster_id);
         let role = self.role()?;
         let program = lock(&self.programs).get(&spec.system).cloned();
-        let mut options = spec.options(
-            &self.binary,
-            program.as_deref(),
-            &self.workspace.path().join(&cluster_id),
-        );
+        let data_dir = self.workspace.path().join(&cluster_id);
+        let mut options = spec.options(&self.binary, program.as_deref(), &data_dir);
         options.base_port = role.base_port;
         let kept = self.workspace.kept(&cluster_id);
         let extras = Extras {
@@ -277,9 +268,13 @@ impl Agent {
         let mut slot = lock(&self.part);
         let slot = slot.as_mut().ok_or("the agent has ended")?;
         let place = (Arc::clone(&role.hosts), role.own);
-        let part = slot.insert(
-            Part::reserve((options, extras), place, placement, kept.clone()).map_err(text)?,
+        let part = Part::reserve(
+            (options, extras),
+            place,
+            reservation.placement,
+            kept.clone(),
         );
+        let part = slot.insert(part.map_err(text)?);
         *lock(&self.dialers) = part.local.cluster.own_dialers();
         Ok(Reserved {
             replicas: part.local.replicas(),
@@ -305,10 +300,7 @@ impl Agent {
         Ok(Used {
             cpu_s: (cpu_after - cpu_before) * (to - from).as_secs_f64()
                 / (ended - began).as_secs_f64().max(1e-3),
-            hosts: machine
-                .map(|used| (name.clone(), used))
-                .into_iter()
-                .collect(),
+            hosts: Vec::from_iter(machine.map(|used| (name.clone(), used))),
         })
     }
 
@@ -335,8 +327,8 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
         .ok()
         .and_then(|words| words.split(' ').nth(2)?.parse().ok());
     let own_names = [name.as_str(), hostname].into_iter().flat_map(resolve);
-    let mut candidates = preparation
-        .resolved
+    let resolved = &preparation.resolved;
+    let mut candidates = resolved
         .iter()
         .copied()
         .chain(of_ssh)
@@ -345,11 +337,7 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
         .peekable();
     // Debian resolves a machine's own name to a loopback address. Such an address works only if all hosts are the same machine.
     let first = candidates.peek().copied();
-    let is_local = preparation
-        .resolved
-        .first()
-        .is_some_and(IpAddr::is_loopback)
-        && name.ends_with("localhost");
+    let is_local = resolved.first().is_some_and(IpAddr::is_loopback) && name.ends_with("localhost");
     let found = candidates
         .find(|ip| is_local || !ip.is_loopback())
         .or(first);

@@ -34,18 +34,14 @@ pub(crate) async fn start(
     cluster_id: String,
 ) -> Result<Box<dyn Launcher>, LocalError> {
     let serving = hosts.roster.for_replicas();
+    let in_turn = serving.iter().copied().cycle();
     let mut cluster = OnHosts {
-        placement: serving
-            .iter()
-            .copied()
-            .cycle()
-            .take(spec.replicas)
-            .collect(),
+        placement: in_turn.take(spec.replicas).collect(),
         hosts,
         serving,
         spec,
         replicas: Vec::new(),
-        clocks: Vec::new(),
+        clocks: BTreeMap::new(),
         kept: String::new(),
         keeps_data: false,
         cpu_s: 0.0,
@@ -67,7 +63,7 @@ struct OnHosts {
     placement: Vec<HostIndex>,
     replicas: Vec<Replica>,
     /// For each serving host, a local instant and the agent's clock at that instant. They convert times between the two clocks.
-    clocks: Vec<(Instant, Duration)>,
+    clocks: BTreeMap<HostIndex, (Instant, Duration)>,
     /// The directory on the hosts to which the replicas' data is moved if it is kept.
     kept: String,
     keeps_data: bool,
@@ -85,14 +81,13 @@ impl OnHosts {
         });
         for reserved in at_once(&self.serving, |host| {
             let asked = Instant::now();
-            let reserved: Reserved = self
-                .hosts
-                .ask(*host, Request::Reserve(reservation.clone()))?;
-            Ok::<_, HostError>((asked + asked.elapsed() / 2, reserved))
+            let request = Request::Reserve(reservation.clone());
+            let reserved: Reserved = self.hosts.ask(*host, request)?;
+            Ok::<_, HostError>((*host, asked + asked.elapsed() / 2, reserved))
         }) {
-            let (moment, reserved) = reserved?;
+            let (host, moment, reserved) = reserved?;
             self.replicas.extend(reserved.replicas);
-            self.clocks.push((moment, reserved.now));
+            self.clocks.insert(host, (moment, reserved.now));
             self.kept = reserved.kept;
         }
         self.replicas.sort_by_key(|replica| replica.id);
@@ -115,26 +110,18 @@ impl OnHosts {
         let (driver, urls) = (driver::of(self.spec.system), self.urls());
         loop {
             let why = match &options.program {
-                Some(program) => program
-                    .ready(&self.replicas)
-                    .await
-                    .err()
-                    .map(|why| why.to_string()),
+                Some(program) => {
+                    let ready = program.ready(&self.replicas).await;
+                    ready.err().map(|why| why.to_string())
+                }
                 None => {
-                    let serve = join_all(
-                        urls.iter()
-                            .map(|url| driver.serves(url))
-                            .collect::<Vec<_>>(),
-                    )
-                    .await;
+                    let asking: Vec<_> = urls.iter().map(|url| driver.serves(url)).collect();
+                    let serve = join_all(asking).await;
                     let has_leader = !self.spec.system.promises().has(Promise::Stores)
                         || driver.leader(&urls).await.is_some();
-                    let mut idle = self
-                        .replicas
-                        .iter()
-                        .zip(serve)
-                        .filter(|(_, serves)| !serves || !has_leader);
-                    idle.next().map(|(replica, _)| {
+                    let mut answers = self.replicas.iter().zip(serve);
+                    let idle = answers.find(|(_, serves)| !serves || !has_leader);
+                    idle.map(|(replica, _)| {
                         format!("replica {} at {} is not ready", replica.id, replica.url)
                     })
                 }
@@ -174,17 +161,13 @@ impl OnHosts {
     }
 
     fn ended_in(&self, states: Vec<PartState>) -> Vec<(NodeId, String)> {
-        let hosts = self
-            .serving
-            .iter()
-            .map(|host| &self.hosts.roster.names[*host]);
-        let ended = hosts.zip(states).flat_map(|(name, state)| {
-            state
-                .ended
-                .into_iter()
-                .map(move |(id, text)| (id, format!("{name}: {text}")))
-        });
-        ended.collect()
+        let mut ended = Vec::new();
+        for (host, state) in self.serving.iter().zip(states) {
+            for (id, text) in state.ended {
+                ended.push((id, format!("{}: {text}", self.hosts.roster.names[*host])));
+            }
+        }
+        ended
     }
 
     fn dissolve(&mut self, cleanly: bool) -> Result<(), LocalError> {
@@ -240,18 +223,13 @@ impl Launcher for OnHosts {
         let (hosts, serving) = (Arc::clone(&self.hosts), self.serving.clone());
         let (clocks, placement) = (self.clocks.clone(), self.placement.clone());
         Some(Box::pin(blocking(move || {
-            let request = |host| {
-                let (moment, then) = clocks[serving
-                    .iter()
-                    .position(|each| *each == host)
-                    .expect("it serves")];
+            let request = |host: HostIndex| {
+                let (moment, then) = clocks[&host];
                 Request::Measure(then + (from - moment), then + (to - moment))
             };
             let mut sum = Used::default();
-            for (host, used) in serving
-                .iter()
-                .zip(hosts.ask_each::<Used>(&serving, request))
-            {
+            let answers = hosts.ask_each::<Used>(&serving, request);
+            for (host, used) in serving.iter().zip(answers) {
                 let used = used.unwrap_or_default();
                 sum.cpu_s += used.cpu_s;
                 // Leave out hosts without a replica, because they cannot be the bottleneck.
@@ -328,11 +306,8 @@ impl Launcher for OnHosts {
     }
 
     fn carried_bytes(&self) -> u64 {
-        self.look()
-            .unwrap_or_default()
-            .iter()
-            .map(|state| state.carried_bytes)
-            .sum()
+        let states = self.look().unwrap_or_default();
+        states.iter().map(|state| state.carried_bytes).sum()
     }
 
     fn set_disk_full(&mut self, _: NodeId, _: bool) -> Result<(), LocalError> {

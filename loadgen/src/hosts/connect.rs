@@ -81,11 +81,8 @@ impl Hosts {
                 stderr: Arc::default(),
             }
         };
-        Arc::new(Hosts::new(
-            roster,
-            Way::Direct(list.hosts.iter().map(login).collect()),
-            stop,
-        ))
+        let way = Way::Direct(list.hosts.iter().map(login).collect());
+        Arc::new(Hosts::new(roster, way, stop))
     }
 
     /// Starts `program` as the agent on all hosts.
@@ -170,13 +167,10 @@ impl Login {
         label: Option<String>,
     ) -> Result<(BufReader<ChildStdout>, ChildStdin), String> {
         let mut command = Command::new(&launcher[0]);
-        command
-            .args(
-                launcher[1..]
-                    .iter()
-                    .map(|word| word.replace("{host}", host)),
-            )
-            .arg("sh");
+        for word in &launcher[1..] {
+            command.arg(word.replace("{host}", host));
+        }
+        command.arg("sh");
         if Path::new(&launcher[0]).ends_with("ssh") {
             keep_questions_off_the_terminal(&mut command);
         }
@@ -378,10 +372,8 @@ fn check_system(told: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
             env::consts::ARCH
         ));
     }
-    match (
-        words.get(4).and_then(|text| version(text.as_bytes())),
-        needed,
-    ) {
+    let installed = words.get(4).and_then(|text| version(text.as_bytes()));
+    match (installed, needed) {
         (Some(has @ [major, minor]), Some(needs)) if has < needs => Err(format!(
             "it has glibc {major}.{minor}, and this program needs {}.{}. {build}",
             needs[0], needs[1]
@@ -399,11 +391,8 @@ fn needed_glibc(program: &[u8]) -> Option<[u32; 2]> {
 }
 
 fn version(text: &[u8]) -> Option<[u32; 2]> {
-    let mut numbers = str::from_utf8(text)
-        .ok()?
-        .split('.')
-        .map(|number| number.parse().ok());
-    Some([numbers.next()??, numbers.next()??])
+    let mut numbers = str::from_utf8(text).ok()?.split('.').map(str::parse);
+    Some([numbers.next()?.ok()?, numbers.next()?.ok()?])
 }
 
 #[cfg(test)]

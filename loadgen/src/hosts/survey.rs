@@ -83,12 +83,10 @@ impl Hosts {
                     described[*host].environment.clone(),
                 ))
             });
-        let generator = self.roster.generator.map(|host| names[host].clone());
-        let testbed = Testbed::new(generator, round_trips_us, hosts.collect());
-        let generator = self
-            .roster
-            .generator
-            .map(|host| described[host].environment.clone());
+        let generator = self.roster.generator;
+        let name = generator.map(|host| names[host].clone());
+        let testbed = Testbed::new(name, round_trips_us, hosts.collect());
+        let generator = generator.map(|host| described[host].environment.clone());
         Ok(Survey { testbed, generator })
     }
 

@@ -30,11 +30,8 @@ impl Piece {
     /// Writes the piece below `directory`. The rows of a table are added to those that the directory has.
     pub(super) fn store(&self, directory: &Path) -> Result<(), String> {
         // ⚠ A host must not write anywhere else on the user's machine.
-        if !self
-            .path
-            .components()
-            .all(|part| matches!(part, Component::Normal(_)))
-        {
+        let mut parts = self.path.components();
+        if !parts.all(|part| matches!(part, Component::Normal(_))) {
             return Err(format!(
                 "{} is not below the directory",
                 self.path.display()
@@ -58,10 +55,9 @@ impl Piece {
             }
             file.write_all(bytes)?;
             if self.is_last {
-                file.sync_all()
-            } else {
-                Ok(())
+                file.sync_all()?;
             }
+            io::Result::Ok(())
         };
         write().map_err(|error| format!("cannot write {}: {error}", path.display()))
     }

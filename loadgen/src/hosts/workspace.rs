@@ -34,10 +34,7 @@ impl Workspace {
                 }
             }
         }
-        let path = tempfile::Builder::new()
-            .prefix(&prefix)
-            .tempdir_in(parent)?
-            .keep();
+        let path = tempfile::TempDir::with_prefix_in(&prefix, parent)?.keep();
         let lock = File::open(&path)?;
         drop(lock.try_lock());
         Ok(Workspace { path, _lock: lock })

@@ -118,10 +118,7 @@ fn move_recordings(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
     let of_parts = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
     for workload in suite.workloads.iter_mut().chain(of_parts) {
         if let Arrival::Trace { file, .. } = &mut workload.arrival {
-            let nth = moved
-                .iter()
-                .position(|(known, _)| known == file)
-                .unwrap_or(moved.len());
+            let nth = moved.iter().take_while(|(known, _)| known != file).count();
             let path = Path::new("recordings")
                 .join(nth.to_string())
                 .join(file.file_name().unwrap_or_default());

@@ -172,11 +172,9 @@ impl Configuration<'_> {
             count => format!(" ({count} trials together)"),
         };
         let misses = counted.misses(self.workload);
-        notes.extend(
-            misses
-                .iter()
-                .map(|miss| format!("{name}: SLO missed: {miss}{together}")),
-        );
+        for miss in &misses {
+            notes.push(format!("{name}: SLO missed: {miss}{together}"));
+        }
         let deciding = self.deciding_goals();
         if !counted.misses(&deciding).is_empty() {
             return GoalOutcome::Missed;

@@ -106,11 +106,7 @@ impl Machines {
 
     fn make_certs(&mut self) -> Result<CertFiles, Box<dyn std::error::Error>> {
         let files = CertFiles::generate(&[])?;
-        let directory = self.certs.insert(
-            tempfile::Builder::new()
-                .prefix("telegraft-certs-")
-                .tempdir()?,
-        );
+        let directory = self.certs.insert(TempDir::with_prefix("telegraft-certs-")?);
         files.write(directory.path())?;
         ClientCerts::load(directory.path(), Right::Admin)?.use_in_process();
         Ok(files)
@@ -158,11 +154,7 @@ impl Machines {
         programs: &Programs,
         durabilities: &[Durability],
     ) -> Option<Result<Installed, NotInstalled>> {
-        let Some(hosts) = self
-            .hosts
-            .as_ref()
-            .filter(|_| driver::of(system).package().is_some())
-        else {
+        let (Some(hosts), Some(_)) = (&self.hosts, driver::of(system).package()) else {
             return find(system, programs, durabilities);
         };
         let request = |_| Request::Find(system, programs.clone(), durabilities.to_vec());
@@ -194,10 +186,7 @@ impl Machines {
                 new_nonce().map_err(|error| LocalError::Unavailable(error.to_string()))?;
             return cluster::start(Arc::clone(hosts), spec, cluster_id).await;
         }
-        let certs = self
-            .certs
-            .as_ref()
-            .map(|directory| directory.path().to_owned());
+        let certs = self.certs.as_ref().map(|it| it.path().to_owned());
         let options = spec.options(&self.binary, program, data_dir);
         Ok(local::start(options, spec.extras(certs), spec.delay).await?)
     }

@@ -35,11 +35,8 @@ pub(super) fn check_record<'a>(
     let is_same = |file: &&Path| {
         fs::metadata(file).is_ok_and(|it| (it.dev(), it.ino()) == (existing.dev(), existing.ino()))
     };
-    let why = match workloads
-        .into_iter()
-        .filter_map(replayed_file)
-        .find(is_same)
-    {
+    let mut replayed = workloads.into_iter().filter_map(replayed_file);
+    let why = match replayed.find(is_same) {
         Some(file) => format!("{}, which this run replays", file.display()),
         None if record.extension().is_some_and(|it| it == "toml") => {
             "a file with settings".to_owned()

@@ -56,11 +56,8 @@ pub(crate) fn listen_overflows() -> Option<u64> {
     // A line of names is followed by one of values.
     let mut lines = text.lines().filter(|line| line.starts_with("TcpExt:"));
     let mut counters = lines.next()?.split(' ').zip(lines.next()?.split(' '));
-    counters
-        .find(|(name, _)| *name == "ListenOverflows")?
-        .1
-        .parse()
-        .ok()
+    let (_, value) = counters.find(|(name, _)| *name == "ListenOverflows")?;
+    value.parse().ok()
 }
 
 /// Whether a process with this `/proc/PID/status` may run on a processor. It has a line like `Cpus_allowed_list: 0-3,8`.

@@ -40,14 +40,8 @@ pub(super) async fn join(leader_url: Option<String>, wanted: &Wanted) -> Result<
     let client = ReplicaClient::new(ANSWER_TIMEOUT);
     let (user, room) = (&wanted.user, &wanted.room);
     let user_id = id_of(&client, &url, "user", user, json!({ "name": user })).await?;
-    let room_id = id_of(
-        &client,
-        &url,
-        "room",
-        room,
-        json!({ "name": room, "creator": user_id }),
-    )
-    .await?;
+    let new_room = json!({ "name": room, "creator": user_id });
+    let room_id = id_of(&client, &url, "room", room, new_room).await?;
     let member = format!("/v1/rooms/{room_id}/members/{user_id}");
     client.send(Method::PUT, &url, &member, None).await?;
     Ok(Joined { user_id, room_id })

@@ -83,9 +83,7 @@ impl<'a> Supervisor<'a> {
             for (id, end) in self.cluster.ended() {
                 if self.halted.insert(id, Process::Down) != Some(Process::Down) {
                     say!("telegraft: {end}");
-                    self.view
-                        .events
-                        .note(EventKind::Fault, format!("Replica {id} has ended."));
+                    self.note(EventKind::Fault, format!("Replica {id} has ended."));
                 }
             }
             if !self.args.page && self.halted.len() == self.cluster.replicas().len() {
@@ -106,6 +104,10 @@ impl<'a> Supervisor<'a> {
                 Some((action, done)) = orders.recv() => drop(done.send(self.carry_out(action).await)),
             }
         }
+    }
+
+    fn note(&mut self, kind: EventKind, text: String) {
+        self.view.events.note(kind, text);
     }
 
     fn process(&self, id: u64) -> Process {
@@ -152,7 +154,7 @@ impl<'a> Supervisor<'a> {
             if matches!(step, Step::Leads { .. }) && !self.args.quiet {
                 say!("{step}");
             }
-            self.view.events.note(step.kind(), step.to_string());
+            self.note(step.kind(), step.to_string());
         }
         let statuses = answers.iter().map(|full| &full.answer.status);
         let leaders = statuses.filter(|status| status.role == "leader");
@@ -177,9 +179,7 @@ impl<'a> Supervisor<'a> {
         // The reader of the output may have closed it after the first lines. That must not end the cluster.
         let _ = print(&followed.started, self.args.format);
         for new in &followed.started {
-            self.view
-                .events
-                .note(EventKind::Change, format!("Replica {} was added.", new.id));
+            self.note(EventKind::Change, format!("Replica {} was added.", new.id));
         }
         for id in followed.stopped {
             self.halted.remove(&id);
@@ -189,9 +189,7 @@ impl<'a> Supervisor<'a> {
             if !self.args.quiet {
                 say!("Replica {id} was removed, and is stopped.");
             }
-            self.view
-                .events
-                .note(EventKind::Change, format!("Replica {id} was removed."));
+            self.note(EventKind::Change, format!("Replica {id} was removed."));
         }
         if self.args.page && !followed.started.is_empty() {
             self.set_links()?;
@@ -201,11 +199,8 @@ impl<'a> Supervisor<'a> {
 
     /// Takes the next step with the joining replica: it becomes a learner, and then a voter.
     async fn promote(&mut self) {
-        let new = self
-            .cluster
-            .replicas()
-            .into_iter()
-            .find(|it| Some(it.id) == self.view.joining);
+        let mut replicas = self.cluster.replicas().into_iter();
+        let new = replicas.find(|it| Some(it.id) == self.view.joining);
         let (Some(new), Some((url, leader))) = (new, self.view.leader()) else {
             return;
         };
@@ -218,10 +213,8 @@ impl<'a> Supervisor<'a> {
         let put = self.client.put_member(url, new.id, &wanted).await;
         if put.is_ok() && wanted.voter {
             self.view.joining = None;
-            self.view.events.note(
-                EventKind::Change,
-                format!("Replica {} is a voter now.", new.id),
-            );
+            let text = format!("Replica {} is a voter now.", new.id);
+            self.note(EventKind::Change, text);
         }
     }
 }

@@ -115,7 +115,7 @@ impl Supervisor<'_> {
             Action::SlowMotion { is_on } => (EventKind::Fault, self.change_speed(is_on).await?),
             Action::Add => (EventKind::Change, was(self.add()?, "added")),
         };
-        self.view.events.note(kind, text);
+        self.note(kind, text);
         Ok(self.set_links()?)
     }
 

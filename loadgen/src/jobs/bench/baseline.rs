@@ -77,10 +77,8 @@ pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed
         );
         installed.version += SAME_BUILD;
     }
-    if let Some(earlier) = job
-        .resume
-        .as_deref()
-        .and_then(|it| other_version(it, &installed))
+    if let Some(directory) = &job.resume
+        && let Some(earlier) = other_version(directory, &installed)
     {
         return refused(&format!(
             "the finished runs had the baseline {}, and {} is {}: name the same program",
@@ -106,10 +104,8 @@ async fn identify(path: &Path) -> io::Result<Installed> {
         return Err(io::Error::other("it is no file"));
     }
     let answer = ask_version(&binary).await?;
-    let version = answer
-        .lines()
-        .next()
-        .and_then(|it| it.strip_prefix("telegraft "));
+    let first_line = answer.lines().next().unwrap_or_default();
+    let version = first_line.strip_prefix("telegraft ");
     let version = version.ok_or_else(|| io::Error::other("--version does not name telegraft"))?;
     let hash = content_hash(&binary)?;
     Ok(Installed {

@@ -142,12 +142,8 @@ impl Bench {
         let mut run = self.describe(planned, &scenario);
         let data_dir = self.place.data_dir.join(&run.id);
         progress.stage("starting the cluster");
-        let Some(started) = self
-            .place
-            .stop
-            .unless_stopped(self.start(planned, &data_dir))
-            .await
-        else {
+        let starting = self.start(planned, &data_dir);
+        let Some(started) = self.place.stop.unless_stopped(starting).await else {
             // Dropping the future has ended the processes that it had started.
             let _ = fs::remove_dir_all(&data_dir);
             return Ok(None);
@@ -194,11 +190,8 @@ impl Bench {
         // Write the results first, so that no later failure loses them.
         let mut done = run.conclude(&scenario, &context, audited)?;
         let mut notes = done.measured.notes.clone();
-        if let Some(places) = run.places() {
-            notes.extend(leader::has_left(
-                places.leader(),
-                &done.measured.scraped.cluster,
-            ));
+        if let Some(id) = run.places().map(|places| places.leader()) {
+            notes.extend(leader::has_left(id, &done.measured.scraped.cluster));
         }
         if let (Err(error), None) = (&stopped, self.place.machines.lost()) {
             done.stopped = false;
@@ -207,22 +200,17 @@ impl Bench {
         let notes = notes.iter().map(|note| format!("{}: {note}", run.id));
         done.notes.splice(..0, notes);
         done.notes.extend(findings(&run.id, &done.facts.audit));
-        match kept {
-            Some(Ok(place)) => done.notes.push(format!(
+        done.notes.extend(match kept {
+            Some(Ok(place)) => Some(format!(
                 "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
                 place.unwrap_or(data_dir).display()
             )),
-            Some(Err(why)) => done
-                .notes
-                .push(format!("  the replicas' data is not kept: {why}")),
-            None if !run.hosts.is_empty() => {}
-            None => {
-                let note =
-                    |error| format!("{}: cannot remove {}: {error}", run.id, data_dir.display());
-                done.notes
-                    .extend(fs::remove_dir_all(&data_dir).err().map(note));
-            }
-        }
+            Some(Err(why)) => Some(format!("  the replicas' data is not kept: {why}")),
+            None if !run.hosts.is_empty() => None,
+            None => fs::remove_dir_all(&data_dir)
+                .err()
+                .map(|error| format!("{}: cannot remove {}: {error}", run.id, data_dir.display())),
+        });
         self.place.hand_over()?;
         let summary = summary(&run, &done.measured, &done.facts, &done.judgement);
         if run.duration >= SHORTEST_LISTED || done.judgement.flaw.is_some() {

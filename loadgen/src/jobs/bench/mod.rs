@@ -303,11 +303,8 @@ async fn run_all(
     {
         say!("{note}");
     }
-    let rounds = job
-        .precision
-        .or(precision)
-        .map(|goal| Rounds::plan(&mut suite, goal));
-    let rounds = rounds.transpose()?;
+    let goal = job.precision.or(precision);
+    let rounds = goal.map(|it| Rounds::plan(&mut suite, it)).transpose()?;
     let mut runs = plan(&suite)?;
     recordings::check_record(job.record.as_deref(), runs.iter().map(|run| &run.workload))?;
     let replayed =
@@ -323,11 +320,8 @@ async fn run_all(
     for run in &runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
-        let enough = descriptors::check(
-            run.workload
-                .open_files(run.system.promises().has(Promise::Socket)),
-            SERVER_RESERVE,
-        );
+        let has_socket = run.system.promises().has(Promise::Socket);
+        let enough = descriptors::check(run.workload.open_files(has_socket), SERVER_RESERVE);
         enough.map_err(JobError::in_run(&run.id))?;
     }
     if job.record.is_some() && runs.len() != 1 {
@@ -434,13 +428,7 @@ async fn run_all(
         lost_host,
         ..outcome
     };
-    Ok(judge::all(
-        outcome,
-        &place.results,
-        &suite,
-        &all_runs,
-        &finished,
-    )?)
+    judge::all(outcome, &place.results, &suite, &all_runs, &finished).map_err(JobError::from)
 }
 
 fn ids(runs: &[Planned], stress: Option<&StressRun>) -> BTreeSet<String> {
@@ -490,32 +478,16 @@ async fn get_ready(
 ) -> Result<(Arc<Machines>, Found), JobError> {
     // The program of a system file is checked once for each number of replicas, from the lowest.
     let clusters: BTreeSet<_> = runs.iter().map(|run| (run.system, run.replicas)).collect();
+    let (binary, quiet) = (&job.binary, job.quiet);
     for (system, replicas) in clusters {
-        system_files::check(
-            system,
-            replicas,
-            Links::Direct,
-            &job.binary,
-            stop,
-            job.quiet,
-        )
-        .await?;
+        system_files::check(system, replicas, Links::Direct, binary, stop, quiet).await?;
     }
     let stressed = stress.map_or(1, |work| work.extent().0);
-    let replicas = runs
-        .iter()
-        .map(|run| run.replicas)
-        .fold(stressed, usize::max);
+    let sizes = runs.iter().map(|run| run.replicas);
     let is_secure = job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure);
     let tls = is_secure || runs.iter().any(|run| run.tls == Tls::On);
-    let machines = Machines::prepare(
-        &job.binary,
-        job.hosts.as_ref(),
-        (replicas, tls),
-        stop,
-        job.quiet,
-    )
-    .await?;
+    let needs = (sizes.fold(stressed, usize::max), tls);
+    let machines = Machines::prepare(binary, job.hosts.as_ref(), needs, stop, quiet).await?;
     let clusters = runs.iter().map(|it| (it.system, it.replicas, &it.added));
     warn_of_timeouts(machines.testbed(), &Vec::from_iter(clusters));
     let found = find_programs(runs, &job.programs, &machines)?;

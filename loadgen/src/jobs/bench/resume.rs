@@ -28,11 +28,7 @@ pub(super) fn read(
     let has_generator = hosts.map(|list| list.hosts.iter().any(|host| host.is_generator));
     match (results.read_testbed()?, has_generator) {
         (Some(testbed), None) => {
-            let names: Vec<String> = testbed
-                .hosts
-                .iter()
-                .map(|host| printable(&host.name))
-                .collect();
+            let names = Vec::from_iter(testbed.hosts.iter().map(|host| printable(&host.name)));
             return Err(ResumeError::NoHosts(names.join(", ")));
         }
         (Some(testbed), Some(has_one)) if has_one != testbed.generator.is_some() => {

@@ -133,16 +133,14 @@ impl SuiteRuns {
         };
         let mut progress = Progress::new(place.quiet, self.resumed, Some(&lengths));
         let mut outcome = SuiteTotals::default();
+        let mut installed = self.installed.iter();
+        let has_others = installed.any(|it| it.system != System::Telegraft);
         let bench = Bench {
             place: place.clone(),
             suite_name: suite.name.clone(),
             drain: DRAIN,
             // Beside other systems, the results must say which of them sync their writes.
-            checks_syncs: self
-                .installed
-                .iter()
-                .any(|it| it.system != System::Telegraft)
-                || suite.systems.iter().any(|it| it.file().is_some()),
+            checks_syncs: has_others || suite.systems.iter().any(|it| it.file().is_some()),
             record: self.record,
             installed: self.installed,
         };

@@ -139,12 +139,8 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     }
     if let Some(file) = job.system.file() {
         if let Some(promise) = job.system.promises().missing_for(&own) {
-            let why = format!(
-                "{} cannot run {}: {}",
-                job.system,
-                own.name,
-                file.lacks(promise)
-            );
+            let lack = file.lacks(promise);
+            let why = format!("{} cannot run {}: {lack}", job.system, own.name);
             return Err(SuiteError::Override(why).into());
         }
         // This refuses the settings that cannot reach the program.
@@ -186,32 +182,22 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
         None
     } else {
         let cluster = TargetCluster::identify(&job.targets, job.system).await;
-        Some(cluster.map_err(JobError::in_run(&suite.name))?)
+        let cluster = cluster.map_err(JobError::in_run(&suite.name))?;
+        if let Some(note) = cluster.left_out(workload.targets, true) {
+            say!("{note}");
+        }
+        Some(cluster)
     };
-    if let Some(note) = cluster
-        .as_ref()
-        .and_then(|cluster| cluster.left_out(workload.targets, true))
-    {
-        say!("{note}");
-    }
     let replicas = match &cluster {
         Some(cluster) => cluster.replicas,
         None if job.system.promises().has(Promise::Stores) => job.replicas,
         None => 0,
     };
     suite.replicas = vec![replicas.max(1)];
-    system_files::check(
-        job.system,
-        replicas,
-        Links::Direct,
-        &job.binary,
-        &stop,
-        job.quiet,
-    )
-    .await?;
+    let (binary, quiet) = (&job.binary, job.quiet);
+    system_files::check(job.system, replicas, Links::Direct, binary, &stop, quiet).await?;
     let needs = (replicas.max(1), suite.sweep.tls() == Some(Tls::On));
-    let machines =
-        Machines::prepare(&job.binary, job.hosts.as_ref(), needs, &stop, job.quiet).await?;
+    let machines = Machines::prepare(binary, job.hosts.as_ref(), needs, &stop, quiet).await?;
     let added = suite.sweep.added();
     warn_of_timeouts(machines.testbed(), &[(job.system, replicas, &added)]);
     let nonce = new_nonce()?;
@@ -231,7 +217,7 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
         nonce,
         is_in_memory,
         stop,
-        quiet: job.quiet,
+        quiet,
     };
     let work = SearchRuns { options, replicas };
     let outcome = match cluster {

@@ -146,13 +146,9 @@ pub async fn search<E>(
         probes: Vec::new(),
     };
     let start = options.start_per_s;
-    let first = search
-        .estimate(
-            start,
-            |nth| start * GROWTH.powi(nth),
-            |nth| start / GROWTH.powi(nth),
-        )
-        .await?;
+    let up = |nth| start * GROWTH.powi(nth);
+    let down = |nth| start / GROWTH.powi(nth);
+    let first = search.estimate(start, up, down).await?;
     let mut estimates = vec![first];
     let found = first.rate;
     let width = BRACKET.max((1.0 + options.precision).powi(2));
@@ -163,16 +159,11 @@ pub async fn search<E>(
         _ => options.repeats,
     };
     while estimates.len() < repeats {
-        let below = found / width;
         // Double the bracket's width on the logarithm each time.
         let wider = |nth: i32| width.powi(1 << nth.min(MAX_DOUBLINGS));
-        let estimate = search
-            .estimate(
-                below,
-                |nth| found * wider(nth - 1),
-                |nth| found / wider(nth),
-            )
-            .await?;
+        let up = |nth: i32| found * wider(nth - 1);
+        let down = |nth: i32| found / wider(nth);
+        let estimate = search.estimate(found / width, up, down).await?;
         if estimate.limit == Limit::Probes {
             break;
         }
@@ -239,11 +230,6 @@ impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
         let (mut met, mut above) = loop {
             match self.ask(rate).await? {
                 RateResult::Meets => met = Some(rate),
-                RateResult::Not(Limit::Probes) => {
-                    let limit = Limit::Probes;
-                    let rate = met.unwrap_or(0.0);
-                    return Ok(Estimate { rate, limit });
-                }
                 RateResult::Not(limit) => above = Some((rate, limit)),
             }
             rate = match (met, above) {
@@ -252,10 +238,10 @@ impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
                     let limit = Limit::MaxRate;
                     return Ok(Estimate { rate, limit });
                 }
-                (None, Some((rate, limit))) if rate <= MIN_RATE_PER_S => {
+                (None, Some((rate, limit))) if rate <= MIN_RATE_PER_S || limit == Limit::Probes => {
                     let limit = match limit {
-                        Limit::Generator => limit,
-                        _ => Limit::MinRate,
+                        Limit::Slo => Limit::MinRate,
+                        _ => limit,
                     };
                     return Ok(Estimate { rate: 0.0, limit });
                 }
@@ -264,14 +250,11 @@ impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
             };
             nth += 1;
         };
-        while above.0 / met > 1.0 + self.precision {
+        // If no probe is left, the highest rate that has met the SLO so far is the estimate.
+        while above.1 != Limit::Probes && above.0 / met > 1.0 + self.precision {
             let middle = rounded((met * above.0).sqrt());
             match self.ask(middle).await? {
                 RateResult::Meets => met = middle,
-                RateResult::Not(Limit::Probes) => {
-                    let limit = Limit::Probes;
-                    return Ok(Estimate { rate: met, limit });
-                }
                 RateResult::Not(limit) => above = (middle, limit),
             }
         }

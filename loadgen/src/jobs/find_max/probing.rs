@@ -74,11 +74,9 @@ impl Prober {
     /// Marks the generator's connections as the limit if the next higher rate had too few. Adds a warning for each other cause
     /// outside the cluster.
     pub(super) fn explain(&mut self, found: &mut FoundMax) {
-        let missed = self
-            .probes
-            .iter()
-            .filter(|it| !it.meets && it.rate_per_s > found.max_rate);
-        let next = missed.map(|it| it.rate_per_s).reduce(f64::min);
+        let missed = self.probes.iter().filter(|it| !it.meets);
+        let rates = missed.map(|it| it.rate_per_s);
+        let next = rates.filter(|it| *it > found.max_rate).reduce(f64::min);
         let mut told: Vec<Cause> = Vec::new();
         for &(rate, cause) in &self.causes {
             let is_limit = matches!(cause, Cause::Connections(..))

@@ -21,6 +21,8 @@ pub(crate) fn run_on(
     nonce: String,
     workload: &Workload,
 ) -> Run {
+    let mut endpoints = cluster.endpoints.iter();
+    let has_tls = endpoints.any(|it| it.url.starts_with("https://"));
     Run {
         id,
         suite: suite.name.clone(),
@@ -31,15 +33,7 @@ pub(crate) fn run_on(
         cluster_conditions: None,
         delay_by: None,
         client_rtt: suite.conditions.client_rtt,
-        tls: if cluster
-            .endpoints
-            .iter()
-            .any(|it| it.url.starts_with("https://"))
-        {
-            Tls::On
-        } else {
-            Tls::Off
-        },
+        tls: if has_tls { Tls::On } else { Tls::Off },
         added: suite.sweep.added(),
         hosts: Vec::new(),
         clock_offset_s: None,
@@ -80,10 +74,8 @@ pub(crate) async fn measure(
     progress: &mut Progress,
     steps: Steps<'_>,
 ) -> Result<Option<Done>, RunError> {
-    let Some(audited) = run
-        .measure(scenario, context, None, steps, progress)
-        .await?
-    else {
+    let measuring = run.measure(scenario, context, None, steps, progress);
+    let Some(audited) = measuring.await? else {
         return Ok(None);
     };
     let mut done = run.conclude(scenario, context, audited)?;

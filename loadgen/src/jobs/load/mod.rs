@@ -180,11 +180,8 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> 
         Ok(cluster) if job.share != Share::WHOLE => cluster.clock_offset_s().await,
         _ => None,
     };
-    let start_at = job
-        .start_at
-        .map(|at| start_by_cluster(at, clock_offset_s))
-        .transpose();
-    let start_at = start_at.map_err(JobError::in_run(&id))?;
+    let start_at = job.start_at.map(|at| start_by_cluster(at, clock_offset_s));
+    let start_at = start_at.transpose().map_err(JobError::in_run(&id))?;
     let cluster = cluster.map_err(JobError::in_run(&id))?;
     if let Some(note) = cluster.left_out(workload.targets, job.audited) {
         say!("{note}");
@@ -286,12 +283,9 @@ fn to_instant(at: SystemTime) -> Result<Instant, RunError> {
 /// has another nonce, because it starts at another time.
 fn shared_nonce(workload: &Workload, seed: u64, start_at: Option<SystemTime>) -> String {
     let since_epoch = start_at.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-    let text = serde_json::to_string(&(
-        workload.essence(),
-        seed,
-        since_epoch.unwrap_or_default().as_millis(),
-    ))
-    .expect("names and numbers have a JSON form");
+    let millis = since_epoch.unwrap_or_default().as_millis();
+    let text = serde_json::to_string(&(workload.essence(), seed, millis));
+    let text = text.expect("names and numbers have a JSON form");
     // Eight digits, as every nonce.
     format!("{:08x}", xxh3_64(text.as_bytes()) >> 32)
 }

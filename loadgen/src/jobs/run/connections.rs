@@ -67,11 +67,8 @@ impl Run {
         if workload.fixed_connections().is_none() {
             let mut most = *NEEDED_CONNECTIONS.end();
             if !shares_sockets {
-                most = most.min(descriptors::most_clients(
-                    listeners + MOST_OPENING,
-                    threads,
-                    !way.is_zero(),
-                ));
+                let others = listeners + MOST_OPENING;
+                most = most.min(descriptors::most_clients(others, threads, !way.is_zero()));
             }
             let numbers =
                 (workload.connections()..).filter(|number| self.share.has(*number as u64));

@@ -87,50 +87,32 @@ impl Run {
         let (clients, flushes_per_write, listeners) = prepared?;
         let limiter = launcher.as_deref().zip(self.added.cpus());
         let limiter = limiter.map(|(launcher, cpus)| launcher.limit_cpus(cpus));
-        let limiter = limiter.transpose().map_err(|error| {
-            RunError::Failed(format!(
-                "cannot limit the processors of the replicas: {error}"
-            ))
-        })?;
+        let failed = |error| format!("cannot limit the processors of the replicas: {error}");
+        let limiter = limiter.transpose().map_err(failed)?;
         let start = match steps.start_at {
             None => Instant::now() + LEAD,
             Some(at) if Instant::now() <= at => at,
             Some(at) => return Err(RunError::SetUpTooLong(at.elapsed())),
         };
         progress.stage("warming up");
-        let overflows_before = listen_overflows();
+        let (overflows_before, stop) = (listen_overflows(), context.stop);
         let steering = async {
             let Some(launcher) = launcher.as_deref_mut() else {
                 return Ok(None);
             };
             let (driver, faults) = (driver::of(self.system), &scenario.workload().faults);
-            let steered = steer(
-                driver,
-                launcher,
-                &self.id,
-                self.window(start),
-                faults,
-                self.added.slowness(),
-                context.stop,
-            );
+            let (window, slowness) = (self.window(start), self.added.slowness());
+            let steered = steer(driver, launcher, &self.id, window, faults, slowness, stop);
             steered.await.map(Some)
         };
-        let loading = self.load(
-            scenario,
-            context,
-            clients,
-            start,
-            steps.record,
-            |tick, leader| {
-                progress.tick(&tick, leader);
-            },
-        );
+        let show = |tick, leader| progress.tick(&tick, leader);
+        let loading = self.load(scenario, context, clients, start, steps.record, show);
         let (measured, steered) = tokio::join!(loading, steering);
         let (mut measured, steered) = (measured?, steered?);
         measured.flushes_per_write = flushes_per_write;
         let first = &mut measured.clients[0];
         if let Some(listeners) = listeners {
-            let limit = if context.stop.is_stopped() {
+            let limit = if stop.is_stopped() {
                 LAST_PAGES
             } else {
                 self.drain
@@ -165,14 +147,9 @@ impl Run {
         let facts = match launcher.zip(steered) {
             Some((launcher, steered)) => {
                 self.check_proxies(launcher, &measured)?;
+                let (cluster, watchers) = ((launcher, &steered), (&*progress, &pauses));
                 let audit = self
-                    .elect_and_audit(
-                        scenario,
-                        (launcher, &steered),
-                        context,
-                        &mut measured,
-                        (progress, &pauses),
-                    )
+                    .elect_and_audit(scenario, cluster, context, &mut measured, watchers)
                     .await?;
                 measured.notes.extend(steered.notes);
                 // The share of other programs needs the processor time of all replicas, and all of them on this machine.
@@ -229,7 +206,7 @@ impl Run {
         (launcher, steered): (&mut dyn Launcher, &Steered),
         context: &RunContext<'_>,
         measured: &mut Measured,
-        (progress, pauses): (&Progress, &Pauses),
+        watchers: (&Progress, &Pauses),
     ) -> Result<audit::Verdict, RunError> {
         let ended = launcher.ended();
         if launcher.has_lost_host() {
@@ -247,14 +224,8 @@ impl Run {
         }
         let cluster = (launcher, &steered.members[..]);
         if !context.stop.is_stopped() {
-            self.hold_elections(
-                scenario,
-                cluster,
-                measured,
-                context.stop,
-                (progress, pauses),
-            )
-            .await?;
+            self.hold_elections(scenario, cluster, measured, context.stop, watchers)
+                .await?;
             // The cluster may have no leader now, and the audit would wait for one.
             if context.stop.is_stopped() {
                 return Ok(self.without_audit(measured, audit::Verdict::Skipped));
@@ -266,9 +237,7 @@ impl Run {
             endpoints: &endpoints,
             ..*context
         };
-        Ok(self
-            .audit_with_retry(measured, &context, (progress, pauses))
-            .await)
+        Ok(self.audit_with_retry(measured, &context, watchers).await)
     }
 
     /// Audits the replicas, once more if this process has slept through the time that they had for their answers.

@@ -467,17 +467,12 @@ impl Run {
         }
         let world = measured.clients.first().map(Client::world);
         let rooms = world.map_or_else(Vec::new, |world| world.rooms.clone());
-        let created = measured
-            .clients
-            .iter()
-            .flat_map(|client| client.created.clone());
+        let created = measured.clients.iter().flat_map(|it| it.created.clone());
         let mut ledgers: Vec<Ledger> = Vec::new();
         for client in &measured.clients {
             // A client whose session did not open in time has sent nothing.
-            ledgers.resize(
-                (client.number() / self.share.of) as usize,
-                Ledger::default(),
-            );
+            let position = (client.number() / self.share.of) as usize;
+            ledgers.resize(position, Ledger::default());
             ledgers.push(client.ledger.clone());
         }
         let last_index = ledgers.iter().map(|ledger| ledger.last_index).max();
@@ -519,14 +514,8 @@ impl Run {
         if measured.outsider().is_some() {
             scenario.to_mut().talk_to(Targets::Any);
         }
-        let line = rows::write(
-            self,
-            &scenario,
-            context.results,
-            measured,
-            facts,
-            &judgement,
-        )?;
+        let results = context.results;
+        let line = rows::write(self, &scenario, results, measured, facts, &judgement)?;
         Ok((judgement, line))
     }
 }

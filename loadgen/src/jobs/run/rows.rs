@@ -63,25 +63,26 @@ pub(super) fn write(
     facts: &ClusterFacts,
     judgement: &Judgement,
 ) -> Result<RunLine, ResultsError> {
+    let (total, length) = (&measured.collected.total, measured.window.length());
+    let row = |op, counts: &Counts| row(run, scenario, measured, facts, judgement, op, counts);
+    let mut rows = Vec::new();
     let mut log = results.create_total_hlog(&run.id, measured.began)?;
-    for kind in scenario.kinds() {
-        let counts = &measured.collected.total[kind.index()];
-        collect::write(
-            &mut log,
-            *kind,
-            Duration::ZERO,
-            measured.window.length(),
-            counts,
-        )?;
+    for &kind in scenario.kinds() {
+        collect::write(&mut log, kind, Duration::ZERO, length, &total[kind.index()])?;
+        rows.push(row(Operation::Kind(kind), &total[kind.index()]));
     }
-    if scenario.workload().measures_seen() {
-        let length = measured.window.length();
-        log.write(SEEN, Duration::ZERO, length, &measured.seen.response)?;
-    }
-    for (op, counts) in elections::operations(&measured.elections) {
-        let length = measured.window.length();
+    let has_seen = scenario.workload().measures_seen();
+    let seen = has_seen.then_some((SEEN, &measured.seen));
+    let elections = elections::operations(&measured.elections);
+    let elections = elections.iter().map(|(op, counts)| (*op, counts));
+    for (op, counts) in seen.into_iter().chain(elections) {
         log.write(op, Duration::ZERO, length, &counts.response)?;
+        rows.push(RunRow {
+            op: op.into(),
+            ..row(Operation::All, counts)
+        });
     }
+    rows.push(row(Operation::All, &all(total)));
     log.finish()?;
     results.append_elections(&measured.elections)?;
     results.append_intervals(&measured.collected.rows)?;
@@ -101,129 +102,93 @@ pub(super) fn write(
     }));
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     results.append_events(&events)?;
-    let rows = RunFacts {
-        run,
-        scenario,
-        measured,
-        facts,
-        judgement,
-    };
     let line = |row| RunLine::new(row, run.added.clone()).with(measured.measures.clone());
-    let mut lines: Vec<RunLine> = rows.all().into_iter().map(line).collect();
+    let mut lines: Vec<RunLine> = rows.into_iter().map(line).collect();
     // These rows come last: if a run has them, it has all other results too.
     results.append_lines(&lines)?;
     Ok(lines.pop().expect("the last one is for all operations"))
 }
 
-struct RunFacts<'a> {
-    run: &'a Run,
-    scenario: &'a Scenario,
-    measured: &'a Measured,
-    facts: &'a ClusterFacts,
-    judgement: &'a Judgement,
-}
-
-impl RunFacts<'_> {
-    fn all(&self) -> Vec<RunRow> {
-        let total = &self.measured.collected.total;
-        let kinds = self.scenario.kinds().iter();
-        let workload = self.scenario.workload();
-        let seen = workload.measures_seen().then(|| RunRow {
-            op: SEEN.into(),
-            ..self.row(Operation::All, &self.measured.seen)
-        });
-        let elections = elections::operations(&self.measured.elections).into_iter();
-        let elections = elections.map(|(op, counts)| RunRow {
-            op: op.into(),
-            ..self.row(Operation::All, &counts)
-        });
-        kinds
-            .map(|kind| self.row(Operation::Kind(*kind), &total[kind.index()]))
-            .chain(seen)
-            .chain(elections)
-            .chain([self.row(Operation::All, &all(total))])
-            .collect()
-    }
-
-    fn row(&self, op: Operation, counts: &Counts) -> RunRow {
-        let RunFacts {
-            run,
-            measured,
-            facts,
-            judgement,
-            ..
-        } = self;
-        let workload = self.scenario.workload();
-        let (promises, election) = (run.promises(), run.added.election_timeout_of(run.system));
-        let speaks_http = driver::of(run.system).package().is_none();
-        let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
-        let timing = &measured.timing;
-        let cluster = &run.cluster_conditions;
-        let seconds = measured.window.length().as_secs_f64().max(1e-3);
-        let p99 = |histogram: &Histogram<u64>| {
-            (!histogram.is_empty()).then(|| histogram.value_at_quantile(0.99))
-        };
-        RunRow {
-            run_id: run.id.clone(),
-            config_hash: config_hash(run, self.scenario),
-            suite: run.suite.clone(),
-            workload: workload.name.clone(),
-            system: run.system.name().into(),
-            replicas: run.replicas,
-            durability: run.durability.into(),
-            consistency: ReadConsistency::from(promises.consistency(workload.consistency)).into(),
-            mailbox: run.mailbox.into(),
-            targets: workload.targets.into(),
-            arrival: ArrivalModel::from(&workload.arrival).into(),
-            clients: connections,
-            connections,
-            message_bytes: self.scenario.message_bytes(),
-            target_rate_per_s: self.scenario.offered_per_s(run.warmup, run.duration),
-            trial: run.trial,
-            seed: run.seed,
-            started_at: utc::rfc3339(measured.began),
-            warmup_s: run.warmup.as_secs_f64(),
-            generator_cpu_cores: measured.generator_cpu_s / seconds,
-            cluster_cpu_cores: facts.cluster_cpu_s.max(0.0) / seconds,
-            schedule_lag_p99_us: p99(&timing.lag),
-            audit: facts.audit.result(),
-            verdict: judgement.verdict().into(),
-            failover_ms: Outage::of(measured, facts).map(|it| it.ms as f64),
-            shard: run.share.into(),
-            queue_p99_us: p99(&timing.queue),
-            generator_delay_p99_us: p99(&timing.delay),
-            steady: judgement.steady.clone(),
-            slo: judgement.slo.clone(),
-            audited_replicas: match facts.audit {
-                audit::Verdict::Ok { replicas } => Some(replicas),
-                _ => None,
-            },
-            generator_busy: Some(timing.busy),
-            machine_busy: measured.machine.map(|machine| machine.busy),
-            machine_stolen: measured.machine.map(|machine| machine.stolen),
-            rtt_us: cluster.map(|it| micros(it.network.round_trip)),
-            jitter_us: cluster.map(|it| micros(it.network.jitter)),
-            bandwidth_bytes_per_s: cluster
-                .and_then(|it| it.network.bytes_per_s)
-                .map(NonZeroU64::get),
-            sync_time_us: cluster.map(|it| micros(it.sync_time)),
-            client_rtt_us: Some(micros(run.client_rtt)),
-            flushes_per_write: measured.flushes_per_write,
-            system_version: measured.system_version.clone(),
-            promises: Some(promises),
-            delay_by: run.delay_by.map(Into::into),
-            election_min_ms: election.as_ref().map(|range| micros(*range.start()) / 1000),
-            election_max_ms: election.as_ref().map(|range| micros(*range.end()) / 1000),
-            attempt_limit_ms: Some(micros(ATTEMPT_LIMIT) / 1000),
-            transport: speaks_http.then_some(workload.transport.into()),
-            tls: Some(run.tls.into()),
-            hosts: (!run.hosts.is_empty()).then(|| run.hosts.join(" ")),
-            busiest_host: measured.busiest_host.clone(),
-            clock_offset_ms: run
-                .clock_offset_s
-                .map(|seconds| (seconds * 1e6).round() / 1e3),
-            ..counts.run_row(op, seconds)
-        }
+/// Returns the row of `runs.csv` for the operations in `counts`.
+fn row(
+    run: &Run,
+    scenario: &Scenario,
+    measured: &Measured,
+    facts: &ClusterFacts,
+    judgement: &Judgement,
+    op: Operation,
+    counts: &Counts,
+) -> RunRow {
+    let workload = scenario.workload();
+    let (promises, election) = (run.promises(), run.added.election_timeout_of(run.system));
+    let speaks_http = driver::of(run.system).package().is_none();
+    let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
+    let timing = &measured.timing;
+    let cluster = &run.cluster_conditions;
+    let seconds = measured.window.length().as_secs_f64().max(1e-3);
+    let p99 = |histogram: &Histogram<u64>| {
+        (!histogram.is_empty()).then(|| histogram.value_at_quantile(0.99))
+    };
+    RunRow {
+        run_id: run.id.clone(),
+        config_hash: config_hash(run, scenario),
+        suite: run.suite.clone(),
+        workload: workload.name.clone(),
+        system: run.system.name().into(),
+        replicas: run.replicas,
+        durability: run.durability.into(),
+        consistency: ReadConsistency::from(promises.consistency(workload.consistency)).into(),
+        mailbox: run.mailbox.into(),
+        targets: workload.targets.into(),
+        arrival: ArrivalModel::from(&workload.arrival).into(),
+        clients: connections,
+        connections,
+        message_bytes: scenario.message_bytes(),
+        target_rate_per_s: scenario.offered_per_s(run.warmup, run.duration),
+        trial: run.trial,
+        seed: run.seed,
+        started_at: utc::rfc3339(measured.began),
+        warmup_s: run.warmup.as_secs_f64(),
+        generator_cpu_cores: measured.generator_cpu_s / seconds,
+        cluster_cpu_cores: facts.cluster_cpu_s.max(0.0) / seconds,
+        schedule_lag_p99_us: p99(&timing.lag),
+        audit: facts.audit.result(),
+        verdict: judgement.verdict().into(),
+        failover_ms: Outage::of(measured, facts).map(|it| it.ms as f64),
+        shard: run.share.into(),
+        queue_p99_us: p99(&timing.queue),
+        generator_delay_p99_us: p99(&timing.delay),
+        steady: judgement.steady.clone(),
+        slo: judgement.slo.clone(),
+        audited_replicas: match facts.audit {
+            audit::Verdict::Ok { replicas } => Some(replicas),
+            _ => None,
+        },
+        generator_busy: Some(timing.busy),
+        machine_busy: measured.machine.map(|machine| machine.busy),
+        machine_stolen: measured.machine.map(|machine| machine.stolen),
+        rtt_us: cluster.map(|it| micros(it.network.round_trip)),
+        jitter_us: cluster.map(|it| micros(it.network.jitter)),
+        bandwidth_bytes_per_s: cluster
+            .and_then(|it| it.network.bytes_per_s)
+            .map(NonZeroU64::get),
+        sync_time_us: cluster.map(|it| micros(it.sync_time)),
+        client_rtt_us: Some(micros(run.client_rtt)),
+        flushes_per_write: measured.flushes_per_write,
+        system_version: measured.system_version.clone(),
+        promises: Some(promises),
+        delay_by: run.delay_by.map(Into::into),
+        election_min_ms: election.as_ref().map(|range| micros(*range.start()) / 1000),
+        election_max_ms: election.as_ref().map(|range| micros(*range.end()) / 1000),
+        attempt_limit_ms: Some(micros(ATTEMPT_LIMIT) / 1000),
+        transport: speaks_http.then_some(workload.transport.into()),
+        tls: Some(run.tls.into()),
+        hosts: (!run.hosts.is_empty()).then(|| run.hosts.join(" ")),
+        busiest_host: measured.busiest_host.clone(),
+        clock_offset_ms: run
+            .clock_offset_s
+            .map(|seconds| (seconds * 1e6).round() / 1e3),
+        ..counts.run_row(op, seconds)
     }
 }
 
@@ -235,13 +200,11 @@ fn micros(time: Duration) -> u64 {
 /// seed and shard may differ.
 pub(crate) fn config_hash(run: &Run, scenario: &Scenario) -> String {
     let cluster = run.cluster_conditions.unwrap_or_default();
+    let network = cluster.network;
     let conditions = [
-        cluster.network.round_trip.as_nanos(),
-        cluster.network.jitter.as_nanos(),
-        cluster
-            .network
-            .bytes_per_s
-            .map_or(0, |rate| rate.get().into()),
+        network.round_trip.as_nanos(),
+        network.jitter.as_nanos(),
+        network.bytes_per_s.map_or(0, |rate| rate.get().into()),
         cluster.sync_time.as_nanos(),
         run.client_rtt.as_nanos(),
     ];

@@ -119,7 +119,8 @@ pub fn judge(
     stop: &Stop,
 ) -> Judgement {
     let workload = scenario.workload();
-    let all = all(&measured.collected.total);
+    let total = &measured.collected.total;
+    let all = all(total);
     let (steady, _) = steadiness(workload, facts, measured);
     let flaw = if matches!(facts.audit, audit::Verdict::Violated(_)) {
         Some((Flaw::AuditFailed, facts.audit.text()))
@@ -144,12 +145,7 @@ pub fn judge(
     // SLOs are only for whole runs.
     let whole = !stop.is_stopped();
     let misses = if whole {
-        misses(
-            workload,
-            &measured.collected.total,
-            &measured.seen,
-            measured.window.length(),
-        )
+        misses(workload, total, &measured.seen, measured.window.length())
     } else {
         Vec::new()
     };
@@ -241,15 +237,9 @@ pub(super) fn is_overloaded(
     );
     // Each operation's kind is drawn at random.
     let is_random = !is_even || scenario.kinds().len() > 1;
-    let is_overloaded = |kind| {
-        Some(
-            measured
-                .backlog
-                .as_ref()?
-                .is_overloaded(kind, window, is_random),
-        )
-    };
-    Kind::ALL.map(is_overloaded).contains(&Some(true))
+    let backlog = measured.backlog.as_ref();
+    let is_overloaded = |kind| backlog.is_some_and(|it| it.is_overloaded(kind, window, is_random));
+    Kind::ALL.into_iter().any(is_overloaded)
 }
 
 /// Returns the text for the column `steady`, and how the run was not steady.
@@ -265,14 +255,11 @@ pub(super) fn steadiness(
     if let Some(grows) = queue_grows(workload, measured) {
         return (grows, Some(Flaw::QueueGrew));
     }
-    let is_fine = matches!(
-        throughput,
-        Steadiness::Steady | Steadiness::NotJudged { .. }
-    );
-    (
-        throughput.to_string(),
-        (!is_fine).then_some(Flaw::NotSteady),
-    )
+    let flaw = match throughput {
+        Steadiness::Steady | Steadiness::NotJudged { .. } => None,
+        _ => Some(Flaw::NotSteady),
+    };
+    (throughput.to_string(), flaw)
 }
 
 /// Returns whether the throughput was steady, or why that is not judged.
