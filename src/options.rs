@@ -25,7 +25,7 @@ impl<const TOPIC: u8> Options<TOPIC> {
     fn settings() -> impl Iterator<Item = Setting> {
         Setting::further().filter(|setting| {
             let row = setting.definition();
-            row.topic as u8 == TOPIC && row.option.is_some()
+            row.topic as u8 == TOPIC && !row.help.is_empty()
         })
     }
 
@@ -97,7 +97,7 @@ impl<const TOPIC: u8> clap::FromArgMatches for Options<TOPIC> {
 /// Returns the option of a setting, which takes one value.
 fn option(setting: Setting) -> Arg {
     let row = setting.definition();
-    let (value_name, help) = row.option.expect("the others are left out");
+    let (value_name, help) = (row.value_name, row.help);
     let summary = help.split_once(".\n\n").map(|(first, _)| first);
     Arg::new(setting.name())
         .long(setting.name())
@@ -118,7 +118,7 @@ fn option(setting: Setting) -> Arg {
 
 /// Adapts the option of a setting to `bench`, which can sweep it, and does not take it with `--resume`.
 pub(crate) fn for_bench(arg: Arg) -> Arg {
-    let has_id = |it: &Setting| it.definition().option.is_some() && arg.get_id() == it.name();
+    let has_id = |it: &Setting| !it.definition().help.is_empty() && arg.get_id() == it.name();
     let Some(setting) = Setting::further().find(has_id) else {
         return arg;
     };

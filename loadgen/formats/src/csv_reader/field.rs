@@ -104,11 +104,8 @@ impl<'de> Deserializer<'de> for Field<'de> {
 
     /// Deserializes a whole number or a text. A latency can be either.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
-        if self
-            .text
-            .trim_start()
-            .starts_with(|first: char| first.is_ascii_digit())
-        {
+        let text = self.text.trim_start();
+        if text.starts_with(|first: char| first.is_ascii_digit()) {
             visitor.visit_u64(self.whole()?)
         } else {
             visitor.visit_borrowed_str(self.text)

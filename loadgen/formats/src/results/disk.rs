@@ -99,11 +99,11 @@ impl SyncStalls {
 
 /// Measured syncs of a preallocated file.
 pub(super) struct Syncs {
-    /// Of blocks that had no data before.
+    /// The syncs of blocks that had no data before.
     pub(super) new_blocks: SyncTimes,
-    /// Of the same blocks, once they had.
+    /// The syncs that overwrote the same blocks.
     pub(super) old_blocks: SyncTimes,
-    /// Among the latter.
+    /// The stalls among the syncs of `old_blocks`.
     pub(super) stalls: SyncStalls,
 }
 

@@ -142,17 +142,14 @@ impl ResultDir {
         struct Written<'a> {
             #[serde(flatten)]
             probed: &'a Probed,
-            /// The program's own. It is that of all hosts too, because they run a copy of the program.
+            /// The architecture of this program. All hosts have the same one, because they run a copy of the program.
             architecture: &'a str,
         }
-        let architecture = ARCH;
-        self.write_json(
-            "environment.json",
-            &Written {
-                probed,
-                architecture,
-            },
-        )
+        let written = Written {
+            probed,
+            architecture: ARCH,
+        };
+        self.write_json("environment.json", &written)
     }
 
     /// Reads from `environment.json` how often the disk stalled before the first run; none if the file does not say it.
@@ -160,9 +157,8 @@ impl ResultDir {
     /// # Errors
     /// See [`ResultDir::read_environment`].
     pub fn read_sync_stalls(&self) -> Result<Option<SyncStalls>, ResultsError> {
-        Ok(self
-            .read_json::<Probed>("environment.json")?
-            .fdatasync_stalls)
+        let probed: Probed = self.read_json("environment.json")?;
+        Ok(probed.fdatasync_stalls)
     }
 }
 
@@ -311,14 +307,11 @@ const SHARED_FILE_SYSTEMS: [(u32, &str); 7] = [
 fn file_system_name(kind: impl TryInto<i64>) -> String {
     // All numbers have 32 bits, but some machines extend the sign.
     let kind = kind.try_into().unwrap_or_default() & 0xffff_ffff;
-    FILE_SYSTEMS
-        .iter()
-        .chain(&SHARED_FILE_SYSTEMS)
-        .find(|(magic, _)| i64::from(*magic) == kind)
-        .map_or_else(
-            || format!("unknown ({kind:#x})"),
-            |(_, name)| (*name).to_owned(),
-        )
+    let mut known = FILE_SYSTEMS.iter().chain(&SHARED_FILE_SYSTEMS);
+    match known.find(|(magic, _)| i64::from(*magic) == kind) {
+        Some((_, name)) => (*name).to_owned(),
+        None => format!("unknown ({kind:#x})"),
+    }
 }
 
 #[cfg(test)]

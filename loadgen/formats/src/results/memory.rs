@@ -7,11 +7,7 @@ use std::path::Path;
 /// bytes. `root` is `/`, except in tests.
 pub(super) fn usable_bytes(root: &Path) -> Option<u64> {
     let total = total_bytes(root)?;
-    Some(
-        limits(root)
-            .into_iter()
-            .fold(total, |least, limit| least.min(limit)),
-    )
+    Some(limits(root).into_iter().fold(total, u64::min))
 }
 
 fn total_bytes(root: &Path) -> Option<u64> {

@@ -74,10 +74,8 @@ pub(super) fn for_each<T: Row>(
         Ok(())
     })?;
     if more > 0 {
-        problems.push(Problem::of_file(
-            T::FILE,
-            format!("{more} more lines like these"),
-        ));
+        let reason = format!("{more} more lines like these");
+        problems.push(Problem::of_file(T::FILE, reason));
     }
     Ok(problems)
 }

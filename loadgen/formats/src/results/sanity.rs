@@ -21,9 +21,9 @@ pub(super) const MANY_CORES: f64 = 99.0;
 /// An upper bound for one column, derived from the rest of the row.
 #[derive(Clone, Copy, Debug)]
 pub enum SanityCheck {
-    /// No true row has more.
+    /// No undamaged row exceeds this bound.
     Certain(&'static str, f64),
-    /// Few true rows have more. So this applies only to a number without decimals, which this program never writes into a
+    /// Few undamaged rows exceed this bound. So this applies only to a number without decimals, which this program never writes into a
     /// column of fractions.
     Likely(&'static str, f64),
 }

@@ -121,7 +121,7 @@ fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
         return Err(UnfitTiming::SlowHeartbeat(timeout, heartbeat));
     }
     let mut timing = EtcdTiming { timeout, heartbeat };
-    // A heartbeat that nobody asked for may be shorter. One of a millisecond divides every timeout.
+    // Shorten the heartbeat unless the user has chosen it. The loop ends, because 1 ms divides every timeout.
     while !timing.is_close() {
         if added.heartbeat().is_some() {
             return Err(UnfitTiming::Rounded(timing));

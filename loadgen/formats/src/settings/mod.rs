@@ -52,8 +52,10 @@ pub struct Definition {
     /// Whether the replicas get it as the option of `telegraft node` with the same name, unless it has its default. A
     /// system with replicas that it does not reach then refuses it.
     pub(crate) is_node_option: bool,
-    /// The name of the option's value, and its help. None if the option is written by hand.
-    pub option: Option<(&'static str, &'static str)>,
+    /// The name of the option's value in the help, such as `TIME`.
+    pub value_name: &'static str,
+    /// The help of the option. It is empty if the table generates no option for the setting.
+    pub help: &'static str,
     /// Describes it in the help of `compare --by`.
     pub about: &'static str,
     /// Its name before its value, in a list of all settings.

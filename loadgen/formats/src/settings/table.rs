@@ -112,13 +112,10 @@ impl Setting {
             Setting::Clients => Definition {
                 usual: Some(Value::Count(64)),
                 sweeps: true,
-                option: Some((
-                    "N",
-                    "Number of clients.\n\n\
-                     In a closed loop, each client waits for an answer before it sends its next request. \
-                     In an open loop, requests are due at times that do not depend on the answers, and \
-                     this is a fixed number of connections. Without it, an open loop takes as many as it needs.",
-                )),
+                help: "Number of clients.\n\n\
+                       In a closed loop, each client waits for an answer before it sends its next request. \
+                       In an open loop, requests are due at times that do not depend on the answers, and \
+                       this is a fixed number of connections. Without it, an open loop takes as many as it needs.",
                 about: "The number of clients",
                 names: names("clients", "number of clients", "clients", "clients"),
                 ..row(
@@ -129,12 +126,9 @@ impl Setting {
             },
             Setting::Rate => Definition {
                 sweeps: true,
-                option: Some((
-                    "RATE",
-                    "Operations per second, whether or not earlier ones are answered.\n\n\
-                     This makes the workload an open loop: a slow cluster gets as many requests as a \
-                     fast one.",
-                )),
+                help: "Operations per second, whether or not earlier ones are answered.\n\n\
+                       This makes the workload an open loop: a slow cluster gets as many requests as a \
+                       fast one.",
                 about: "The rate of open loops",
                 label: "arrival",
                 names: names("rate_per_s", "offered rate", "offered (ops/s)", "rate"),
@@ -143,7 +137,7 @@ impl Setting {
             Setting::MessageBytes => Definition {
                 usual: Some(Value::Bytes(128)),
                 sweeps: true,
-                option: Some(("BYTES", "Size of every message, such as 128 or 4KiB")),
+                help: "Size of every message, such as 128 or 4KiB",
                 about: "The size of messages",
                 label: "message bytes",
                 names: names("message_bytes", "message size", "message bytes", "bytes"),
@@ -152,10 +146,7 @@ impl Setting {
             Setting::Rtt => Definition {
                 sweeps: true,
                 reaches: stores,
-                option: Some((
-                    "TIME",
-                    "Add a delay between replicas: the time of a round trip, such as 10ms",
-                )),
+                help: "Add a delay between replicas: the time of a round trip, such as 10ms",
                 about: "The added round trip between replicas",
                 label: "added rtt",
                 names: names("rtt_ms", "added rtt", "added rtt (ms)", "rtt ms"),
@@ -163,10 +154,7 @@ impl Setting {
             },
             Setting::Jitter => Definition {
                 reaches: stores,
-                option: Some((
-                    "TIME",
-                    "Add a random delay of up to this time to each message between replicas",
-                )),
+                help: "Add a random delay of up to this time to each message between replicas",
                 about: "The added random delay between replicas",
                 label: "added jitter",
                 names: names(
@@ -180,10 +168,7 @@ impl Setting {
             Setting::Bandwidth => Definition {
                 usual: Some(Value::Word(NO_CONDITION)),
                 reaches: stores,
-                option: Some((
-                    "BYTES",
-                    "Limit each connection between replicas to so many bytes a second, such as 10MB",
-                )),
+                help: "Limit each connection between replicas to so many bytes a second, such as 10MB",
                 about: "The limit of each connection between replicas",
                 label: "bandwidth limit",
                 names: names(
@@ -197,10 +182,7 @@ impl Setting {
             Setting::SyncTime => Definition {
                 sweeps: true,
                 reaches: stores,
-                option: Some((
-                    "TIME",
-                    "Let each sync to disk take at least this time, such as 5ms",
-                )),
+                help: "Let each sync to disk take at least this time, such as 5ms",
                 about: "The shortest time of a sync to disk",
                 label: "least sync time",
                 names: names(
@@ -212,10 +194,7 @@ impl Setting {
                 ..row("sync_time", Topic::Conditions, Kind::Delay(MAX_DELAY))
             },
             Setting::ClientRtt => Definition {
-                option: Some((
-                    "TIME",
-                    "Add a delay between clients and replicas: the time of a round trip, such as 10ms",
-                )),
+                help: "Add a delay between clients and replicas: the time of a round trip, such as 10ms",
                 about: "The added round trip between clients and replicas",
                 label: "added client rtt",
                 names: names(
@@ -231,197 +210,96 @@ impl Setting {
                 reaches: |system| {
                     system.promises().consistency(Consistency::Linearizable) != Consistency::Local
                 },
-                option: Some(("LEVEL", "How fresh the answers to reads must be")),
+                value_name: "LEVEL",
+                help: "How fresh the answers to reads must be",
                 about: "How fresh reads are: linearizable, lease, local",
-                ..row(
-                    "consistency",
-                    Topic::Requests,
-                    Kind::Words(&[
-                        (
-                            "linearizable",
-                            "A read sees every write that was acknowledged before it began",
-                        ),
-                        (
-                            "lease",
-                            "The same, but faster. It relies on the clocks of the machines, even while a \
-                         virtual machine is paused",
-                        ),
-                        (
-                            "local",
-                            "A read sees what the replica has, which may be old",
-                        ),
-                    ]),
-                )
+                ..row("consistency", Topic::Requests, CONSISTENCIES)
             },
             Setting::Targets => Definition {
-                option: Some(("WHICH", "Replicas that the clients send to")),
+                value_name: "WHICH",
+                help: "Replicas that the clients send to",
                 about: "Which replicas the clients talk to: leader, any, round-robin",
-                ..row(
-                    "targets",
-                    Topic::Requests,
-                    Kind::Words(&[
-                        ("leader", "All clients send to the leader"),
-                        ("any", "Each client sends to one replica"),
-                        ("round-robin", "Each client sends to all replicas in turn"),
-                    ]),
-                )
+                ..row("targets", Topic::Requests, TARGETS)
             },
             Setting::Durability => Definition {
                 sweeps: true,
                 reaches: stores,
-                option: Some((
-                    "MODE",
-                    "Whether replicas sync a write to disk before they acknowledge it",
-                )),
+                value_name: "MODE",
+                help: "Whether replicas sync a write to disk before they acknowledge it",
                 about: "Whether writes are synced to disk: fsync, none",
-                ..row(
-                    "durability",
-                    Topic::Replicas,
-                    Kind::Words(&[
-                        ("fsync", "Sync each write: it survives a power cut"),
-                        (
-                            "none",
-                            "Do not sync: writes survive a killed process, but not a power cut",
-                        ),
-                    ]),
-                )
+                ..row("durability", Topic::Replicas, DURABILITIES)
             },
             Setting::Mailbox => Definition {
                 sweeps: true,
                 reaches: |system| has_or_refuses(system, Promise::Mailbox),
-                option: Some(("ORDER", "Order in which a replica handles its messages")),
+                value_name: "ORDER",
+                help: "Order in which a replica handles its messages",
                 about: "How replicas queue their messages: lanes, fifo",
-                ..row(
-                    "mailbox",
-                    Topic::Replicas,
-                    Kind::Words(&[
-                        ("lanes", "Timers and other replicas first, then clients"),
-                        ("fifo", "In the order of arrival"),
-                    ]),
-                )
+                ..row("mailbox", Topic::Replicas, MAILBOXES)
             },
             Setting::Transport => Definition {
                 sweeps: true,
                 reaches: |system| has_or_refuses(system, Promise::Socket),
-                option: Some(("NAME", "How sends and reads reach the replicas")),
+                help: "How sends and reads reach the replicas",
                 about: "How sends and reads reach the replicas: http, websocket",
-                ..row(
-                    "transport",
-                    Topic::Requests,
-                    Kind::Words(&[
-                        ("http", "Each client has a connection of its own"),
-                        (
-                            "websocket",
-                            "Up to 1,024 clients share one socket to each replica",
-                        ),
-                    ]),
-                )
+                ..row("transport", Topic::Requests, TRANSPORTS)
             },
             Setting::Tls => Definition {
                 sweeps: true,
                 reaches: |system| system.promises().has(Promise::Socket),
-                option: Some((
-                    "NAME",
-                    "Whether clients and replicas use TLS [default: on with --hosts]",
-                )),
+                help: "Whether clients and replicas use TLS [default: on with --hosts]",
                 about: "Whether clients and replicas use TLS: off, on",
-                ..row(
-                    "tls",
-                    Topic::Security,
-                    Kind::Words(&[
-                        ("off", "Nothing is encrypted"),
-                        (
-                            "on",
-                            "All connections are encrypted, and clients send a token",
-                        ),
-                    ]),
-                )
+                ..row("tls", Topic::Security, TLS_MODES)
             },
             Setting::Build => Definition {
                 usual: Some(Value::Word("current")),
                 sweeps: true,
                 reaches: |system| system == System::Telegraft,
                 about: "The replicas of bench --baseline-bin, and then this build's",
-                ..row(
-                    "build",
-                    Topic::Subject,
-                    Kind::Words(&[
-                        ("baseline", "The program of --baseline-bin"),
-                        ("current", "This program"),
-                    ]),
-                )
+                ..row("build", Topic::Subject, BUILDS)
             },
             Setting::Ids => Definition {
                 sweeps: true,
                 reaches: |system| system.has_optional_ids(),
-                option: Some(("NAME", "Whether each send to NATS has an id")),
+                help: "Whether each send to NATS has an id",
                 about: "Whether sends to NATS have ids: on, off",
-                ..row(
-                    "ids",
-                    Topic::Peers,
-                    Kind::Words(&[
-                        ("on", "A send is repeated after an error, and stored once"),
-                        (
-                            "off",
-                            "NATS is faster, and a send whose outcome is unknown is not repeated",
-                        ),
-                    ]),
-                )
+                ..row("ids", Topic::Peers, ID_MODES)
             },
             Setting::Batch => Definition {
                 usual: Some(Value::Count(MAX_BATCH)),
-                option: Some((
-                    "N",
-                    "Most messages that an actor of a replica takes at a wake-up [default: 1024].\n\n\
-                     With 1, each send has a sync of its own at every replica.",
-                )),
+                help: "Most messages that an actor of a replica takes at a wake-up [default: 1024].\n\n\
+                       With 1, each send has a sync of its own at every replica.",
                 about: "The most messages that an actor takes at a wake-up",
-                ..tuning("batch", Kind::Count(1..=MAX_BATCH, " messages"))
+                ..tuning("batch", "batch", Kind::Count(1..=MAX_BATCH, " messages"))
             },
             Setting::MailboxSize => Definition {
                 usual: Some(Value::Count(DEFAULT_MAILBOX_SIZE)),
-                option: Some((
-                    "N",
-                    "Most requests that wait in a replica's mailbox [default: 4096].\n\n\
-                     The replica refuses further ones with 503.",
-                )),
+                help: "Most requests that wait in a replica's mailbox [default: 4096].\n\n\
+                       The replica refuses further ones with 503.",
                 about: "The most requests that wait in a replica's mailbox",
-                label: "mailbox size",
-                names: names(
-                    "mailbox_size",
-                    "mailbox size",
-                    "mailbox size",
-                    "mailbox size",
-                ),
                 ..tuning(
                     "mailbox_size",
+                    "mailbox size",
                     Kind::Count(1..=MAX_MAILBOX_SIZE, " requests"),
                 )
             },
             Setting::ElectionTimeout => Definition {
                 reaches: System::has_timing,
-                option: Some((
-                    "RANGE",
-                    "How long a replica waits for a leader, such as 150ms-300ms [default: 600ms-1.2s].\n\n\
-                     Each replica draws a time from this range, and then starts an election. One value \
-                     means from that to twice as much.",
-                )),
+                help: "How long a replica waits for a leader, such as 150ms-300ms [default: 600ms-1.2s].\n\n\
+                       Each replica draws a time from this range, and then starts an election. One value \
+                       means from that to twice as much.",
                 about: "How long a replica waits for a leader",
-                label: "election timeout",
                 names: names(
                     "election_timeout",
                     "election timeout",
                     "election timeout",
                     "timeout",
                 ),
-                ..tuning("election_timeout", Kind::Timeout)
+                ..tuning("election_timeout", "election timeout", Kind::Timeout)
             },
             Setting::Heartbeat => Definition {
                 reaches: System::has_timing,
-                option: Some((
-                    "TIME",
-                    "Time between a leader's heartbeats [default: a sixth of the shortest election timeout, at most 200ms]",
-                )),
+                help: "Time between a leader's heartbeats [default: a sixth of the shortest election timeout, at most 200ms]",
                 about: "The time between a leader's heartbeats",
                 names: names(
                     "heartbeat_interval_ms",
@@ -429,18 +307,15 @@ impl Setting {
                     "heartbeat (ms)",
                     "heartbeat ms",
                 ),
-                ..tuning("heartbeat", Kind::Interval)
+                ..tuning("heartbeat", "heartbeat", Kind::Interval)
             },
             Setting::Elections => Definition {
                 usual: Some(Value::Count(0)),
                 sweeps: true,
                 reaches: stores,
-                option: Some((
-                    "N",
-                    "Kill the leader so many times after the load of each run, and time each election.\n\n\
-                     Before each kill, all replicas run and have caught up. It needs three replicas or more, of \
-                     Telegraft or of a system file.",
-                )),
+                help: "Kill the leader so many times after the load of each run, and time each election.\n\n\
+                       Before each kill, all replicas run and have caught up. It needs three replicas or more, of \
+                       Telegraft or of a system file.",
                 about: "How often the leader is killed after the load",
                 ..row(
                     "elections",
@@ -453,33 +328,24 @@ impl Setting {
                 ..place("round_trips", "sites", Kind::Sites(Form::RoundTrips))
             },
             Setting::Placement => Definition {
-                option: Some((
-                    "SITES",
-                    "Site of each replica, as virginia-ohio-tokyo [default: the sites in turn].\n\n\
-                     Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
-                )),
+                help: "Site of each replica, as virginia-ohio-tokyo [default: the sites in turn].\n\n\
+                       Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
                 about: "The site of each replica",
                 ..place("placement", "placement", Kind::Sites(Form::Placement))
             },
             Setting::LeaderSite => Definition {
-                option: Some(("SITE", "Site of the leader [default: that of replica 1]")),
+                help: "Site of the leader [default: that of replica 1]",
                 about: "The site of the leader",
                 ..place("leader_site", "leader site", Kind::Sites(Form::Site))
             },
             Setting::ClientSite => Definition {
-                option: Some((
-                    "SITE",
-                    "Site of the clients [default: beside their replica].\n\n\
-                     They send to the leader, or with another --targets to the nearest replica.",
-                )),
+                help: "Site of the clients [default: beside their replica].\n\n\
+                       They send to the leader, or with another --targets to the nearest replica.",
                 about: "The site of the clients",
                 ..place("client_site", "client site", Kind::Sites(Form::Site))
             },
             Setting::SlowSyncTime => Definition {
-                option: Some((
-                    "TIME",
-                    "Let each sync of one replica take at least this time, such as 50ms",
-                )),
+                help: "Let each sync of one replica take at least this time, such as 50ms",
                 about: "The shortest time of a sync at one replica",
                 names: names(
                     "slow_sync_time_ms",
@@ -495,19 +361,16 @@ impl Setting {
             },
             Setting::SlowReplica => Definition {
                 usual: Some(Value::Count(2)),
-                option: Some(("N", "Replica that has --slow-sync-time [default: 2]")),
+                help: "Replica that has --slow-sync-time [default: 2]",
                 about: "The replica with the slow disk",
                 ..place("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
             },
             Setting::Cpus => Definition {
                 usual: Some(Value::Word(ALL_CPUS)),
                 sweeps: true,
-                option: Some((
-                    "N",
-                    "Give each replica at most so many processors, such as 0.1 [default: all].\n\n\
-                     Small shares imitate a machine for each replica, because the replicas no longer take \
-                     processors from each other. Disk and network keep their speed.",
-                )),
+                help: "Give each replica at most so many processors, such as 0.1 [default: all].\n\n\
+                       Small shares imitate a machine for each replica, because the replicas no longer take \
+                       processors from each other. Disk and network keep their speed.",
                 about: "The share of a processor that each replica gets",
                 names: names("cpus", "processors per replica", "cpus", "cpus"),
                 ..row("cpus", Topic::Replicas, Kind::Cpus)
@@ -515,6 +378,72 @@ impl Setting {
         }
     }
 }
+
+// The words that settings take, each with its help. The first word is the default, unless the row names another.
+
+const CONSISTENCIES: Kind = Kind::Words(&[
+    (
+        "linearizable",
+        "A read sees every write that was acknowledged before it began",
+    ),
+    (
+        "lease",
+        "The same, but faster. It relies on the clocks of the machines, even while a \
+         virtual machine is paused",
+    ),
+    (
+        "local",
+        "A read sees what the replica has, which may be old",
+    ),
+]);
+
+const TARGETS: Kind = Kind::Words(&[
+    ("leader", "All clients send to the leader"),
+    ("any", "Each client sends to one replica"),
+    ("round-robin", "Each client sends to all replicas in turn"),
+]);
+
+const DURABILITIES: Kind = Kind::Words(&[
+    ("fsync", "Sync each write: it survives a power cut"),
+    (
+        "none",
+        "Do not sync: writes survive a killed process, but not a power cut",
+    ),
+]);
+
+const MAILBOXES: Kind = Kind::Words(&[
+    ("lanes", "Timers and other replicas first, then clients"),
+    ("fifo", "In the order of arrival"),
+]);
+
+const TRANSPORTS: Kind = Kind::Words(&[
+    ("http", "Each client has a connection of its own"),
+    (
+        "websocket",
+        "Up to 1,024 clients share one socket to each replica",
+    ),
+]);
+
+const TLS_MODES: Kind = Kind::Words(&[
+    ("off", "Nothing is encrypted"),
+    (
+        "on",
+        "All connections are encrypted, and clients send a token",
+    ),
+]);
+
+const BUILDS: Kind = Kind::Words(&[
+    ("baseline", "The program of --baseline-bin"),
+    ("current", "This program"),
+]);
+
+const ID_MODES: Kind = Kind::Words(&[
+    ("on", "A send is repeated after an error, and stored once"),
+    (
+        "off",
+        "NATS is faster, and a send whose outcome is unknown is not repeated",
+    ),
+]);
 
 /// Returns a row about places. Other systems with replicas get it too, so that the suite can refuse it by name.
 fn place(key: &'static str, label: &'static str, kind: Kind) -> Definition {
@@ -529,6 +458,16 @@ fn place(key: &'static str, label: &'static str, kind: Kind) -> Definition {
 
 /// Returns a row that reaches every system, and has its key for all its names. The default is no delay, or the first word.
 fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
+    let value_name = match kind {
+        Kind::Count(..) | Kind::Cpus => "N",
+        Kind::Size(_) | Kind::Bandwidth => "BYTES",
+        Kind::Rate => "RATE",
+        Kind::Delay(_) | Kind::Interval => "TIME",
+        Kind::Timeout => "RANGE",
+        Kind::Sites(Form::Site) => "SITE",
+        Kind::Sites(_) => "SITES",
+        Kind::Words(_) => "NAME",
+    };
     Definition {
         key,
         topic,
@@ -542,7 +481,8 @@ fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
         sweeps: false,
         reaches: |_| true,
         is_node_option: false,
-        option: None,
+        value_name,
+        help: "",
         about: "",
         label: key,
         names: names(key, key, key, key),
@@ -550,11 +490,13 @@ fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
 }
 
 /// Returns the row of an option that only Telegraft's replicas have.
-fn tuning(key: &'static str, kind: Kind) -> Definition {
+fn tuning(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     Definition {
         sweeps: true,
         reaches: |system| system == System::Telegraft,
         is_node_option: true,
+        label,
+        names: names(key, label, label, label),
         ..row(key, Topic::Tuning, kind)
     }
 }

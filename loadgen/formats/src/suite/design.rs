@@ -256,12 +256,12 @@ impl Part {
         }
         let mut configurations = Vec::new();
         for workload in &workloads {
-            for system in &self.systems {
+            for &system in &self.systems {
                 let promises = system.promises();
                 if promises.missing_for(workload).is_some() {
                     continue;
                 }
-                if let Some(why) = sweep.refusal(*system) {
+                if let Some(why) = sweep.refusal(system) {
                     return Err(SuiteError::Override(why));
                 }
                 // A system without replicas runs once.
@@ -270,14 +270,14 @@ impl Part {
                 } else {
                     &[0]
                 };
-                let combinations = sweep.combinations(*system);
-                for replicas in counts {
+                let combinations = sweep.combinations(system);
+                for &replicas in counts {
                     for combination in &combinations {
                         let one = self.configuration(
                             (suite, name),
                             workload,
-                            *system,
-                            *replicas,
+                            system,
+                            replicas,
                             combination,
                         )?;
                         let added = combination.changes.sweep.added();

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 
-use super::forecast::{Rates, members, shares};
+use super::forecast::{arrivals, members, shares, spans};
 use crate::workload::text::with_decimals;
 use crate::workload::units::duration_text;
 use crate::workload::{
@@ -102,10 +102,8 @@ impl Explanation {
         let (least, median, most, exact) = members(population);
         let about = if exact { "" } else { "about " };
         if least == most {
-            self.line(format_args!(
-                "  Every room has {}.",
-                counted(least, "member")
-            ));
+            let members = counted(least, "member");
+            self.line(format_args!("  Every room has {members}."));
         } else {
             self.line(format_args!(
                 "  Rooms have {about}{least} to {most} members, half of them at most {median}."
@@ -195,13 +193,9 @@ impl Explanation {
                     "  Open loop: operations are due {spacing}, however long others take; {}.",
                     open_at_a_time(*connections)
                 ));
-                let rates = Rates(stages);
-                let mut rows = vec![
-                    ["from", "to", "a second", "due"]
-                        .map(str::to_owned)
-                        .to_vec(),
-                ];
-                for span in rates.spans(measured) {
+                let head = ["from", "to", "a second", "due"];
+                let mut rows = vec![head.map(str::to_owned).to_vec()];
+                for span in spans(stages, measured) {
                     let rate = if span.first == span.last {
                         number(span.first)
                     } else {
@@ -246,10 +240,8 @@ impl Explanation {
                 }
                 _ => "All users are online and read".to_owned(),
             };
-            self.line(format_args!(
-                "  {online} their inbox every {}.",
-                duration_text(polling.every)
-            ));
+            let every = duration_text(polling.every);
+            self.line(format_args!("  {online} their inbox every {every}."));
             if polling.catch_up {
                 self.line("  Each user reads on until a page is not full.");
             }
@@ -287,10 +279,8 @@ impl Explanation {
         self.head("What");
         if !workload.operations.sequence.is_empty() {
             let names = workload.operations.sequence.iter().map(|kind| kind.name());
-            self.line(format_args!(
-                "  In turn: {}.",
-                names.collect::<Vec<_>>().join(", ")
-            ));
+            let names = names.collect::<Vec<_>>().join(", ");
+            self.line(format_args!("  In turn: {names}."));
         }
         let Some(stages) = stages else {
             let rows = shares.iter().map(|(kind, share)| {
@@ -300,16 +290,13 @@ impl Explanation {
             self.table(&rows.collect::<Vec<_>>());
             return self.closed(workload, duration);
         };
-        let arrivals = Rates(stages).due(measured);
+        let arrivals = arrivals(stages, measured);
         let polls = workload
             .polling
             .map(|polling| polling.rate(&workload.population) * measured);
         let all = arrivals + polls.unwrap_or(0.0);
-        let mut rows = vec![
-            ["", "share", "a second", "expected"]
-                .map(str::to_owned)
-                .to_vec(),
-        ];
+        let head = ["", "share", "a second", "expected"];
+        let mut rows = vec![head.map(str::to_owned).to_vec()];
         let mut row = |name: &str, due: f64| {
             rows.push(vec![
                 name.to_owned(),
@@ -356,10 +343,8 @@ impl Explanation {
                 ReadPage::Latest => "the latest messages of a room",
                 ReadPage::SinceLastSeen => "what came since the user last read the room",
             };
-            self.line(format_args!(
-                "  A read takes {page}, {} at most.",
-                read.limit
-            ));
+            let limit = read.limit;
+            self.line(format_args!("  A read takes {page}, {limit} at most."));
         }
         let inbox = workload.operations.inbox.map(|inbox| inbox.limit);
         if let Some(limit) = inbox.or(workload.polling.map(|polling| polling.limit)) {
@@ -372,10 +357,8 @@ impl Explanation {
             Consistency::Lease => "linearizable by the leader's lease",
             Consistency::Local => "local, so a replica that lags returns old data",
         };
-        self.line(format_args!(
-            "  Reads are {how}; targets: {}.",
-            workload.targets
-        ));
+        let targets = workload.targets;
+        self.line(format_args!("  Reads are {how}; targets: {targets}."));
         if workload.transport == Transport::WebSocket {
             self.line(
                 "  Sends and reads share one WebSocket for each thread, replica and 1,024 clients.",
@@ -396,10 +379,8 @@ impl Explanation {
             self.line("  It is meant to overload the replicas, so the generator may be late.");
         }
         for (operation, slo) in &workload.slo {
-            self.line(format_args!(
-                "  SLO of {operation}: {}.",
-                goals(slo).join(", ")
-            ));
+            let goals = goals(slo).join(", ");
+            self.line(format_args!("  SLO of {operation}: {goals}."));
         }
         if workload.slo.is_empty() {
             self.line("  No SLO.");
@@ -430,10 +411,8 @@ impl Explanation {
             } else {
                 " (after the end of this run)"
             };
-            self.line(format_args!(
-                "  After {}{never} {whom} {what}{then}.",
-                duration_text(fault.at)
-            ));
+            let at = duration_text(fault.at);
+            self.line(format_args!("  After {at}{never} {whom} {what}{then}."));
         }
     }
 }

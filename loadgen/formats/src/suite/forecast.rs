@@ -2,9 +2,6 @@
 
 use crate::workload::{Kind, Operations, Popularity, Population, Stage, weight_of};
 
-/// The stages of an open loop.
-pub(super) struct Rates<'a>(pub(super) &'a [Stage]);
-
 /// A part of the measured time in which the rate is constant or changes linearly.
 pub(super) struct Span {
     /// Its start, in seconds from the start of measuring.
@@ -24,52 +21,50 @@ impl Span {
     }
 }
 
-impl Rates<'_> {
-    /// Returns the spans of the first `seconds`. The last stage's last rate continues to the end.
-    pub(super) fn spans(&self, seconds: f64) -> Vec<Span> {
-        let mut spans = Vec::new();
-        let mut from = 0.0;
-        let mut rate = 0.0;
-        for stage in self.0 {
-            let length = stage
-                .length
-                .map_or(f64::INFINITY, |length| length.as_secs_f64());
-            let end = stage.to.unwrap_or(stage.rate);
-            if from < seconds {
-                let to = seconds.min(from + length);
-                // The rate of a stage without an end is constant.
-                let part = if length.is_finite() {
-                    (to - from) / length
-                } else {
-                    0.0
-                };
-                let last = stage.rate + (end - stage.rate) * part;
-                let first = stage.rate;
-                spans.push(Span {
-                    from,
-                    to,
-                    first,
-                    last,
-                });
-            }
-            from += length;
-            rate = end;
-        }
+/// Returns the spans of an open loop's first `seconds`. The last stage's last rate continues to the end.
+pub(super) fn spans(stages: &[Stage], seconds: f64) -> Vec<Span> {
+    let mut spans = Vec::new();
+    let mut from = 0.0;
+    let mut rate = 0.0;
+    for stage in stages {
+        let length = stage
+            .length
+            .map_or(f64::INFINITY, |length| length.as_secs_f64());
+        let end = stage.to.unwrap_or(stage.rate);
         if from < seconds {
+            let to = seconds.min(from + length);
+            // The rate of a stage without an end is constant.
+            let part = if length.is_finite() {
+                (to - from) / length
+            } else {
+                0.0
+            };
+            let last = stage.rate + (end - stage.rate) * part;
+            let first = stage.rate;
             spans.push(Span {
                 from,
-                to: seconds,
-                first: rate,
-                last: rate,
+                to,
+                first,
+                last,
             });
         }
-        spans
+        from += length;
+        rate = end;
     }
+    if from < seconds {
+        spans.push(Span {
+            from,
+            to: seconds,
+            first: rate,
+            last: rate,
+        });
+    }
+    spans
+}
 
-    /// Returns the expected number of arrivals in the first `seconds`.
-    pub(super) fn due(&self, seconds: f64) -> f64 {
-        self.spans(seconds).iter().map(Span::due).sum()
-    }
+/// Returns the expected number of arrivals in the first `seconds`.
+pub(super) fn arrivals(stages: &[Stage], seconds: f64) -> f64 {
+    spans(stages, seconds).iter().map(Span::due).sum()
 }
 
 /// Returns each kind of operation with its share of the arrivals.

@@ -11,8 +11,9 @@ use crate::systems::template::placeholders;
 const KEYS: [&str; 4] = ["data_dir", "base_port", "launcher", "host"];
 const HOST_KEYS: [&str; 4] = ["name", "address", "public_address", "generator"];
 const LAUNCHER: &str = r#"["kubectl", "exec", "-i", "{host}", "--"]"#;
-/// It asks no question, takes no byte for an escape, and ends when its host is gone. It runs no command from the user's
-/// configuration. It may use the user's shared connection, but never becomes its master, because it is killed in the end.
+/// The default launcher. It never prompts, has no escape character, and ends when its host stops answering.
+/// It runs no command from the user's configuration. It may use the user's shared connection, but never
+/// becomes its master, because it is killed in the end.
 const SSH: &str = "ssh -T -e none -o BatchMode=yes -o ConnectTimeout=15 -o ServerAliveInterval=5 \
                    -o RemoteCommand=none -o ControlMaster=no -- {host}";
 const DATA_DIR: &str = "/var/tmp";
@@ -140,14 +141,10 @@ impl HostList {
                 return Err(item.invalid(format!("move `{key}` above the first [[host]]")));
             }
             table.only(&HOST_KEYS)?;
+            let text = |item: &Item<'_>| item.text("text in quotes").map(str::to_owned);
             let host = Host {
-                name: table
-                    .required("name", "name = \"h1\"")?
-                    .text("text in quotes")?
-                    .to_owned(),
-                address: table.read("address", |item| {
-                    Ok(item.text("text in quotes")?.to_owned())
-                })?,
+                name: text(&table.required("name", "name = \"h1\"")?)?,
+                address: table.read("address", text)?,
                 public_address: table.read("public_address", ip_address)?,
                 is_generator: table.read("generator", Item::flag)?.unwrap_or(false),
             };

@@ -233,10 +233,7 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
     }
     let mut suite = suite(&source, &table, &Overrides::default())?.suite;
     if suite.workloads.len() > 1 {
-        let names = suite
-            .workloads
-            .iter()
-            .map(|workload| workload.name.as_str());
+        let names = suite.workloads.iter().map(|each| each.name.as_str());
         let offset = table.get("workloads").map_or(0, |item| item.offset);
         let message = format!(
             "this is a suite of {} workloads, but only one can be used here: {}",

@@ -125,7 +125,7 @@ impl Overrides {
         // Where `Overrides` has no field, a list of one stands for a single value.
         let lists = self.sweep.lists();
         let swept = lists
-            .filter(|(setting, _)| setting.definition().option.is_some())
+            .filter(|(setting, _)| !setting.definition().help.is_empty())
             .filter(|(setting, list)| list.len() > 1 || *setting < settings::Setting::Tls)
             .map(|(setting, _)| setting.name());
         let given = given.map(|(option, _)| option.to_owned());

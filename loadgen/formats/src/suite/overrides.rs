@@ -53,12 +53,8 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     within("the duration", overrides.duration, durations, text)?;
     let warmups = Duration::ZERO..=MAX_DURATION;
     within("the warm-up", overrides.warmup, warmups, text)?;
-    within(
-        "the speed of a trace",
-        overrides.speed,
-        SPEED,
-        f64::to_string,
-    )?;
+    let speed = overrides.speed;
+    within("the speed of a trace", speed, SPEED, f64::to_string)?;
     within("the busiest stretch", overrides.busiest, BUSIEST, text)?;
     within("trials", overrides.trials, TRIALS, u32::to_string)?;
     within("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)
@@ -109,7 +105,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
     suite.sweep.keep_clients(overrides.clients);
-    // Lengths from the user are those of all runs.
+    // A duration or a warm-up from the user applies to all runs, so none gets short trials.
     if overrides.duration.is_some() || overrides.warmup.is_some() {
         suite.short = None;
     }
@@ -165,16 +161,12 @@ fn check_replay_options<'a>(
     overrides: &Overrides,
 ) -> Result<(), SuiteError> {
     let is_trace = |workload: &Workload| matches!(workload.arrival, Arrival::Trace { .. });
+    let columns = overrides.columns.as_ref();
+    let only_order = columns.is_some_and(Columns::is_only_date_order);
     let options = [
         ("--speed", overrides.speed.is_some()),
-        (
-            "--date-order",
-            overrides
-                .columns
-                .as_ref()
-                .is_some_and(Columns::is_only_date_order),
-        ),
-        ("--columns", overrides.columns.is_some()),
+        ("--date-order", only_order),
+        ("--columns", columns.is_some()),
         ("--busiest", overrides.busiest.is_some()),
     ];
     match options.into_iter().find(|(_, is_given)| *is_given) {
@@ -225,7 +217,7 @@ fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), Suite
 fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     let name = &workload.name;
     let (connections, spacing) = match workload.arrival {
-        // The usual number of clients is nobody's choice of a pool.
+        // The default number of clients was not chosen by the user, so it does not limit the connections.
         Arrival::Closed { clients, .. }
             if Setting::Clients.definition().usual == Some(Value::Count(clients)) =>
         {

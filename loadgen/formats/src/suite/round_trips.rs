@@ -32,14 +32,10 @@ pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
         return Err(item.invalid("round_trips has no pair of sites"));
     }
     let (mut pairs, mut spellings) = (Vec::new(), BTreeMap::new());
-    for Cell {
-        offset,
-        sites,
-        time,
-    } in cells
-    {
+    for cell in cells {
+        let offset = cell.offset;
         let invalid = |message| Invalid { offset, message };
-        for written in sites {
+        for written in cell.sites {
             let name = Form::Site.parse(written);
             let name = name.map_err(|why| invalid(why.to_string()))?;
             let first = *spellings.entry(name).or_insert(written);
@@ -51,7 +47,7 @@ pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
             }
             pairs.push(name.to_owned());
         }
-        pairs.push(duration_text(time));
+        pairs.push(duration_text(cell.time));
     }
     Ok(pairs.join("-"))
 }

@@ -74,11 +74,7 @@ impl Short {
     }
 
     fn suits(self, configuration: &Configuration) -> bool {
-        let Configuration {
-            workload,
-            conditions,
-            ..
-        } = configuration;
+        let (workload, conditions) = (&configuration.workload, configuration.conditions);
         let most = match self.duration.as_secs() {
             0 => MAX_CLIENTS,
             _ => MAX_CLIENTS_IN_A_SECOND,

@@ -62,7 +62,7 @@ impl Source {
         if let Some(path) = path.filter(|path| path.exists()) {
             return Source::read(&path);
         }
-        let mut built_in = built_in.iter().copied().flatten();
+        let built_in = built_in.iter().copied().flatten();
         if let Some((name, text)) = built_in.clone().find(|(known, _)| *known == name) {
             return Ok(Source {
                 origin: format!("built-in workloads/{name}.toml"),
@@ -78,10 +78,7 @@ impl Source {
         Err(SuiteError::NotFound {
             what,
             name: name.to_owned(),
-            known: built_in
-                .by_ref()
-                .map(|(name, _)| (*name).to_owned())
-                .collect(),
+            known: built_in.map(|(name, _)| (*name).to_owned()).collect(),
         })
     }
 

@@ -11,7 +11,7 @@ use crate::workload::trace::Selection;
 use crate::workload::units::{duration_text, size_text};
 use crate::workload::{
     AS_NEEDED, Arrival, ArrivalModel, Fault, FaultAction, Kind, Operations, Polling, Popularity,
-    Population, Sizes, Slo, Stage, Think, Transport, Workload,
+    Population, Sizes, Slo, Think, Transport, Workload,
 };
 
 /// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
@@ -251,15 +251,11 @@ impl TomlText {
             } => {
                 self.connections(*connections);
                 self.key("spacing", quoted(spacing));
-                if let [
-                    Stage {
-                        rate,
-                        to: None,
-                        length: None,
-                    },
-                ] = stages.as_slice()
+                if let [only] = stages.as_slice()
+                    && only.to.is_none()
+                    && only.length.is_none()
                 {
-                    self.key("rate", rate);
+                    self.key("rate", only.rate);
                     return;
                 }
                 for stage in stages {

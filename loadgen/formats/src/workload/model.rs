@@ -550,11 +550,7 @@ pub struct Listening {
 }
 
 impl Listening {
-    pub(crate) fn new(users: usize, on: ListenOn, slow: f64) -> Self {
-        Listening { users, on, slow }
-    }
-
-    /// Returns the number of those who read.
+    /// Returns the number of listeners that read their socket.
     pub fn readers(self) -> usize {
         self.users - (self.users as f64 * self.slow).round() as usize
     }

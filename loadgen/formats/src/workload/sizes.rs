@@ -19,11 +19,8 @@ impl Sizes {
             }
             Sizes::Table(rows) => {
                 let total: f64 = rows.iter().map(|(_, weight)| weight).sum();
-                let sum: f64 = rows
-                    .iter()
-                    .map(|(size, weight)| *size as f64 * weight)
-                    .sum();
-                sum / total
+                let weighted = rows.iter().map(|(size, weight)| *size as f64 * weight);
+                weighted.sum::<f64>() / total
             }
         }
     }

@@ -52,23 +52,18 @@ pub fn look_alike(line: &str) -> Option<String> {
     if line.starts_with("```") {
         return Some("``` belongs to Markdown: remove the line".to_owned());
     }
-    let mut quote = None;
+    let mut quote: Option<char> = None;
     for letter in line.chars() {
-        match (quote, letter) {
-            (Some(open), _) => {
-                if letter == open {
-                    quote = None;
-                }
+        let (what, instead) = match letter {
+            _ if quote.is_some() => {
+                quote.take_if(|open| *open == letter);
                 continue;
             }
-            (None, '"' | '\'') => {
+            '"' | '\'' => {
                 quote = Some(letter);
                 continue;
             }
-            (None, '#') => return None,
-            (None, _) => {}
-        }
-        let (what, instead) = match letter {
+            '#' => return None,
             '“' | '”' | '„' | '‟' | '«' | '»' | '‘' | '’' | '‚' | '″' => {
                 ("a typographic quotation mark", "\"")
             }

@@ -20,7 +20,7 @@ use crate::plan::People;
 const MAX_WORKERS: usize = 64;
 /// The most sessions that are opened at the same time, if the load may need no connection for each.
 pub(crate) const MAX_OPENED_TOGETHER: usize = 256;
-/// So many sessions are opened together at first, and at least.
+/// The number of sessions that the first round opens together. No later round is limited to fewer.
 const FEWEST_TOGETHER: usize = 4;
 /// How long the cluster may take for the requests that are made together. A request times out after 5 s.
 const ROUND: Duration = Duration::from_secs(2);

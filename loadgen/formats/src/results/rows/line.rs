@@ -118,10 +118,8 @@ impl Row for RunLine {
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
         let mut all = self.row.sanity_checks();
-        all.push(SanityCheck::Certain(
-            MeasuredColumn::MachineOthers.column(),
-            SLACK,
-        ));
+        let column = MeasuredColumn::MachineOthers.column();
+        all.push(SanityCheck::Certain(column, SLACK));
         all
     }
 }

@@ -69,10 +69,8 @@ impl Measures {
     pub fn add_shard(&mut self, other: &Measures) {
         for (&measure, &value) in &other.0 {
             let own = self.get(measure);
-            self.0.insert(
-                measure,
-                own.map_or(value, |own| measure.of_both(own, value)),
-            );
+            let both = own.map_or(value, |own| measure.of_both(own, value));
+            self.0.insert(measure, both);
         }
     }
 

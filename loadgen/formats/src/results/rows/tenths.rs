@@ -20,11 +20,7 @@ impl Tenths {
 
 impl Display for Tenths {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        for (at, count) in self.0.iter().enumerate() {
-            let bar = if at == 0 { "" } else { "|" };
-            write!(f, "{bar}{count}")?;
-        }
-        Ok(())
+        f.write_str(&self.0.map(|count| count.to_string()).join("|"))
     }
 }
 
@@ -37,16 +33,9 @@ impl FromStr for Tenths {
     type Err = NoTenths;
 
     fn from_str(text: &str) -> Result<Self, NoTenths> {
-        let mut parts = text.split('|');
-        let mut counts = [0; 10];
-        for count in &mut counts {
-            let part = parts.next().ok_or(NoTenths)?;
-            *count = part.parse().map_err(|_| NoTenths)?;
-        }
-        match parts.next() {
-            None => Ok(Tenths(counts)),
-            Some(_) => Err(NoTenths),
-        }
+        let counts: Result<Vec<u32>, _> = text.split('|').map(str::parse).collect();
+        let counts = counts.map_err(|_| NoTenths)?;
+        counts.try_into().map(Tenths).map_err(|_| NoTenths)
     }
 }
 

@@ -53,15 +53,12 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Sel
         ArrivalModel::Open => open(&table),
         ArrivalModel::Trace => trace(&table, directory),
     }?;
-    let columns = Columns::new(
-        table.read("columns", column_names)?.unwrap_or_default(),
-        table.read("date_order", |item| item.name("order of dates"))?,
-    );
-    let selection = Selection::new(
-        columns,
-        table.read("busiest", |item| item.duration(BUSIEST))?,
-    );
-    Ok((arrival, selection))
+    let columns = Columns {
+        names: table.read("columns", column_names)?.unwrap_or_default(),
+        date_order: table.read("date_order", |item| item.name("order of dates"))?,
+    };
+    let busiest = table.read("busiest", |item| item.duration(BUSIEST))?;
+    Ok((arrival, Selection { columns, busiest }))
 }
 
 /// Refuses keys that are unknown or belong to another model.
@@ -218,10 +215,8 @@ fn column_names(item: &Item<'_>) -> Result<BTreeMap<Meaning, String>, Invalid> {
     table.only(<Meaning as strum::VariantNames>::VARIANTS)?;
     let names = table.items().map(|(meaning, name)| {
         let meaning = meaning.parse().expect("the key is one of the meanings");
-        Ok((
-            meaning,
-            name.text("a column's name, as \"created\"")?.to_owned(),
-        ))
+        let name = name.text("a column's name, as \"created\"")?;
+        Ok((meaning, name.to_owned()))
     });
     names.collect()
 }

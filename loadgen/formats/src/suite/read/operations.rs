@@ -146,13 +146,12 @@ pub(super) fn listening(item: &Item<'_>, population: &Population) -> Result<List
     let users = table.read("users", |item| {
         item.count(1..=population.users, ": that is the number of users")
     })?;
-    let listening = Listening::new(
-        users.unwrap_or(population.users),
-        table
-            .read("on", |item| item.name("on"))?
-            .unwrap_or_default(),
-        table.read("slow", Item::share)?.unwrap_or(0.0),
-    );
+    let on = table.read("on", |item| item.name("on"))?;
+    let listening = Listening {
+        users: users.unwrap_or(population.users),
+        on: on.unwrap_or_default(),
+        slow: table.read("slow", Item::share)?.unwrap_or(0.0),
+    };
     if listening.users > *CONNECTIONS.end() {
         return Err(table.invalid(format!(
             "{} users would listen, each on a socket of its own: set `users` to {} at most",

@@ -130,11 +130,10 @@ impl Runs {
         read_steps: usize,
     ) -> Result<Runs, RecordError> {
         let mut runs = Vec::new();
-        let mut steps = Vec::new();
         for (part, spool) in spools.iter_mut().enumerate() {
             for first in (0..spool.len()).step_by(run_steps) {
                 let rest = first..spool.len().min(first + run_steps as u64);
-                read(spool, &rest, run_steps, &mut steps)?;
+                let mut steps = read(spool, &rest, run_steps)?;
                 if !steps.is_sorted_by_key(|step| step.due_ns) {
                     steps.sort_by_key(|step| step.due_ns);
                     let written = spool.overwrite(first, &steps);
@@ -160,13 +159,7 @@ impl Runs {
     fn queue_next_of(&mut self, nth: usize) -> Result<(), RecordError> {
         let run = &mut self.runs[nth];
         if run.steps.as_slice().is_empty() && !run.rest.is_empty() {
-            let mut steps = Vec::new();
-            read(
-                &self.spools[run.part],
-                &run.rest,
-                self.read_steps,
-                &mut steps,
-            )?;
+            let steps = read(&self.spools[run.part], &run.rest, self.read_steps)?;
             run.rest.start += steps.len() as u64;
             run.steps = steps.into_iter();
         }
@@ -187,16 +180,10 @@ impl Runs {
 }
 
 /// Reads the first `max` steps of `range`, or all if there are fewer.
-fn read(
-    spool: &Spool,
-    range: &Range<u64>,
-    max: usize,
-    out: &mut Vec<Step>,
-) -> Result<(), RecordError> {
+fn read(spool: &Spool, range: &Range<u64>, max: usize) -> Result<Vec<Step>, RecordError> {
     let count = usize::try_from(range.end - range.start).map_or(max, |count| count.min(max));
-    spool
-        .read(range.start, count, out)
-        .map_err(RecordError::io("read", spool.path()))
+    let steps = spool.read(range.start, count);
+    steps.map_err(RecordError::io("read", spool.path()))
 }
 
 #[cfg(test)]

@@ -113,10 +113,7 @@ impl Trace {
         for (user, room) in self.first_visits() {
             creators[room as usize].get_or_insert(user);
         }
-        creators
-            .into_iter()
-            .map(|creator| creator.unwrap_or(0))
-            .collect()
+        creators.iter().map(|user| user.unwrap_or(0)).collect()
     }
 
     /// Returns each pair of a user and a room that the user sends to or reads, once, in order of time.

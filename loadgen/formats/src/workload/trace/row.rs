@@ -137,22 +137,17 @@ impl<'a> Values<'a> {
         let Some(at) = place.filter(|at| !self.row.text(*at).trim().is_empty()) else {
             return Ok(default);
         };
-        let size = self
-            .row
-            .whole(at)
-            .map_err(FieldError::from)
-            .and_then(|size| {
-                let fitting = u32::try_from(size)
-                    .ok()
-                    .filter(|size| (min..=max).contains(size));
-                fitting.ok_or(FieldError::SizeOutOfRange {
-                    size,
-                    what,
-                    min,
-                    max,
-                })
-            });
-        size.map_err(self.layout.error_in(Meaning::Size))
+        let wrong = self.layout.error_in(Meaning::Size);
+        let size = self.row.whole(at).map_err(|cause| wrong(cause.into()))?;
+        match u32::try_from(size) {
+            Ok(size) if (min..=max).contains(&size) => Ok(size),
+            _ => Err(wrong(FieldError::SizeOutOfRange {
+                size,
+                what,
+                min,
+                max,
+            })),
+        }
     }
 }
 

@@ -20,12 +20,6 @@ pub struct Selection {
     pub busiest: Option<Duration>,
 }
 
-impl Selection {
-    pub(crate) fn new(columns: Columns, busiest: Option<Duration>) -> Self {
-        Selection { columns, busiest }
-    }
-}
-
 /// What a column holds.
 #[derive(
     Clone,
@@ -83,12 +77,6 @@ impl Columns {
         self.date_order = Some(order);
         self
     }
-}
-
-impl Columns {
-    pub(crate) fn new(names: BTreeMap<Meaning, String>, date_order: Option<DateOrder>) -> Self {
-        Columns { names, date_order }
-    }
 
     /// Whether this sets the order of dates, and names no column.
     pub(crate) fn is_only_date_order(&self) -> bool {
@@ -125,13 +113,10 @@ impl FromStr for Columns {
     fn from_str(text: &str) -> Result<Columns, ColumnsError> {
         let mut names = BTreeMap::new();
         for pair in text.split(',') {
-            let (meaning, name) = pair
-                .split_once('=')
-                .ok_or_else(|| ColumnsError::NoPair(pair.to_owned()))?;
-            let meaning: Meaning = meaning
-                .trim()
-                .parse()
-                .map_err(|_| ColumnsError::UnknownMeaning(meaning.to_owned()))?;
+            let no_pair = || ColumnsError::NoPair(pair.to_owned());
+            let (meaning, name) = pair.split_once('=').ok_or_else(no_pair)?;
+            let unknown = |_| ColumnsError::UnknownMeaning(meaning.to_owned());
+            let meaning: Meaning = meaning.trim().parse().map_err(unknown)?;
             if names.insert(meaning, name.trim().to_owned()).is_some() {
                 return Err(ColumnsError::Twice(meaning.into()));
             }

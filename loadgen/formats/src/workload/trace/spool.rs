@@ -61,14 +61,12 @@ impl Spool {
         Ok(())
     }
 
-    /// Replaces the contents of `out` with `count` steps, starting at the index `first`.
-    pub(super) fn read(&self, first: u64, count: usize, out: &mut Vec<Step>) -> io::Result<()> {
+    /// Reads `count` steps, starting at the index `first`.
+    pub(super) fn read(&self, first: u64, count: usize) -> io::Result<Vec<Step>> {
         let mut bytes = vec![0; count * RECORD_BYTES];
         self.file
             .read_exact_at(&mut bytes, first * RECORD_BYTES as u64)?;
-        out.clear();
-        out.extend(bytes.chunks_exact(RECORD_BYTES).map(decode));
-        Ok(())
+        Ok(bytes.chunks_exact(RECORD_BYTES).map(decode).collect())
     }
 
     /// Overwrites the steps that start at the index `first`.

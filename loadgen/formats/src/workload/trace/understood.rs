@@ -109,10 +109,8 @@ impl Understood {
             .span
             .min(ticks.map_or(length, Duration::from_nanos_u128));
         let length = duration_text(length);
-        self.note(
-            &format!("Only its busiest stretch of {length} is replayed. That"),
-            trace,
-        );
+        let subject = format!("Only its busiest stretch of {length} is replayed. That");
+        self.note(&subject, trace);
     }
 
     /// The time that the replayed operations stand for: the busiest stretch, or the whole file if that is shorter. A time in
@@ -125,10 +123,8 @@ impl Understood {
         let operations = counted(trace.steps.len(), "operation");
         let users = counted(trace.users.len(), "user");
         let rooms = counted(trace.rooms.len(), "room");
-        let (first, last) = (
-            trace.steps[0].due_ns,
-            trace.steps[trace.steps.len() - 1].due_ns,
-        );
+        let first = trace.steps[0].due_ns;
+        let last = trace.steps[trace.steps.len() - 1].due_ns;
         let span = span_text(Duration::from_nanos(last - first));
         let (from, to) = (self.time_text(first), self.time_text(last));
         self.contents.extend([
@@ -164,10 +160,8 @@ impl Understood {
             lines.push(format!("The dates are read as {}.", dates.order.in_words()));
         }
         let skipped = self.without_user.without(Meaning::User);
-        lines.push(format!(
-            "Skipped: {}.",
-            skipped.as_deref().unwrap_or("no rows")
-        ));
+        let skipped = skipped.as_deref().unwrap_or("no rows");
+        lines.push(format!("Skipped: {skipped}."));
         lines.extend_from_slice(&self.contents);
         if let Some(median) = super::median_send_bytes(trace) {
             lines.push(format!("The median message has {median} bytes."));

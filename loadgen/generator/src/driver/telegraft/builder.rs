@@ -104,12 +104,8 @@ impl Builder {
     /// Makes a user a member of a room.
     pub async fn join(&mut self, room: u64, user: u64) -> Result<(), SetUpError> {
         let path = format!("/v1/rooms/{room}/members/{user}");
-        let request = Request::new(
-            &Method::PUT,
-            &path,
-            None,
-            self.keys.as_mut().map(Keys::take),
-        );
+        let key = self.keys.as_mut().map(Keys::take);
+        let request = Request::new(&Method::PUT, &path, None, key);
         let done = self.caller.call(&request, &mut Tries::default()).await;
         done.map(drop).map_err(request_error(Method::PUT, &path))
     }
