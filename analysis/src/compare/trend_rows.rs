@@ -6,7 +6,7 @@ use super::rows::{MetricRow, Sample};
 use super::trial::Statistic;
 use crate::groups::pairing::Difference;
 
-/// The values of all sides.
+/// Each statistic, followed across the compared sets of results.
 #[derive(Debug)]
 pub(super) struct Trend {
     /// The sides in order of time.

@@ -98,7 +98,7 @@ impl Timeline {
                 .map(move |(nth, rate)| (begins + f64::from(nth) / 10.0, rate))
         };
         let points = tenths.iter().flat_map(of_second);
-        // The run may end within the last tenth, which then has too few successes.
+        // Drop the last 100 ms if the run ends inside them, because their rate would be too low.
         let whole = |point: &(f64, f64)| point.0 + 0.0999 <= duration_s;
         Some(points.filter(whole).collect())
     }

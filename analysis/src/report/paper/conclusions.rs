@@ -14,6 +14,7 @@ use crate::number::{Number, percent_off, sig3};
 use crate::report::cells::{self, ms};
 use crate::report::context::Context;
 use crate::report::document::Document;
+use crate::report::lists::listed;
 use crate::report::phrases::{self, number, whole};
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::{actors, failover, floor, replicas, sharing, stress, transports};
@@ -133,7 +134,8 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     let found = share_of_ceiling(group, whole(group), context)?;
     let [with, without] = found.figures.map(sig3);
     let rates = format!(
-        "The cluster handles {with} operations a second, and the same server without consensus and log {without}."
+        "With {}, the cluster handles {with} operations a second, and the same server without consensus and log {without}.",
+        phrases::mix(context, group)
     );
     let is_alone = |it: &&Group<'_>| it.any().replicas == 1 && same_but_replicas(it, group);
     let alone = context.groups.iter().find(is_alone);
@@ -148,8 +150,23 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
             percent_off(it.ratio.value)
         )
     });
-    let lesson = effect(context, group, "consensus with its log", found);
-    Conclusion::new(context, &[group], lesson, [Some(rates), parts])
+    let mut others = transports::with_ceilings(context);
+    others.retain(|it| !std::ptr::eq(*it, group) && is_default(it.any()));
+    let loss = |it: &&Group<'_>| {
+        let found = share_of_ceiling(it, whole(it), context)?;
+        let (mix, transport) = (phrases::mix(context, it), transports::phrase(it));
+        let text = format!(
+            "{} % with {mix} {transport}",
+            percent_off(found.ratio.value)
+        );
+        (found.is_seen() && found.ratio.value < 1.0).then_some(text)
+    };
+    let mut lesson = effect(context, group, "consensus with its log", found);
+    if let losses @ [_, ..] = &Vec::from_iter(others.iter().filter_map(loss))[..] {
+        lesson += &format!(" The loss is {}.", listed(losses, "and"));
+    }
+    others.push(group);
+    Conclusion::new(context, &others, lesson, [Some(rates), parts])
 }
 
 /// Judges the wait of the usual load, and then that with the slowest network or disk.
@@ -205,7 +222,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     } else if failover::outage_ms(group)?.value > most.value * MUCH {
         ("stop for much longer than an election timeout", None)
     } else {
-        let why = "The followers notice a lost leader only when their timeout expires, so a shorter timeout shortens the gap.";
+        let why = "The followers notice a lost leader only when their timeout expires, so a shorter timeout shortens the gap, if its range is wide enough to avoid split votes.";
         (
             "resume within about one election timeout",
             Some(why.to_owned()),

@@ -268,7 +268,7 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     let rest = present([
         Some(format!("{consistency} {}", summary.verdict)),
         answer(Question::Failover),
-        bets,
+        bets.map(|it| format!("The actors' design makes bets on speed. {it}")),
     ]);
     let caveats = if has_caveats {
         " Some of these figures have caveats, which stand beside the results."

@@ -99,7 +99,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         let details = results::actors::details(context);
         actors.details = if details.is_empty() { all } else { details };
         actors.answer.extend(overload(context));
-        actors.tables = vec![for_paper(results::actors::table_in_words(context))];
+        actors.tables = vec![for_paper(results::actors::paper_table(context))];
     }
     let mut placed = of_section("places", Some("HasPlaces"));
     for table in &mut placed.tables {

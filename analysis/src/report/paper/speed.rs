@@ -11,7 +11,7 @@ use crate::report::cells::{self, estimate, heading};
 use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::phrases::{self, mix, replicas, verb_ending, whole};
-use crate::report::results::settings::not_synced;
+use crate::report::results::settings::twin_without_syncs;
 use crate::report::results::transports;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::{sweep_figures, trials};
@@ -182,7 +182,7 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
         for (place, group) in same.iter().copied().enumerate() {
             let bars = [
                 Some(group),
-                not_synced(context, group),
+                twin_without_syncs(context, group),
                 ceiling(group, &context.groups),
             ];
             for (points, bar) in points.iter_mut().zip(bars) {

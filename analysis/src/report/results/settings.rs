@@ -158,7 +158,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
 }
 
 /// Returns the configuration that differs from `synced` only in that it does not wait for its disks.
-pub(crate) fn not_synced<'c, 'a>(
+pub(crate) fn twin_without_syncs<'c, 'a>(
     context: &'c Context<'a>,
     synced: &Group<'_>,
 ) -> Option<&'c Group<'a>> {
@@ -171,7 +171,7 @@ pub(crate) fn not_synced<'c, 'a>(
 /// Compares a cluster that does not wait for its disks with the usual one.
 pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
     context.usual_closed().into_iter().find_map(|usual| {
-        let not_synced = not_synced(context, usual)?;
+        let not_synced = twin_without_syncs(context, usual)?;
         let found = difference(not_synced, usual, phrases::whole(usual), Metric::OkPerS)?;
         let text = format!(
             "Without syncs, {} {}",

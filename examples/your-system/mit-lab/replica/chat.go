@@ -161,7 +161,7 @@ func (c *chat) apply(index int, entry interface{}) []byte {
 	if index <= c.applied {
 		return nil
 	}
-	if index > c.applied+1 && c.applied == c.restored {
+	if index > c.applied+1 && c.applied == c.restored && c.snapshotEvery > 0 && index > c.snapshotEvery {
 		fail("the first index on the apply channel is %d, but the replica has started from a snapshot that ends at %d (0 for none). "+
 			"The Raft must save each snapshot with its state, also one from the leader, and must deliver all entries after it",
 			index, c.restored)

@@ -19,7 +19,7 @@ use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::lists::listed;
 use crate::report::phrases::{self, whole};
-use crate::report::results::settings::not_synced;
+use crate::report::results::settings::twin_without_syncs;
 use crate::report::{english, sweep_figures, trials};
 use crate::stats::{self, NOISE};
 
@@ -127,8 +127,8 @@ impl<'c, 'a> Control<'c, 'a> {
     fn unsynced(&self, context: &'c Context<'a>) -> Option<Self> {
         Some(Control {
             bet: self.bet,
-            with: not_synced(context, self.with)?,
-            without: not_synced(context, self.without)?,
+            with: twin_without_syncs(context, self.with)?,
+            without: twin_without_syncs(context, self.without)?,
         })
     }
 
@@ -252,7 +252,7 @@ impl<'c, 'a> Control<'c, 'a> {
                 of(REFUSALS)?
             ),
             Bet::Lanes if is_open && [self.with, self.without].map(elections) == [0, 0] => format!(
-                "Even in one queue, heartbeats are {} ms late, which is too little to cause an election.",
+                "Even in one queue, 99 % of the heartbeats of the worst second get their answer within {} ms. No election began, so this load cannot show whether lanes prevent one.",
                 shown(self.without, HEARTBEAT)?
             ),
             _ => return None,
@@ -274,7 +274,7 @@ pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<Verdict<'c, 'a>>
     controls.filter_map(|it| it.verdict(context)).collect()
 }
 
-/// Plots throughput and p99, with a column for each control.
+/// Plots throughput and p99, with a column for each pair of configurations that differ in one setting.
 pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
     let controls = controls(context);
     controls.first()?;

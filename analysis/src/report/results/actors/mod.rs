@@ -219,7 +219,7 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
 }
 
 /// Returns the table for a paper. It has the mailbox among the settings, and names these as sentences do.
-pub(crate) fn table_in_words(context: &Context<'_>) -> Table {
+pub(crate) fn paper_table(context: &Context<'_>) -> Table {
     let is_detail =
         |column: &Column, _: &[&Cell]| ["depth", "elections", "lag_entries"].contains(&column.key);
     let mut table = captioned(context, CAPTION).without_columns(is_detail);

@@ -288,26 +288,40 @@ impl Actions for UnderLoad<'_, '_> {
             among.contains(&leader(live)) && live.successes().has_sent(since, &outside)
         };
         let [stall, long_stall] = [STALL, LONG_STALL].map(|it| it * self.nemesis.slowness);
-        let mut wait = Wait::new(long_stall);
-        while !self.nemesis.wait(Instant::now() + POLL, serves).await? {
+        let text = |idle: Duration| {
+            let seconds = idle.as_secs();
+            format!(
+                "the cluster stalled: a linked majority had a leader, but served nobody for {seconds} s"
+            )
+        };
+        let (mut wait, mut longest) = (Wait::new(long_stall), Duration::ZERO);
+        let mut polled = Instant::now();
+        let has_served = loop {
+            if self.nemesis.wait(Instant::now() + POLL, serves).await? {
+                break true;
+            }
+            // If this process stood still, it has observed nothing meanwhile.
+            if std::mem::replace(&mut polled, Instant::now()).elapsed() >= stall {
+                wait = Wait::new(long_stall);
+            }
             let mut statuses = lock(&self.nemesis.live.statuses).clone();
             statuses.retain(|id, _| among.contains(id));
             // The wait is not over yet if the leader may still be going back through a follower's log.
             let (is_over, idle) = (wait.is_over(&statuses), wait.leader_idle());
-            let text = format!(
-                "the cluster stalled: a linked majority had a leader, but served nobody for {} s",
-                idle.as_secs()
-            );
-            let has_time =
-                Instant::now() < self.until || (stall..long_stall + stall).contains(&idle);
+            longest = longest.max(idle);
             if is_over && idle >= long_stall {
-                let text = text + &wait.explain(&statuses, among);
-                self.nemesis.state.stalls.push(RunFailure::Stalled(text));
-            } else if self.nemesis.reached(Instant::now()).await? && has_time {
-                continue;
-            } else if idle >= stall {
-                self.nemesis.state.notes.push(text);
+                let report = text(idle) + &wait.explain(&statuses, among);
+                self.nemesis.state.stalls.push(RunFailure::Stalled(report));
+                return Err(Miss::Chance("the time was up"));
             }
+            let has_time = Instant::now() < self.until || idle >= stall;
+            if !(self.nemesis.reached(Instant::now()).await? && has_time) {
+                break false;
+            }
+        };
+        let note = (longest >= stall).then(|| text(longest));
+        self.nemesis.state.notes.extend(note);
+        if !has_served {
             return Err(Miss::Chance("the time was up"));
         }
         self.outside = outside;

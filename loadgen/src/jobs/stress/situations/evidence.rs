@@ -67,7 +67,8 @@ impl Evidence {
         let mut causes = exposes.to_vec();
         causes.retain(|mistake| rule.is_some_and(|rule| fits(*mistake, rule)));
         if self.has_old_message_moved && first.is_some() {
-            causes.retain(|it| [m::REPLAYS, m::SNAPSHOT_NOT_STORED].contains(it));
+            let of_snapshots = [m::SNAPSHOT_NOT_STORED, m::INSIDE_SNAPSHOT, m::OLD_SNAPSHOT];
+            causes.retain(|it| *it == m::REPLAYS || of_snapshots.contains(it));
             causes.push(m::APPLIES_DIFFERENTLY);
         }
         let stays = |line: &&str| causes.is_empty() || !line.trim_start().starts_with(USUAL_CAUSE);
