@@ -184,6 +184,7 @@ fn shuffle_runs(directory: &Path, seed: u64) {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn no_figure_depends_on_the_order_of_the_runs() {
     let check = |suite: &str, seed: u64| {
         let copy = tempfile::tempdir().unwrap();
@@ -591,7 +592,7 @@ fn a_suite_of_deliveries_is_summed_up_by_them() {
 }
 
 #[test]
-fn the_loss_from_sharing_a_machine_needs_one_busy_machine() {
+fn the_answer_on_replicas_names_cpus_only_for_one_busy_machine() {
     let sharing = |column: &str, value: &str| {
         let copy = copy("well");
         for (replicas, trial) in [1, 3].into_iter().flat_map(|n| [(n, 1), (n, 2), (n, 3)]) {
@@ -601,12 +602,11 @@ fn the_loss_from_sharing_a_machine_needs_one_busy_machine() {
         }
         let draft = report::draft(&[copy.path().to_owned()]).unwrap();
         let mut answers = draft.summary().answers.iter().map(|it| it.text.clone());
-        answers.find(|text| text.contains("one shared machine"))
+        answers.find(|text| text.contains("shared the machine's busy processors"))
     };
     let text = sharing("machine_stolen", "0").unwrap();
     assert!(
-        text.contains("needs 784 µs")
-            && text.contains("would lose 16 %, where one shared machine loses 16 %"),
+        text.contains("16 % fewer") && text.contains("--cpus"),
         "{text}"
     );
     assert_eq!(sharing("machine_busy", "0.3"), None);

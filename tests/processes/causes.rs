@@ -52,6 +52,7 @@ async fn suspend(command: &Running) {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is_fixed() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -95,6 +96,7 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_search_names_a_fixed_number_of_connections_as_its_limit() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

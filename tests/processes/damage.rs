@@ -85,6 +85,7 @@ async fn a_torn_batch_at_the_end_of_a_followers_log_is_cut_and_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn an_unacknowledged_torn_write_can_be_retried() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;
@@ -134,6 +135,7 @@ async fn an_unacknowledged_torn_write_can_be_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn batches_torn_on_all_replicas_lose_nothing_before_them() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;

@@ -384,6 +384,7 @@ async fn restarting_a_follower_fails_no_operation() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn the_report_shows_what_a_new_replica_costs() {
     let _slot = slot().await;
     for (fault, meanwhile) in [

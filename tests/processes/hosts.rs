@@ -79,6 +79,7 @@ async fn a_generator_host_measures_and_the_results_come_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn nothing_stays_after_the_command_is_killed() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -102,6 +103,7 @@ async fn nothing_stays_after_the_command_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn a_resumed_suite_says_how_its_hosts_differ() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -141,6 +143,7 @@ async fn a_resumed_suite_says_how_its_hosts_differ() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn a_lost_host_fails_a_stress_run() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -177,6 +180,7 @@ async fn a_lost_host_fails_a_stress_run() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn the_questions_of_a_jump_host_go_to_a_program() {
     let dir = tempfile::tempdir().unwrap();
     let (ssh, out) = (path_in(dir.path(), "ssh"), path_in(dir.path(), "out"));
@@ -192,6 +196,7 @@ async fn the_questions_of_a_jump_host_go_to_a_program() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn all_that_is_wrong_with_the_hosts_is_named_before_any_run() {
     let dir = tempfile::tempdir().unwrap();
     let out = path_in(dir.path(), "out");

@@ -34,6 +34,7 @@ fn results(dir: &TempDir, ended: &Ended) -> Results {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_sweep_runs_both_transports_on_the_cluster_and_on_null() {
     let options = "--duration 500ms --systems telegraft,null --transport http,websocket";
     let (dir, ended) = bench(&suite_of_sends(""), options).await;
@@ -56,6 +57,7 @@ async fn a_sweep_runs_both_transports_on_the_cluster_and_on_null() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn listeners_that_read_see_every_message_although_their_replica_is_killed() {
     let more = r#"
 transport = "websocket"
@@ -72,6 +74,7 @@ faults = [{ at = "500ms", action = "kill", to = "follower" }]
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn pollers_fall_behind_unless_they_catch_up() {
     for catch_up in [false, true] {
         let polling = format!(
@@ -92,6 +95,7 @@ async fn pollers_fall_behind_unless_they_catch_up() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn runs_in_which_nothing_could_be_seen_are_refused() {
     let workload = format!("{ROOM}polling = {{ every = \"2s\", seen = true }}");
     let (_dir, ended) = bench(&workload, "--duration 2s").await;

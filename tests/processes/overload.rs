@@ -9,7 +9,7 @@
 //! idle machine are stricter: each overload is compared with the windows directly before and after
 //! it, and the median must keep 80 % of their rate.
 //!
-//! `TELEGRAFT_OVERLOAD_ROUNDS=10 cargo test --test processes overload -- --nocapture` takes about
+//! `TELEGRAFT_OVERLOAD_ROUNDS=10 cargo test --test processes overload -- --ignored --nocapture` takes about
 //! 70 s and 20 GB of disk space.
 
 use std::sync::Arc;
@@ -170,6 +170,7 @@ fn median(mut values: Vec<f64>) -> f64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs idle processors: the gate runs it"]
 async fn an_overload_is_refused_quickly_and_does_not_lower_the_rate() {
     // Clients that lack processor time cannot overload anything.
     let slots = all_slots().await;

@@ -69,6 +69,7 @@ fn name(reason: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;
@@ -183,6 +184,7 @@ async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn silent_connections_are_closed() {
     let cluster = Cluster::start(1).await;
     let chat = Chat::new(cluster.urls()).await;

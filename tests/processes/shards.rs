@@ -217,6 +217,7 @@ async fn check_report(dir: &Path, results: &[Results]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn shards_of_an_open_workload_together_do_the_same_as_one_generator() {
     let launched = Launched::start(&[]).await;
     let targets = launched.targets();
@@ -267,6 +268,7 @@ async fn shards_of_an_open_workload_together_do_the_same_as_one_generator() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn shards_of_a_closed_workload_share_its_clients() {
     let launched = Launched::start(&[]).await;
     let dir = TempDir::new().expect("a directory");

@@ -122,6 +122,7 @@ const CONSISTENCIES: [&str; 3] = ["linearizable", "lease", "local"];
 /// refuse a read in time. When the leader is told to stop, it hands over and ends, although its log
 /// writer still hangs.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn one_hanging_disk_of_three_delays_neither_requests_nor_a_stop() {
     let programs = TempDir::new().expect("a directory");
     let Some(mut hanging) = Hanging::start(3, programs.path()).await else {

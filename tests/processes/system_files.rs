@@ -86,6 +86,7 @@ impl Project {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn the_example_survives_kills_and_restarts() {
     let Some(project) = Project::single(&[]) else {
         return;
@@ -116,6 +117,7 @@ async fn a_program_that_forgets_its_data_loses_messages() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_program_that_refuses_all_sends_under_faults_does_not_pass() {
     // It takes sends until it is restarted.
     let edits = [
@@ -249,6 +251,7 @@ async fn results_have_the_file_and_never_start_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn the_first_wrong_answer_ends_the_command_before_any_load() {
     let _slot = slot().await;
     for (old, new, words) in [
@@ -378,6 +381,7 @@ async fn a_paused_child_of_a_script_ends_with_a_killed_command() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn telegraft_itself_passes_behind_a_script() {
     let wrapped = json!(["sh", "-c", "\"$0\" \"$@\"; exit $?", BINARY]).to_string();
     let wrapped = format!("{},", wrapped.trim_matches(['[', ']']));

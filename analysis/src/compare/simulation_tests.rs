@@ -193,6 +193,7 @@ fn simulate(draws: usize, slack: f64) {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn some_draws_of_real_trials() {
     simulate(30, 5.0);
 }

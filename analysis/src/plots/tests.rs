@@ -459,6 +459,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: the gate runs it"]
     fn any_timeline_can_be_drawn(
         heading in heading(),
         series in vec((label(), colour(), vec((amount(), option::of(amount()), latency()), 0..30), tenths()), 0..12),
@@ -486,6 +487,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: the gate runs it"]
     fn any_faults_can_be_drawn(
         heading in heading(),
         series in vec((label(), colour(), vec((amount(), amount()), 0..30), tenths()), 0..12),

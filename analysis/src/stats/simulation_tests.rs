@@ -89,6 +89,7 @@ fn coverage(draw: Draw, n: usize) -> f64 {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn intervals_cover_the_true_value_as_often_as_claimed() {
     eprintln!("seed {SEED}: 2,000 intervals of 95 % each, and how many % cover the truth");
     for (name, draw) in SHAPES {

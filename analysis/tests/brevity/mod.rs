@@ -64,7 +64,8 @@ fn the_times_of_the_exam_s_answers_are_in_the_tables_of_their_sections() {
             for pair in words.windows(2).filter(|it| it[1].starts_with("ms")) {
                 // Whole numbers with one digit are settings.
                 if pair[0].len() > 1 {
-                    assert!(cells.contains(&format!(" {} ", pair[0])), "{sentence}");
+                    let has = |before| cells.contains(&format!("{before}{} ", pair[0]));
+                    assert!(has(' ') || has('–'), "{sentence}");
                     checked += 1;
                 }
             }
@@ -109,6 +110,7 @@ fn only_a_table_that_lacks_a_run_has_a_note_on_it() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn the_first_directory_decides_the_headlines_and_the_terminal_has_the_main_ones() {
     let summary = |suites: &[&str]| {
         let paths: Vec<PathBuf> = suites.iter().map(|it| committed(it)).collect();

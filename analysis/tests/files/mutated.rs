@@ -45,6 +45,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
+    #[ignore = "slow: the gate runs it"]
     fn any_bytes_get_a_report(
         name in prop::sample::select(vec!["well", "troubled", "open"]),
         changes in vec((any::<usize>(), vec(change(), 1..8)), 1..6),

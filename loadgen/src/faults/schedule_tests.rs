@@ -67,6 +67,7 @@ fn check(schedule: &Schedule, request: &ScheduleOptions) {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn each_kind_happens_and_never_too_many_at_once() {
     for seed in 0..300 {
         for replicas in [1, 2, 3, 5, 7] {

@@ -72,6 +72,7 @@ fn unsteady(verdict: &Steadiness) -> bool {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn noise_is_steady() {
     for phi in [0.0, 0.5] {
         for noise in [0.01, 0.05, 0.1, 0.2] {

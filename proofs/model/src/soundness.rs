@@ -179,6 +179,7 @@ fn successors(explorer: &Explorer, world: &World) -> BTreeSet<u64> {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn worlds_with_the_same_hash_have_the_same_successors() {
     for bounds in many_bounds() {
         let explorer = Explorer::new(bounds).expect("the bounds are fine");
@@ -291,6 +292,7 @@ fn removing_spent_letters_loses_no_state() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn removing_spent_letters_loses_no_state_with_every_message() {
     spent_letters_change_nothing(Bounds {
         every_message: true,

@@ -72,6 +72,7 @@ fn fits_curve(
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_unit_is_uniform() {
     let mut units = draws(1);
     let wrong = |x: f64| (x / 1.01).min(1.0);
