@@ -34,7 +34,6 @@ fn results(dir: &TempDir, ended: &Ended) -> Results {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
 async fn a_sweep_runs_both_transports_on_the_cluster_and_on_null() {
     let options = "--duration 500ms --systems telegraft,null --transport http,websocket";
     let (dir, ended) = bench(&suite_of_sends(""), options).await;

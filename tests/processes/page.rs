@@ -83,7 +83,6 @@ impl Page {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
 async fn only_the_page_itself_with_its_token_can_kill_a_replica() {
     let dir = tempfile::tempdir().expect("a directory");
     let page = Page::start(&dir.path().to_string_lossy()).await;

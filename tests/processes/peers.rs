@@ -69,7 +69,6 @@ fn name(reason: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
 async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;

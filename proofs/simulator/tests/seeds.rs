@@ -43,6 +43,7 @@ fn a_hundred_seeds_break_nothing_and_see_everything() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_seed_always_gives_the_same_trace() {
     for nodes in [3, 5, 7] {
         let totals = totals(500..503, nodes, true);
