@@ -197,11 +197,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
             answer: answers(&[Question::Replicas]),
             details: Vec::new(),
             figures: figure(&["cost-replicas", "throughput-replicas", "latency-replicas"]),
-            // The summary is here unless it is the table on speed.
-            tables: present([
-                table(&["transports"]).and(table(&["summary"])),
-                own(replicas::table(context)).or_else(|| table(&["replicas"])),
-            ]),
+            tables: present([own(replicas::table(context)).or_else(|| table(&["replicas"]))]),
             switch: None,
         },
     ];

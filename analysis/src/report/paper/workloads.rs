@@ -6,6 +6,7 @@ use telegraft_formats::workload::Sizes;
 use super::speed::transport;
 use crate::groups::group::Group;
 use crate::input::op::ALL;
+use crate::lists::grouped_by;
 use crate::number::plain;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
@@ -50,13 +51,17 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let workload = context.workload(same[0]);
         let count = |it: Option<usize>| it.map_or(Cell::Unknown, |it| Cell::count(it as u64));
         let transports = distinct(same.iter().map(|it| transport(it)));
+        let loops = grouped_by(same.iter().copied(), |it| it.is_open());
         let about = match workload.map(|it| &it.message_bytes) {
             Some(Sizes::Fixed(_)) | None => "",
             Some(_) => "about ",
         };
         table.row(vec![
             Cell::text(&same[0].any().workload),
-            Cell::text(load(same)),
+            Cell::text(listed(
+                &Vec::from_iter(loops.iter().map(|it| load(it))),
+                "or",
+            )),
             Cell::text(transports.join(", ")),
             same.iter()
                 .find_map(|it| mix(it))
