@@ -104,7 +104,7 @@ fn is_of(kind: &str, value: &str) -> bool {
 
 #[test]
 fn the_page_has_the_columns_of_the_csv_files() {
-    let peers = "results/20261229T101524Z-peers";
+    let peers = "results/20261229T193100Z-peers";
     let search = "analysis/tests/data/search";
     check_columns::<RunLine>(&[peers, search]);
     check_columns::<IntervalRow>(&[peers]);

@@ -17,7 +17,7 @@ const SEED: u64 = 20_260_302;
 /// Returns the closed loops with at least eight trials, and with sends and reads like the recipe's nine rows.
 fn real_configurations() -> Vec<Configuration> {
     let results = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results");
-    let runs = ["20261229T190302Z-exam", "20261229T101524Z-peers"].map(|it| results.join(it));
+    let runs = ["20261229T190302Z-exam", "20261229T193100Z-peers"].map(|it| results.join(it));
     let mut all = pairs::configurations(&Data::read(&runs).unwrap());
     for one in &mut all {
         one.trials
@@ -28,7 +28,8 @@ fn real_configurations() -> Vec<Configuration> {
             reading.value = TrialValue::Known(reading.value.known().unwrap());
         }
     }
-    all.retain(|one| one.trials.len() >= 8);
+    // A comparison with a baseline leaves the shares of a processor out.
+    all.retain(|one| one.trials.len() >= 8 && !one.system.contains("cpus"));
     all
 }
 

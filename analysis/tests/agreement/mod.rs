@@ -133,7 +133,7 @@ impl Numbers {
                             .collect()
                     };
                     if is_rate {
-                        all("ok").iter().sum::<f64>() / all("duration_s").iter().sum::<f64>()
+                        pooled(&all("ok_per_s"), &all("duration_s"))
                     } else {
                         geometric_mean(&all(column)) / 1e3
                     }
@@ -151,14 +151,14 @@ impl Numbers {
     fn rates_are_all_operations_over_all_seconds(&self) {
         for row in self.rows("throughput") {
             let runs = self.valid_runs(&row["workload"], &row["system"]);
-            let sum = |key: &str| -> f64 {
+            let all = |key: &str| -> Vec<f64> {
                 let rows = runs.iter().flat_map(|run| list(&run["operations"]));
                 let of_op = rows.filter(|it| it["op"] == row["op"]);
-                of_op.filter_map(|it| it[key].as_f64()).sum()
+                of_op.map(|it| it[key].as_f64().unwrap()).collect()
             };
-            if sum("duration_s") > 0.0 {
+            if all("duration_s").iter().sum::<f64>() > 0.0 {
                 let rate = row["typical_per_s"].as_f64().unwrap();
-                assert_near(rate, sum("ok") / sum("duration_s"), row);
+                assert_near(rate, pooled(&all("ok_per_s"), &all("duration_s")), row);
                 assert_eq!(row["pooled_per_s"], row["typical_per_s"]);
             }
         }
@@ -294,4 +294,10 @@ impl Numbers {
             .sum();
         assert_eq!(counted + invalid, runs.len() as f64);
     }
+}
+
+/// Returns all completed operations divided by all seconds. `ok` counts other operations at the edges of a trial.
+fn pooled(rates: &[f64], seconds: &[f64]) -> f64 {
+    let completed = rates.iter().zip(seconds).map(|(rate, time)| rate * time);
+    completed.sum::<f64>() / seconds.iter().sum::<f64>()
 }

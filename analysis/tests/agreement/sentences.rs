@@ -128,7 +128,8 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
             let number = |row: &Value, key| row[key].as_f64().unwrap();
             shared
                 .iter()
-                .map(|it| (number(it[side], "ok"), number(it[side], "duration_s")))
+                .map(|it| (number(it[side], "ok_per_s"), number(it[side], "duration_s")))
+                .map(|(rate, seconds)| (rate * seconds, seconds))
                 .collect()
         };
         let percentiles = |key: &str| {

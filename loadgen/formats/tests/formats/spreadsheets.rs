@@ -61,7 +61,7 @@ fn for_each_file(saved: fn(&str) -> String, check: fn(usize, usize) -> bool) {
         changed_and_refused::<RunLine>(ELECTIONS, saved),
         changed_and_refused::<ElectionRow>(ELECTIONS, saved),
         changed_and_refused::<StageRow>(ELECTIONS, saved),
-        changed_and_refused::<EventRow>("20261229T101524Z-peers", saved),
+        changed_and_refused::<EventRow>("20261229T193100Z-peers", saved),
         changed_and_refused::<ClusterRow>(ELECTIONS, saved),
     ];
     assert!(
