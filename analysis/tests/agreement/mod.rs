@@ -208,7 +208,17 @@ impl Numbers {
             return;
         };
         let rate = |row: &Value| row["ops_per_s"]["value"].as_f64().unwrap_or(f64::NAN);
-        for claim in text(&answer["text"]).split("; ") {
+        // The summary's table has the whole machine, so the rates with a share of a processor come from the report's.
+        let mut with_shares = self.rows("throughput").to_vec();
+        with_shares.retain(|row| row["op"] == "all" && text(&row["system"]).contains(", cpus "));
+        for row in &mut with_shares {
+            row["ops_per_s"]["value"] = row["typical_per_s"].clone();
+        }
+        let claims = text(&answer["text"]).split(". ").flat_map(|sentence| {
+            let has_shares = sentence.contains("for each replica");
+            sentence.split("; ").map(move |claim| (claim, has_shares))
+        });
+        for (claim, has_shares) in claims {
             let Some((before, after)) = claim.split_once(" % fewer") else {
                 continue;
             };
@@ -220,7 +230,11 @@ impl Numbers {
                 );
                 continue;
             }
-            let rows = list(&summary["rows"]);
+            let rows = if has_shares {
+                &with_shares
+            } else {
+                list(&summary["rows"])
+            };
             let mut pairs = rows
                 .iter()
                 .flat_map(|more| rows.iter().map(move |fewer| (more, fewer)));
