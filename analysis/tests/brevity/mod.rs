@@ -139,9 +139,7 @@ fn the_first_directory_decides_the_headlines_and_the_terminal_has_the_main_ones(
 
     let text = alone.terminal("More: details\nPage: report.html");
     assert!(text.lines().count() <= 25, "{text}");
-    // The two costs of replicas leave no lines for the answer on the actors.
-    assert!(text.contains("When they compete"), "{text}");
-    for start in ["write-heavy", "Replicas", "Latency", "Failover"] {
+    for start in ["write-heavy", "Replicas", "Latency", "Failover", "Settings"] {
         assert!(text.contains(&format!("\n{start} ")), "{text}");
     }
 }

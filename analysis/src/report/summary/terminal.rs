@@ -109,11 +109,16 @@ impl Summary {
             let repeats = REPEATING.iter().position(|it| *it == answer.question);
             (!needed.contains(at)).then_some(repeats)
         });
+        let short = |it: &Answer| wrapped(it.question, first_sentence(&it.text));
+        // The first answer is shortened before another needed one is left out.
+        let others = needed.iter().filter(|at| **at > 0);
+        let reserved: usize = others.map(|at| short(&self.answers[*at]).len()).sum();
+        let for_first = most.saturating_sub(reserved);
         let mut shown = vec![Vec::new(); self.answers.len()];
         for (at, answer) in by_need {
             let whole = wrapped(answer.question, &answer.text);
-            let short = wrapped(answer.question, first_sentence(&answer.text));
-            if whole.len() <= if at == 0 { most } else { room } {
+            let short = short(answer);
+            if whole.len() <= if at == 0 { for_first } else { room } {
                 shown[at] = whole;
             } else if needed.contains(&at) && short.len() <= most {
                 shown[at] = short;
