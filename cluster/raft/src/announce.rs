@@ -1,5 +1,5 @@
-//! Tells followers of a commit when no further entries would carry the news. Otherwise they would apply the last entries of
-//! a quiet cluster only after the next heartbeat.
+//! Tells followers of a commit when no further AppendEntries would carry the commit index. Otherwise they would apply the
+//! last entries of a quiet cluster only after the next heartbeat.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::time::Time;
 pub(super) struct Announced {
     /// The last entry that the follower can commit with the messages that it was sent.
     commit: LogIndex,
-    /// When to announce later commits to the follower; none if there are none.
+    /// When to announce the newer commit index to the follower; none if no announcement is pending.
     pub(super) due_at: Option<Time>,
 }
 
@@ -29,7 +29,7 @@ impl Announced {
 }
 
 impl Raft {
-    /// Sets [`Options::announce_commits_after`](crate::Options::announce_commits_after) on a core that exists.
+    /// Sets [`Options::announce_commits_after`](crate::Options::announce_commits_after) after the core was created.
     pub fn announce_commits_after(&mut self, delay: Duration) {
         self.common.options.announce_after = Some(delay);
     }

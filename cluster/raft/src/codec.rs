@@ -37,8 +37,8 @@ pub enum DecodeError {
 }
 
 impl DecodeError {
-    /// Makes the error for an unknown version or kind. A value above `newest` is of a later Telegraft. No
-    /// encoder writes the others.
+    /// Makes the error for an unknown version or kind. A value above `newest` comes from a later Telegraft. Any other
+    /// unknown value is invalid.
     #[doc(hidden)]
     pub fn unknown(field: &'static str, value: u64, newest: u64) -> Self {
         if value > newest {
@@ -170,7 +170,7 @@ impl Reader {
                 return Ok(value);
             }
         }
-        // Ten bytes without an end are no number.
+        // The number has no last byte: either the input ended early, or the number is longer than ten bytes.
         match self.input.get(9) {
             None => Err(DecodeError::Truncated(field)),
             Some(_) => Err(DecodeError::Invalid { field, value }),

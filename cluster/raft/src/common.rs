@@ -40,16 +40,16 @@ pub(super) struct Common {
     /// ⚠ This replica grants no vote before this time: the leader's lease relies on it.
     pub(super) promised_until: Time,
     pub(super) backoff: Backoff,
-    /// A follower is behind if it lacks this entry. Only the driver sets it, and until then each follower is behind.
+    /// A follower is behind if it lacks this entry. Every follower counts as behind until the driver sets this index.
     pub(super) fresh_from: LogIndex,
-    /// ⚠ This replica was restored from an older copy, and may have forgotten entries up to this term and index. It does not
-    /// campaign, and votes only for candidates whose logs reach so far. None once its own log does.
+    /// ⚠ Set if this replica was restored from an older copy, and may have lost entries up to this term and index. Until
+    /// its own log reaches that entry, it does not campaign, and votes only for candidates whose logs reach it.
     refill_to: Option<(Term, LogIndex)>,
-    /// The leader of this term lacks an entry that is committed here.
+    /// The term, if any, whose leader was found to lack an entry that this replica has committed.
     pub(super) forked_in: Option<Term>,
     /// Whether the driver has forbidden this replica to lead.
     pub(super) stands_aside: bool,
-    /// The members that were committed at this index do not include this replica, as a peer says.
+    /// The index of a committed configuration that, according to a peer, does not include this replica.
     pub(super) removed_at: Option<LogIndex>,
     /// The last committed entry that each peer had acknowledged when this replica last led.
     pub(super) acknowledged: BTreeMap<NodeId, LogIndex>,
@@ -64,7 +64,7 @@ pub(super) struct Common {
     hard_state_changed: bool,
     /// The number of the next batch.
     next_batch: u64,
-    /// The last committed entry that the driver has taken.
+    /// The last committed entry that was returned to the driver in [`Effects::committed`].
     handed_out: LogIndex,
     next_question: u64,
     rng: StdRng,
@@ -180,32 +180,32 @@ impl Common {
         self.members.is_voter(self.config.id)
     }
 
-    /// Whether this replica may campaign: it is a voter, or was one before a change that may not be committed yet. ⚠ Perhaps
-    /// only such replicas have the change, so that the others cannot win an election against them (thesis §4.2.2).
+    /// Whether this replica may campaign: it is a voter, or was one before a change that may not be committed yet. ⚠ If
+    /// only outgoing voters have stored that change, no other replica can win an election against them (thesis §4.2.2).
     pub(super) fn can_lead(&self) -> bool {
         let was_voter = self.voted_before_at().is_some();
         let is_eligible = self.is_voter() || (was_voter && self.changed_at() > self.commit);
         is_eligible && !self.awaits_refill() && !self.is_removed() && !self.stands_aside
     }
 
-    /// The members before the last change with their entry, if the log has that change.
+    /// The previous members and the index of their entry; none if the log holds no change of members.
     fn members_before(&self) -> Option<&(LogIndex, Members)> {
         self.changes.iter().rev().nth(1)
     }
 
-    /// The entry with the members before the last change, if this replica was a voter among them.
+    /// The index of the previous members' entry, if this replica was a voter among them.
     pub(super) fn voted_before_at(&self) -> Option<LogIndex> {
         let (at, members) = self.members_before()?;
         members.is_voter(self.config.id).then_some(*at)
     }
 
-    /// Whether another replica voted before the last change.
+    /// Whether another replica was a voter before the last change of members.
     fn had_other_voters(&self) -> bool {
         let before = self.members_before();
         before.is_some_and(|(_, members)| !members.has_only_voter(self.config.id))
     }
 
-    /// Whether a peer knows of a removal that is later than this replica's members.
+    /// Whether a peer has reported this replica's removal, and this replica's log has no later change of members.
     pub(super) fn is_removed(&self) -> bool {
         self.removed_at >= Some(self.changed_at())
     }
@@ -282,21 +282,21 @@ impl Common {
         self.election_at = self.promised_until.max(now + shortest) + extra;
     }
 
-    /// Records a message from the leader. ⚠ This promises to grant no vote for one election timeout, or for the `promise` that
-    /// this leader needs. Earlier promises no longer count: the leases of earlier leaders ended before its election.
+    /// Records a message from the leader. ⚠ This replica then grants no vote for one election timeout, or for the leader's
+    /// `promise` if that is longer. Earlier promises are void: earlier leaders' leases ended before this leader's election.
     pub(super) fn heard_from_leader(&mut self, now: Time, promise: Duration) {
         self.promised_until = now + self.config.election_timeout.max(promise);
         self.backoff = Backoff::default();
         self.reset_election_timer(now);
     }
 
-    /// The promise of its followers on which this replica relies when it leads.
+    /// How long followers must promise to grant no vote, so that this replica's lease is safe when it leads.
     pub(super) fn promise_for_lease(&self) -> Duration {
         let own = self.config.election_timeout;
         self.options.lease_limit.map_or(own, |limit| own.min(limit))
     }
 
-    /// How long a leader waits for a majority's answers, and for its successor.
+    /// How long a leader waits for a majority's answers, and for a transfer of leadership to complete.
     pub(super) fn follower_timeout(&self) -> Duration {
         self.config
             .election_timeout
@@ -309,7 +309,7 @@ impl Common {
         self.outbox.send(to, Message { term, body });
     }
 
-    /// Returns a number for a new question to the leader. No number is used twice.
+    /// Returns the number for a new ReadIndex request to the leader. No number is used twice.
     pub(super) fn new_question(&mut self) -> u64 {
         self.next_question = self.next_question.wrapping_add(1);
         self.next_question
@@ -326,7 +326,7 @@ impl Common {
         index
     }
 
-    /// Appends an entry to the log. ⚠ New members count at once, before the entry is committed.
+    /// Appends an entry to the log. ⚠ A change of members takes effect at once, before its entry is committed.
     pub(super) fn push(&mut self, entry: Entry) {
         if let Some(members) = entry.payload.members() {
             self.members.clone_from(&members);
@@ -335,7 +335,7 @@ impl Common {
         self.log.push(entry);
     }
 
-    /// Removes the entries from `first` on. Members that came with them no longer count.
+    /// Removes the entries from `first` on, and undoes the changes of members among them.
     pub(super) fn supersede(&mut self, first: LogIndex) {
         self.log.supersede(first);
         while self.changes.pop_if(|(at, _)| *at >= first).is_some() {
@@ -351,7 +351,7 @@ impl Common {
         self.changes.drain(..before - 1);
     }
 
-    /// The entry with the members in force, or the log's base.
+    /// The index of the entry with the current members, or the log's base if no entry has changed them.
     pub(super) fn changed_at(&self) -> LogIndex {
         let (at, _) = self.changes.last().expect("the first one stays");
         *at
@@ -387,8 +387,8 @@ impl Common {
         self.new_fetches.push(Fetch {
             peer,
             first,
-            // Also entries that are still in memory. Otherwise the follower could not get past the first of them, which
-            // moves on all the time.
+            // Read entries that are still in memory, too. The first entry in memory keeps advancing, so a follower whose
+            // reads stopped there could never catch up.
             last: self.log.durable(),
             max_bytes,
         });
@@ -402,7 +402,7 @@ impl Common {
         self.end_refill();
     }
 
-    /// Takes the effects that have gathered.
+    /// Takes the effects that have accumulated since the last call.
     pub(super) fn take_effects(&mut self) -> Effects {
         let append = self.take_append();
         let committed = self.take_committed();
@@ -461,7 +461,7 @@ impl Common {
                     min_follower_timeout: _,
                     longest_backoff: _,
                 },
-            // The log and the first members determine these, and a model checker keeps the first ones.
+            // These two fields follow from the log and the initial members, and a model checker never changes the latter.
             members: _,
             changes: _,
             log,
@@ -471,7 +471,7 @@ impl Common {
             promised_until: _,
             backoff: _,
             fresh_from: _,
-            // These matter only if a disk forgets, or if the driver sets them. A model checker does neither.
+            // The next six fields matter only if a disk loses data or the driver sets them. A model checker does neither.
             refill_to: _,
             forked_in: _,
             stands_aside: _,

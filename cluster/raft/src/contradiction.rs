@@ -8,7 +8,7 @@ use super::types::{LogIndex, NodeId};
 /// No cluster reaches this term or index. Adding to a number below it cannot overflow.
 const MAX_NUMBER: u64 = u64::MAX / 2;
 
-/// Why the core has dropped a message. Such a message counts towards no commit and no read.
+/// Why the core has dropped a message. A dropped message neither helps to commit an entry nor confirms a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[doc(hidden)]
 pub enum Contradiction {
@@ -24,17 +24,17 @@ pub enum Contradiction {
     /// A follower acknowledges this entry, which it cannot have from this leader.
     #[error("it acknowledges entry {0}, which this leader has not sent")]
     UnsentEntry(LogIndex),
-    /// The leader has another entry at this index than it had before in its term.
+    /// The leader sends a different entry at this index than it sent earlier in its term.
     #[error("the leader has changed its entry {0}")]
     ChangedEntry(LogIndex),
-    /// The leader has another entry at this index, which is committed here.
+    /// This replica has committed the entry at this index, but the leader has a different one there.
     #[error("entry {0} is committed here, and the leader has another one")]
     LostCommit(LogIndex),
 }
 
 impl Message {
-    /// Whether the core can calculate with the numbers. Entries must also follow each other without gaps, with terms that
-    /// never fall.
+    /// Whether the terms and indexes are too small to overflow, and the entries follow each other without gaps, with
+    /// terms that never fall.
     pub(super) fn is_well_formed(&self) -> bool {
         let has_valid_body = match &self.body {
             Body::AppendEntries {

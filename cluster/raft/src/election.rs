@@ -91,7 +91,7 @@ impl PreCandidate {
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     ballot: Ballot,
-    /// When it entered the term.
+    /// When the candidate entered its term.
     since: Time,
 }
 
@@ -152,10 +152,10 @@ impl Raft {
         if let RoleState::Follower(follower) = mem::replace(&mut self.role, role) {
             follower.dismiss(&mut self.common);
         }
-        self.pre_voted(now, outcome);
+        self.handle_pre_vote_outcome(now, outcome);
     }
 
-    pub(super) fn pre_voted(&mut self, now: Time, outcome: Outcome) {
+    pub(super) fn handle_pre_vote_outcome(&mut self, now: Time, outcome: Outcome) {
         match outcome {
             Outcome::Open => {}
             Outcome::Won => self.stand(now, false),
@@ -172,10 +172,10 @@ impl Raft {
         if let RoleState::Follower(follower) = mem::replace(&mut self.role, role) {
             follower.dismiss(&mut self.common);
         }
-        self.voted(now, outcome);
+        self.handle_vote_outcome(now, outcome);
     }
 
-    pub(super) fn voted(&mut self, now: Time, outcome: Outcome) {
+    pub(super) fn handle_vote_outcome(&mut self, now: Time, outcome: Outcome) {
         match outcome {
             Outcome::Open => {}
             Outcome::Won => {
@@ -199,9 +199,9 @@ impl Raft {
             return;
         }
         if self.common.may_lack_forgotten(request.last) {
-            // ⚠ An older copy judges by the log that it will have after its refill, so it grants no vote that it would
-            // refuse then. A log that reaches so far has an entry of the refilling leader's term or a later one. So its
-            // candidate asks in a still later term, and a forgotten vote up to the leader's term is never cast again.
+            // ⚠ A replica restored from an older copy grants no vote that it would refuse after its refill. A log that
+            // reaches the end of the refill has an entry of the refilling leader's term or a later one. So such a candidate
+            // campaigns in a still later term, and this replica never votes again in a term whose vote it may have lost.
             return;
         }
         if request.pre_vote && self.common.outbox.waits() {
@@ -220,8 +220,8 @@ impl Raft {
         };
         let own_last = (self.common.log.last_term(), self.common.log.last());
         let complete = request.last >= own_last;
-        // ⚠ A replica whose log does not make it a voter yet votes all the same: it may be one for the candidate, whose
-        // election may need it.
+        // ⚠ A replica votes even if its own log does not make it a voter yet. The candidate's log may already list it as
+        // a voter, and the candidate may need its vote.
         let granted = free && complete;
         let pre_vote = request.pre_vote;
         let body = Body::Vote { pre_vote, granted };

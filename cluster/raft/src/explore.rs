@@ -24,8 +24,7 @@ pub struct Fingerprint<'a> {
     pub hasher: &'a mut dyn Hasher,
     /// Renames the members. It is a permutation of their ids.
     pub name: &'a dyn Fn(NodeId) -> NodeId,
-    /// Whether the search includes reads. If not, rounds and questions decide nothing and are left
-    /// out.
+    /// Whether the search includes reads. If not, the hash leaves out heartbeat rounds and ReadIndex requests.
     pub reads: bool,
     /// Selects the delayed messages that matter. The model checker drops the others when they leave.
     pub matters: &'a dyn Fn(&Message) -> bool,
@@ -194,7 +193,7 @@ impl Raft {
         let mut role = self.role.clone();
         if let RoleState::Leader(leader) = &mut role {
             leader.forget_acknowledgements();
-            // The hash leaves out what was sent, too.
+            // The hash also leaves out which entries were sent, so the copy assumes that all were.
             for peer in leader.peers.values_mut() {
                 peer.offered = self.common.log.last();
             }
@@ -205,7 +204,7 @@ impl Raft {
         }
     }
 
-    /// Whether this replica has found a follower that lacks what it has acknowledged, and the driver has not been told.
+    /// Whether this leader has found a follower that lost acknowledged entries, and has not told the driver yet.
     #[doc(hidden)]
     pub fn has_found_older_copy(&self) -> bool {
         !self.common.older_copies.is_empty()

@@ -33,7 +33,7 @@ impl AppendEntries {
     }
 
     /// Drops the entries that are committed here: the leader's log holds the same ones.
-    fn without_committed(&mut self, common: &Common) {
+    fn drop_committed_entries(&mut self, common: &Common) {
         if self.prev_index < common.commit {
             let known = usize::try_from(common.commit - self.prev_index).unwrap_or(usize::MAX);
             self.entries.drain(..known.min(self.entries.len()));
@@ -95,7 +95,7 @@ impl Follower {
         self.reads.ask_again(common, now, leader);
         let end = message.prev_index + message.entries.len() as LogIndex;
         let is_heartbeat = message.entries.is_empty();
-        message.without_committed(common);
+        message.drop_committed_entries(common);
         if common.log.term(message.prev_index) != Some(message.prev_term) {
             let reply = conflict(common, self.round, message.prev_index, message.prev_term);
             common.send(leader, reply);
@@ -153,12 +153,12 @@ impl Follower {
         self.reads.answered(common, context, index);
     }
 
-    /// Sends one answer for all messages since the last call, and one question for all new reads.
+    /// Sends one answer for all AppendEntries since the last call, and one ReadIndex request for all new reads.
     pub(super) fn flush(&mut self, common: &mut Common, now: Time) {
         let Some(leader) = self.leader else {
             return;
         };
-        // ⚠ An acknowledgement includes all committed entries, so a leader that has other ones gets none.
+        // ⚠ An acknowledgement covers all committed entries, so send none to a leader whose log conflicts with them.
         if mem::take(&mut self.reply_due) && common.forked_in != Some(common.term()) {
             let durable = self.durable_match(common);
             self.acknowledged = durable;

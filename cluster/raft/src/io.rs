@@ -17,7 +17,7 @@ pub struct Config {
     pub election_timeout: Duration,
     /// How often an idle leader sends heartbeats.
     pub heartbeat_interval: Duration,
-    /// The most entries in one AppendEntries, in encoded bytes. A single entry may be larger.
+    /// The most bytes of encoded entries in one AppendEntries. A single entry may be larger.
     pub max_append_bytes: usize,
     /// How many AppendEntries with entries may be unanswered for each follower.
     pub max_inflight_appends: usize,
@@ -38,8 +38,8 @@ pub struct Restored {
     pub hard_state: HardState,
     /// The configuration in force at the end of the log.
     pub configuration: Configuration,
-    /// The members before the log's first entry, and those of each entry that changes them. If this is empty, they are
-    /// those of `configuration`.
+    /// The members before the log's first entry, and those of each entry that changes them, with the entry's index. If
+    /// the list is empty, the core uses `configuration`.
     pub members: Vec<(LogIndex, Members)>,
     /// Index and term of the entry before the log's first one; (0, 0) if the log is whole.
     pub base: (LogIndex, Term),
@@ -182,7 +182,7 @@ pub struct Fetch {
     pub first: LogIndex,
     /// The last entry that may be delivered. All entries up to it are durable here.
     pub last: LogIndex,
-    /// The most entries to deliver, in encoded bytes, but at least one entry.
+    /// The most bytes of encoded entries to deliver. The driver delivers at least one entry, even if it is larger.
     pub max_bytes: usize,
 }
 
@@ -266,11 +266,11 @@ pub struct Status {
     pub leader: Option<NodeId>,
     /// The replica's commit index.
     pub commit_index: LogIndex,
-    /// The index of its last entry.
+    /// The index of the replica's last entry.
     pub last_index: LogIndex,
-    /// The index of its last durable entry.
+    /// The index of the replica's last durable entry.
     pub durable_index: LogIndex,
-    /// The index of the first entry in its log.
+    /// The index of the first entry in the replica's log.
     pub first_index: LogIndex,
     /// Whether this replica leads and has committed an entry of its own term. Only then does it
     /// answer reads.

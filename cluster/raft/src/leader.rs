@@ -39,8 +39,7 @@ pub(super) struct Transfer {
 #[derive(Clone, Debug)]
 pub(super) struct Leader {
     pub(super) peers: BTreeMap<NodeId, Progress>,
-    /// The index of the no-op that began the term. Once it is committed, so are all entries before
-    /// it.
+    /// The index of the no-op that began the term. Once the no-op is committed, so are all entries before it.
     first_index: LogIndex,
     /// Entries up to this index are closed: committed, and durable on the leader's own disk.
     closed: LogIndex,
@@ -48,11 +47,11 @@ pub(super) struct Leader {
     /// committed but not durable here counts too: the leader keeps it in memory while its own disk
     /// hangs.
     open_bytes: usize,
-    /// The commit index, and when it last rose or no entry waited for it.
+    /// The commit index, and the last time at which it rose or covered the whole log.
     pub(super) committed: (LogIndex, Time),
     rounds: Rounds,
     reads: LeaderReads,
-    /// CheckQuorum counts from this time at the earliest, because the first answers may take as long as the votes.
+    /// CheckQuorum's timeout starts no earlier than this, because the first answers may take as long as the votes did.
     answers_due: Time,
     heartbeat_at: Time,
     heartbeat_due: bool,
@@ -63,8 +62,8 @@ pub(super) struct Leader {
 }
 
 impl Leader {
-    /// Starts a leadership with a no-op entry, which commits the entries of earlier terms (§5.4.2,
-    /// §8). The election took `votes_took`.
+    /// Starts a leadership with a no-op entry, which commits the entries of earlier terms (§5.4.2, §8). `votes_took` is
+    /// how long the election took.
     pub(super) fn elected(common: &mut Common, now: Time, votes_took: Duration) -> Self {
         let next_index = common.log.last() + 1;
         let first_kept = common.log.base() + 1;
@@ -130,18 +129,17 @@ impl Leader {
         self.reads.push(common, asker);
     }
 
-    /// Whether no other leader can have been elected by `now`. A majority that received a round
-    /// grants no vote for as long as it has promised. The lease counts from when the round was sent, which
-    /// was earlier.
+    /// Whether no other leader can have been elected by `now`. A follower that receives a round of heartbeats grants no
+    /// vote for the promised time. The lease starts when the round was sent, so before a majority received it.
     fn has_lease(&self, common: &Common, now: Time) -> bool {
         let promise = common.promise_for_lease();
         let lease = promise - promise / LEASE_DRIFT_DIVISOR;
-        let heard = self.quorum_of(common, Some(now), |peer| peer.round_sent_at);
+        let heard = self.reached_by_majority(common, Some(now), |peer| peer.round_sent_at);
         !self.lease_given_up && heard.is_some_and(|sent_at| now < sent_at + lease)
     }
 
     /// The greatest value that a majority of the voters has reached.
-    fn quorum_of<T: Copy + Ord>(
+    fn reached_by_majority<T: Copy + Ord>(
         &self,
         common: &Common,
         own: T,
@@ -187,19 +185,19 @@ impl Leader {
         self.confirm_reads(common);
         // Commit what a majority has now.
         self.advance(common, now);
-        self.go_on_with_transfer(common);
+        self.continue_transfer(common);
         Ok(())
     }
 
     fn confirm_reads(&mut self, common: &mut Common) {
-        let round = self.quorum_of(common, self.rounds.newest(), |peer| peer.round);
+        let round = self.reached_by_majority(common, self.rounds.newest(), |peer| peer.round);
         self.reads.confirmed(common, round);
     }
 
-    /// Commits and closes entries after more of them became durable, here or on a follower.
+    /// Advances the commit index and releases open bytes after more entries became durable, here or on a follower.
     pub(super) fn advance(&mut self, common: &mut Common, now: Time) {
         self.advance_commit(common);
-        self.close(common);
+        self.release_open_bytes(common);
         self.end_change(common, now);
     }
 
@@ -208,14 +206,14 @@ impl Leader {
     /// the entries before it are committed with it (§5.4.2).
     fn advance_commit(&mut self, common: &mut Common) {
         let own = common.log.durable();
-        let index = self.quorum_of(common, own, |peer| peer.match_index);
+        let index = self.reached_by_majority(common, own, |peer| peer.match_index);
         if index > common.commit && index >= self.first_index {
             common.commit_to(index);
         }
     }
 
-    /// Closes the entries that are committed and durable here. They no longer count as open.
-    fn close(&mut self, common: &Common) {
+    /// Subtracts from `open_bytes` the entries that are now both committed and durable here.
+    fn release_open_bytes(&mut self, common: &Common) {
         let closed = common.commit.min(common.log.durable());
         if closed <= self.closed {
             return;
@@ -248,11 +246,11 @@ impl Leader {
             until: now + common.follower_timeout(),
             asked: false,
         });
-        self.go_on_with_transfer(common);
+        self.continue_transfer(common);
         true
     }
 
-    fn go_on_with_transfer(&mut self, common: &mut Common) {
+    fn continue_transfer(&mut self, common: &mut Common) {
         let Some(transfer) = &mut self.transfer else {
             return;
         };
@@ -292,7 +290,7 @@ impl Leader {
     /// Whether the leader has heard from no majority for one election timeout (CheckQuorum, thesis
     /// §6.2).
     pub(super) fn is_deserted(&self, common: &Common, now: Time) -> bool {
-        let heard_at = self.quorum_of(common, now, |peer| peer.heard_at);
+        let heard_at = self.reached_by_majority(common, now, |peer| peer.heard_at);
         now >= heard_at.max(self.answers_due) + common.follower_timeout()
     }
 
@@ -337,7 +335,7 @@ impl Leader {
                 peer.fetch_failed = false;
             }
             let is_spare = spare.contains(id);
-            peer.notice_return(common, now);
+            peer.update_is_returning(common, now);
             if is_spare && peer.is_returning {
                 peer.allowance.refill(common, now);
             } else {
@@ -349,11 +347,11 @@ impl Leader {
             } else {
                 Duration::ZERO
             };
-            let delay = delay.max(peer.gathers_for(common, now));
+            let delay = delay.max(peer.batching_delay(common, now));
             if !peer.waits(common.log.last(), now, delay) {
                 let first = peer.next_index;
                 send_missing(common, now, *id, peer, round);
-                peer.time_entries_from(first, common.log.last(), now);
+                peer.start_store_timer(first, common.log.last(), now);
             }
             if peer.is_announcement_due(common, now) || beat {
                 append_entries(common, *id, peer, round, Vec::new());
@@ -381,7 +379,7 @@ impl Leader {
             first_index,
             closed,
             open_bytes,
-            // Matters only with time.
+            // This field affects only timing, which the fingerprint leaves out.
             committed: _,
             rounds,
             reads,
@@ -389,7 +387,7 @@ impl Leader {
             heartbeat_at: _,
             heartbeat_due,
             transfer,
-            // Matters only for leases.
+            // This field affects only leases, which the fingerprint leaves out.
             lease_given_up: _,
         } = self;
         let peers = peers.iter().map(|(id, peer)| (*id, peer));

@@ -177,7 +177,7 @@ impl Raft {
         Raft { common, role }
     }
 
-    /// Sets [`Options::pace_spare_followers`] on a core that exists.
+    /// Sets [`Options::pace_spare_followers`] after the core was created.
     pub fn pace_spare_followers(&mut self, pace: SparePace) {
         self.common.options.spare = pace;
     }
@@ -187,7 +187,7 @@ impl Raft {
         let _ = self.dispatch(now, from, message, Duration::ZERO);
     }
 
-    /// Passes a message to the current role. If `from` leads, its lease relies on `promise`.
+    /// Passes a message to the current role. If `from` is the leader, this replica grants no vote for at least `promise`.
     ///
     /// # Errors
     /// No correct peer could have sent the message.
@@ -206,7 +206,7 @@ impl Raft {
         self.notice_late_vote(term, &body);
         let own_term = self.common.term();
         if term < own_term {
-            self.answer_the_past(from, &body);
+            self.reject_stale_term(from, &body);
             return Ok(());
         }
         match body {
@@ -236,7 +236,7 @@ impl Raft {
                     && let RoleState::PreCandidate(candidate) = &mut self.role
                 {
                     let outcome = candidate.count(&self.common, from, true);
-                    self.pre_voted(now, outcome);
+                    self.handle_pre_vote_outcome(now, outcome);
                 }
                 return Ok(());
             }
@@ -250,11 +250,11 @@ impl Raft {
             Body::Vote { pre_vote, granted } => match &mut self.role {
                 RoleState::PreCandidate(candidate) if pre_vote => {
                     let outcome = candidate.count(&self.common, from, granted);
-                    self.pre_voted(now, outcome);
+                    self.handle_pre_vote_outcome(now, outcome);
                 }
                 RoleState::Candidate(candidate) if !pre_vote => {
                     let outcome = candidate.count(&self.common, from, granted);
-                    self.voted(now, outcome);
+                    self.handle_vote_outcome(now, outcome);
                 }
                 _ => {}
             },
@@ -380,7 +380,7 @@ impl Raft {
             leader.handle_timeout(&self.common, now);
             let has_left = leader.has_left(&self.common);
             if has_left {
-                leader.name_successor(&mut self.common);
+                leader.ask_successor_to_campaign(&mut self.common);
             }
             if leader.is_deserted(&self.common, now) || has_left {
                 self.become_follower(now, self.common.term(), None);
@@ -467,7 +467,7 @@ impl Raft {
 
     /// Answers a message from an earlier term with the current term, so that an outdated leader or
     /// candidate steps down (§5.1).
-    fn answer_the_past(&mut self, from: NodeId, body: &Body) {
+    fn reject_stale_term(&mut self, from: NodeId, body: &Body) {
         let answer = match *body {
             Body::RequestVote { pre_vote, .. } => Body::Vote {
                 pre_vote,

@@ -22,9 +22,9 @@ struct Batch {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Superseded {
-    /// Their indexes.
+    /// The indexes of the removed entries.
     pub indexes: RangeInclusive<LogIndex>,
-    /// From the term of the first one to that of the last.
+    /// The terms of the first and the last removed entry.
     pub terms: RangeInclusive<Term>,
 }
 
@@ -49,7 +49,7 @@ pub(super) struct RaftLog {
     in_flight: VecDeque<Batch>,
     /// Term and index of the last entry on stable storage, superseded or not.
     on_disk: (Term, LogIndex),
-    /// The entries that were superseded last. No decision of the core depends on them.
+    /// The most recently superseded entries, for the status only. No decision of the core depends on them.
     pub(super) superseded: Option<Superseded>,
 }
 
@@ -185,7 +185,7 @@ impl RaftLog {
     pub(super) fn forget_through(&mut self, index: LogIndex) {
         let term = self.term(index).expect("a log forgets what it has");
         let next = self.runs.partition_point(|(first, _)| *first <= index + 1);
-        // The run of the next entry begins with it now.
+        // Drop the runs that end at or before `index`. The run of the next entry now starts at `index + 1`.
         self.runs.drain(..next.saturating_sub(1));
         match self.runs.first_mut() {
             Some(first) if index < self.last => first.0 = first.0.max(index + 1),
@@ -238,8 +238,7 @@ impl RaftLog {
         self.next_write <= self.last
     }
 
-    /// Records completed batches. ⚠ Only their entries that no later one has superseded become
-    /// durable.
+    /// Records completed batches. ⚠ Their entries become durable only if they have not been superseded since.
     pub(super) fn completed(&mut self, completion: Completion) {
         while let Some(batch) = self
             .in_flight
@@ -268,7 +267,7 @@ impl RaftLog {
         }
     }
 
-    /// `next_batch` is the number from which the batches' numbers count back.
+    /// Hashes the log. Batch numbers are hashed as their distance from `next_batch`.
     pub(super) fn fingerprint(&self, next_batch: u64, out: &mut Fingerprint) {
         let RaftLog {
             base,

@@ -1,4 +1,4 @@
-//! The members that decide, also while they change (joint consensus, §6).
+//! The members whose majorities decide, including both sets of voters during a change (joint consensus, §6).
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::codec::{self, DecodeError, Reader};
 pub struct Members {
     /// The members after the change.
     pub configuration: Configuration,
-    /// The voters before it; none if no change is in progress.
+    /// The voters before the change; empty if no change is in progress.
     pub outgoing: BTreeMap<NodeId, String>,
 }
 
@@ -39,7 +39,7 @@ impl Members {
         self.configuration.voters.contains_key(&id) || self.outgoing.contains_key(&id)
     }
 
-    /// Whether this replica votes, and no other one does.
+    /// Whether the replica `id` is the only voter.
     #[doc(hidden)]
     pub fn has_only_voter(&self, id: NodeId) -> bool {
         self.is_voter(id) && self.agree(|voter| voter == id)
@@ -56,17 +56,17 @@ impl Members {
     pub fn all(&self) -> BTreeMap<NodeId, &str> {
         let outgoing = self.outgoing.iter();
         let outgoing = outgoing.map(|(id, address)| (*id, address.as_str()));
-        // A member's new address counts.
+        // If a member is in both sets, its new address replaces the old one.
         outgoing.chain(self.configuration.members()).collect()
     }
 
-    /// The sets of voters of which each must agree.
+    /// The sets of voters that each need a majority: the new voters and, during a change, the outgoing ones.
     fn sets(&self) -> impl Iterator<Item = &BTreeMap<NodeId, String>> {
         let outgoing = self.is_joint().then_some(&self.outgoing);
         [&self.configuration.voters].into_iter().chain(outgoing)
     }
 
-    /// The greatest value that a majority has reached, of each set of voters.
+    /// The greatest value that a majority of each set of voters has reached.
     ///
     /// # Panics
     /// If there are no voters.
@@ -112,7 +112,7 @@ impl Members {
         Ok(members)
     }
 
-    /// Reads the binary form of the first version, which knew no changes, or this one. Zeros may follow.
+    /// Reads the binary form, or that of Telegraft's first version, which has no outgoing voters. Zeros may follow either.
     #[doc(hidden)]
     pub fn decode_padded(reader: &mut Reader) -> Result<Self, DecodeError> {
         let before = reader.clone();

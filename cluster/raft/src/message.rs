@@ -56,12 +56,12 @@ pub enum Body {
     },
     /// A follower asks for a read index (thesis §6.4).
     ReadIndex {
-        /// The number of the question. The follower gives no two questions the same number.
+        /// The number of this request. The follower gives no two requests the same number.
         context: u64,
     },
     /// Answers [`Body::ReadIndex`].
     ReadIndexReply {
-        /// The number of the question.
+        /// The number of the request that this message answers.
         context: u64,
         /// The index that the follower must have applied before it answers the read; none if the
         /// asked replica does not lead or accepts no more reads.

@@ -1,4 +1,4 @@
-//! The settings that a core can do without.
+//! The optional settings of the core.
 
 use std::time::Duration;
 
@@ -12,21 +12,21 @@ pub struct Options {
     pub(crate) spare: SparePace,
     /// The most bytes in flight to a follower; none if only the number of messages is limited.
     pub(crate) max_window_bytes: Option<usize>,
-    /// A window holds what its follower stores in this time.
+    /// A follower's window holds as many bytes as the follower can store in this time.
     pub(crate) longest_wait: Duration,
     /// How long after a commit a leader tells its idle followers; none if they wait for a heartbeat.
     pub(crate) announce_after: Option<Duration>,
     /// In term 0, the time between this replica's pre-votes; none for the election timeout.
     pub(crate) first_election: Option<Duration>,
-    /// The end of the range of election timeouts; none for twice its start.
+    /// The longest election timeout; none for twice the shortest one.
     pub(crate) longest_timeout: Option<Duration>,
     /// The longest promise on which a lease relies; none for the election timeout.
     pub(crate) lease_limit: Option<Duration>,
-    /// The promise on which a leader from before the restart may rely.
+    /// How long this replica may have promised a leader, before its restart, to grant no vote.
     pub(crate) earlier_promise: Duration,
-    /// The least time that a leader waits for a majority's answers, and for its successor.
+    /// The least time that a leader waits for a majority's answers, and for a transfer of leadership.
     pub(crate) min_follower_timeout: Duration,
-    /// The most that a candidate adds to its timeout for late votes, and a new leader to its wait for the first answers.
+    /// The most extra time that a candidate waits after late votes, and that a new leader waits for its first answers.
     pub(crate) longest_backoff: Duration,
 }
 
@@ -38,13 +38,13 @@ impl Options {
     /// unanswered, entries and reads gather for 1 ms, or for less than 1 % of a long round trip.
     /// [`Config::max_inflight_appends`](crate::Config::max_inflight_appends) still holds, and should be a few hundred.
     ///
-    /// By default, only that field limits the messages, and at most two rounds of reads are unanswered.
+    /// By default, only `max_inflight_appends` limits the messages, and at most two rounds of reads are unanswered.
     pub fn adapt_window(mut self, max_bytes: usize, longest_wait: Duration) -> Self {
         (self.max_window_bytes, self.longest_wait) = (Some(max_bytes), longest_wait);
         self
     }
 
-    /// Sets how fast a leader sends entries to followers that it does not need for a majority. By default, nothing waits.
+    /// Sets how fast a leader sends entries to followers that it does not need for a majority. By default, no entry waits.
     pub fn pace_spare_followers(mut self, pace: SparePace) -> Self {
         self.spare = pace;
         self
@@ -78,8 +78,8 @@ impl Options {
         self
     }
 
-    /// After a restart, grants no vote for this long, if that is longer than the election timeout. ⚠ It must cover what
-    /// the replica has promised its last leader.
+    /// After a restart, the replica grants no vote for `promise`, if that is longer than the election timeout.
+    /// ⚠ `promise` must be at least what the replica promised its last leader.
     pub fn keep_earlier_promise(mut self, promise: Duration) -> Self {
         self.earlier_promise = promise;
         self
@@ -92,8 +92,8 @@ impl Options {
         self
     }
 
-    /// Lets a candidate wait up to this much longer if its votes have come too late, until it hears from a leader. As a new
-    /// leader, it also waits for the first answers as much longer as its votes took. By default, neither waits longer.
+    /// Lets a candidate whose votes came too late wait up to `longest` more, until it hears from a leader. A new leader
+    /// also extends its wait for the first answers by the time that its votes took. By default, neither waits longer.
     pub fn wait_for_late_votes(mut self, longest: Duration) -> Self {
         self.longest_backoff = longest;
         self

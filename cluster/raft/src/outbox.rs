@@ -20,8 +20,8 @@ pub(super) struct Outbox {
 impl Outbox {
     /// Sends a message as soon as the newest term and vote are durable.
     ///
-    /// Of the waiting messages, only the newest of each kind is kept for each peer. The others count
-    /// as lost, so a hanging disk costs no memory.
+    /// Of the waiting messages, only the newest of each kind is kept for each peer. The others count as lost, so memory
+    /// does not grow while the disk hangs.
     pub(super) fn send(&mut self, to: NodeId, message: Message) {
         if !self.waits() {
             return self.send_at_once(to, message);
@@ -64,7 +64,7 @@ impl Outbox {
         mem::take(&mut self.ready)
     }
 
-    /// `next_batch` is the number from which the batches' numbers count back.
+    /// Hashes the waiting messages. Batch numbers are hashed as their distance from `next_batch`.
     pub(super) fn fingerprint(&self, next_batch: u64, out: &mut Fingerprint) {
         let Outbox {
             ready,

@@ -9,7 +9,7 @@ use super::leader::lost_entries::History;
 use super::log::RaftLog;
 use super::spare::{Allowance, StoreTime};
 use super::types::{LogIndex, Term};
-use super::window::{UNHINDERED, Window};
+use super::window::{UNDELAYED_MESSAGES, Window};
 use crate::time::Time;
 
 /// How the leader sends entries to a follower.
@@ -34,22 +34,22 @@ pub(super) struct Progress {
     pub(super) next_index: LogIndex,
     /// The last entry that a message to the follower has carried or named.
     pub(super) offered: LogIndex,
-    /// The leader's first entry. It cannot send earlier ones.
+    /// The first entry of the leader's log. The leader cannot send earlier ones.
     first_index: LogIndex,
-    /// Whether the follower lacks an entry before that one.
+    /// Whether the follower lacks an entry before `first_index`.
     pub(super) needs_checkpoint: bool,
     pace: Pace,
-    /// When to send the entries that wait for further ones; none if none wait.
+    /// When to send the entries that are held back for a larger batch; none if no entries are held back.
     pub(super) send_by: Option<Time>,
     pub(super) announced: Announced,
-    /// Whether it has joined or come back, and is still behind.
+    /// Whether the follower has joined or come back, and is still behind.
     pub(super) is_returning: bool,
-    /// Limits what such a follower gets while no majority needs it.
+    /// Limits the bytes that a returning follower gets while no majority needs it.
     pub(super) allowance: Allowance,
     pub(super) store_time: StoreTime,
     /// The newest round that the follower answered.
     pub(super) round: u64,
-    /// When that round was sent. ⚠ The lease counts from this time, not from the answer.
+    /// When the leader sent `round`. ⚠ The lease starts at this time, not at the follower's answer.
     pub(super) round_sent_at: Option<Time>,
     /// When the follower last answered, for CheckQuorum.
     pub(super) heard_at: Time,
@@ -104,18 +104,20 @@ impl Progress {
         let max_bytes = common.options.max_window_bytes;
         let has_room = max_bytes.is_none_or(|most| window.bytes < limit.min(most));
         let messages = window.ends().len();
-        messages < common.config.max_inflight_appends && (has_room || messages < UNHINDERED)
+        messages < common.config.max_inflight_appends && (has_room || messages < UNDELAYED_MESSAGES)
     }
 
-    /// How much longer new entries gather, because the last message has only just left.
-    pub(super) fn gathers_for(&self, common: &Common, now: Time) -> Duration {
+    /// How much longer to hold new entries back for batching, because the last message was sent only just now.
+    pub(super) fn batching_delay(&self, common: &Common, now: Time) -> Duration {
         match (&self.pace, common.options.max_window_bytes) {
-            (Pace::Replicate(window), Some(_)) => window.gathers_until().unwrap_or(now).since(now),
+            (Pace::Replicate(window), Some(_)) => {
+                window.earliest_next_send().unwrap_or(now).since(now)
+            }
             _ => Duration::ZERO,
         }
     }
 
-    /// Whether the entries up to `last` wait for further ones. The first of them waits for at most `delay`.
+    /// Whether to hold the entries up to `last` back for a larger batch. No entry is held back longer than `delay`.
     pub(super) fn waits(&mut self, last: LogIndex, now: Time, delay: Duration) -> bool {
         let longest = now + delay;
         let send_by = self.send_by.map_or(longest, |by| by.min(longest));
@@ -173,8 +175,8 @@ impl Progress {
         }
     }
 
-    /// Forgets what has matched, and searches from `hint_index` where the logs agree.
-    pub(super) fn start_over(&mut self, hint_index: LogIndex) {
+    /// Resets the match index, and probes from `hint_index` for the index where the logs agree.
+    pub(super) fn restart_probing(&mut self, hint_index: LogIndex) {
         self.match_index = 0;
         self.next_index = self.first_index.max(hint_index + 1);
         self.pace = Pace::Probe { waiting: false };

@@ -9,18 +9,18 @@ use super::explore::Fingerprint;
 use super::io::{ReadContext, ReadRefusal};
 use super::message::Body;
 use super::types::{LogIndex, NodeId};
-use super::window::{UNHINDERED, gathers_until};
+use super::window::{UNDELAYED_MESSAGES, earliest_next_send};
 use crate::time::Time;
 
-/// A question to the leader counts as lost after this many heartbeat intervals.
+/// A follower's ReadIndex request counts as lost after this many heartbeat intervals.
 const ASK_AGAIN_AFTER: u32 = 2;
 
-/// Who wants a read index.
+/// The origin of a request for a read index.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Asker {
     /// A client of this replica.
     Here(ReadContext),
-    /// A follower, with the number of its question.
+    /// A follower, with the number of its ReadIndex request.
     Peer(NodeId, u64),
 }
 
@@ -126,7 +126,7 @@ struct ReadRound {
 pub(super) struct LeaderReads {
     /// Reads that have joined no round yet.
     waiting: Vec<Asker>,
-    /// When their round begins, unless an answer lets it begin earlier.
+    /// When the round for the waiting reads begins, unless an answer lets it begin earlier.
     pub(super) round_at: Option<Time>,
     rounds: VecDeque<ReadRound>,
     pending: usize,
@@ -143,12 +143,12 @@ impl LeaderReads {
 
     /// Whether a new round should begin for the waiting reads. Otherwise they share a later one.
     pub(super) fn want_round(&mut self, common: &Common, now: Time) -> bool {
-        if self.waiting.is_empty() || self.rounds.len() < UNHINDERED {
+        if self.waiting.is_empty() || self.rounds.len() < UNDELAYED_MESSAGES {
             return !self.waiting.is_empty();
         }
         let (oldest, newest) = (&self.rounds[0], &self.rounds[self.rounds.len() - 1]);
         let adapts = common.options.max_window_bytes.is_some();
-        self.round_at = adapts.then(|| gathers_until(oldest.sent_at, newest.sent_at));
+        self.round_at = adapts.then(|| earliest_next_send(oldest.sent_at, newest.sent_at));
         self.round_at.is_some_and(|at| now >= at)
     }
 
@@ -205,11 +205,11 @@ impl LeaderReads {
 /// The pending reads of a follower, which asks its leader for read indexes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FollowerReads {
-    /// Reads that arrived after the last question was sent.
+    /// Reads that arrived after the last ReadIndex request was sent.
     waiting: Vec<ReadContext>,
-    /// The unanswered questions with their reads, the oldest first.
+    /// The numbers of the unanswered ReadIndex requests, each with its reads, the oldest first.
     asked: Vec<(u64, Vec<ReadContext>)>,
-    /// When the last question was sent.
+    /// When the last ReadIndex request was sent.
     asked_at: Time,
     pending: usize,
 }
@@ -223,7 +223,7 @@ impl FollowerReads {
         self.waiting.push(read);
     }
 
-    /// Sends the leader one question for all waiting reads.
+    /// Sends the leader one ReadIndex request for all waiting reads.
     pub(super) fn ask(&mut self, common: &mut Common, now: Time, leader: NodeId) {
         if self.waiting.is_empty() {
             return;
@@ -234,8 +234,8 @@ impl FollowerReads {
         common.send(leader, Body::ReadIndex { context });
     }
 
-    /// Repeats the newest question, if the leader has not answered for too long. The follower calls this when it hears from
-    /// the leader. The question keeps its number, so a far leader's first answer still counts.
+    /// Repeats the newest ReadIndex request, if the leader has not answered for too long. The follower calls this when it
+    /// hears from the leader. The request keeps its number, so a distant leader's late first answer is still accepted.
     pub(super) fn ask_again(&mut self, common: &mut Common, now: Time, leader: NodeId) {
         if now.since(self.asked_at) >= Self::retry_timeout(common)
             && let Some(&(context, _)) = self.asked.last()
@@ -245,18 +245,18 @@ impl FollowerReads {
         }
     }
 
-    /// How long a question may stay unanswered before it counts as lost.
+    /// How long a ReadIndex request may stay unanswered before it counts as lost.
     fn retry_timeout(common: &Common) -> Duration {
         common.config.heartbeat_interval * ASK_AGAIN_AFTER
     }
 
-    /// Handles the leader's answer to a question. An index also answers the earlier questions, which may be lost. ⚠ It answers
-    /// no later one: those reads may have arrived after the leader's round began.
+    /// Handles the leader's answer to a ReadIndex request. The index also serves the earlier requests, which may be lost.
+    /// ⚠ It serves no later request: those reads may have arrived after the leader's round began.
     pub(super) fn answered(&mut self, common: &mut Common, context: u64, index: Option<LogIndex>) {
         let Some(at) = self.asked.iter().position(|(asked, _)| *asked == context) else {
             return;
         };
-        // An overloaded leader refuses a question at once, and still answers the earlier ones.
+        // An overloaded leader refuses a request at once and still answers earlier ones, so a refusal ends only this request.
         let first = if index.is_some() { 0 } else { at };
         let reads: Vec<_> = self
             .asked

@@ -10,7 +10,7 @@ use super::common::Common;
 use super::leader::Leader;
 use super::progress::Progress;
 use super::types::{LogIndex, NodeId};
-use super::window::UNHINDERED;
+use super::window::UNDELAYED_MESSAGES;
 use crate::time::Time;
 
 /// How fast a leader sends entries to a follower that no majority needs.
@@ -26,7 +26,7 @@ pub struct SparePace {
 /// ⚠ Each proposed byte adds this many bytes to a follower's allowance. Below 1, a follower could never catch up with a busy
 /// leader.
 const PER_PROPOSED_BYTE: i64 = 2;
-/// A limited follower waits until its allowance reaches 1/200 of a second's bytes, because each message costs it a sync.
+/// A limited follower waits until its allowance reaches 1/200 of `bytes_per_second`, because each message costs it a sync.
 const MIN_SEND_DIVISOR: u32 = 200;
 
 /// A token bucket for the bytes of entries that a follower may get now. One message may use the whole balance.
@@ -52,7 +52,7 @@ impl Allowance {
         let Some(rate) = common.options.spare.bytes_per_second else {
             return;
         };
-        let full = signed(common.config.max_append_bytes * UNHINDERED);
+        let full = signed(common.config.max_append_bytes * UNDELAYED_MESSAGES);
         let earned = (now.since(self.at).as_secs_f64() * f64::from(rate.get())) as i64;
         self.bytes = Some(self.bytes.map_or(full, |bytes| full.min(bytes + earned)));
         // If less than a byte was earned, let the time accumulate until the next call.
@@ -130,13 +130,13 @@ impl Raft {
 impl Progress {
     /// Updates whether this follower is behind because it was unreachable. A follower that keeps storing entries is never
     /// limited, however much the clients send at once.
-    pub(super) fn notice_return(&mut self, common: &Common, now: Time) {
+    pub(super) fn update_is_returning(&mut self, common: &Common, now: Time) {
         let is_away = self.is_probing() || now >= self.progressed_at + common.follower_timeout();
         self.is_returning = (self.is_returning || is_away) && self.match_index < common.fresh_from;
     }
 
-    /// Times the entries from `first` on, if the leader has just sent some. The log ends with `last`.
-    pub(super) fn time_entries_from(&mut self, first: LogIndex, last: LogIndex, now: Time) {
+    /// Starts to time the follower's storing, if it was just sent entries from `first` on. The log ends with `last`.
+    pub(super) fn start_store_timer(&mut self, first: LogIndex, last: LogIndex, now: Time) {
         let has_sent = self.next_index > first;
         if self.is_probing() || has_sent && self.next_index <= last {
             // A follower that catches up cannot complete a majority, however fast it answers.
@@ -158,7 +158,7 @@ impl Leader {
     /// Returns the followers that are not needed for a majority, because enough others answer, and store entries clearly
     /// faster or have more of the log. If one of the others fails or slows down, a spare follower soon takes its place.
     ///
-    /// The log alone cannot decide: a near follower lacks entries as long as it is spare, and in a quiet cluster all are level.
+    /// Match indexes alone cannot decide: a nearby follower lags while it is spare, and in a quiet cluster all are equal.
     pub(super) fn spare_followers(&self, common: &Common, now: Time) -> Vec<NodeId> {
         if now >= self.committed.1 + common.config.election_timeout {
             // Nothing has been committed for an election timeout, so a follower in the chosen majority has a full or hanging

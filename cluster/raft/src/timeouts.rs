@@ -1,9 +1,9 @@
 //! Replicas with different election timeouts, or with too short ones.
 //!
-//! The paper gives all replicas the same timeout, and assumes that it is far longer than a round trip. An operator can get this
-//! wrong on a single replica. That replica then gives each election up before its votes arrive. Each of these votes restarts its
-//! voter's timer, so no other replica campaigns either. Therefore a candidate waits longer after its votes have come too late.
-//! The promise to a leader and the lease do not depend on this wait.
+//! The paper gives all replicas the same timeout, and assumes that it is far longer than a round trip. If an operator
+//! sets it too short on one replica, that replica gives each election up before its votes arrive. Each granted vote
+//! restarts the voter's timer, so no other replica campaigns either. Therefore a candidate waits longer after its votes
+//! have come too late. The promise to a leader and the lease do not depend on this wait.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ impl Raft {
         let _ = self.dispatch(now, from, message, promise);
     }
 
-    /// Doubles the candidate's time if this message grants a vote in an election that it has given up. Each term counts once.
+    /// Doubles the candidate's timeout, at most once per term, if this message grants a vote in an election it has given up.
     pub(super) fn notice_late_vote(&mut self, term: Term, body: &Body) {
         let Body::Vote {
             pre_vote: false,

@@ -19,7 +19,7 @@ pub type LogIndex = u64;
 pub struct HardState {
     /// The latest term that this replica has seen.
     pub term: Term,
-    /// The candidate that it voted for in this term.
+    /// The candidate that this replica voted for in `term`.
     pub vote: Option<NodeId>,
 }
 
@@ -83,8 +83,8 @@ pub enum Payload {
     Noop,
     /// The cluster's configuration from this entry on.
     Configuration(Configuration),
-    /// The configuration during a change of voters. A majority of the old ones and one of the new ones decide from this
-    /// entry on, until the next configuration.
+    /// The members during a change of voters. From this entry until the next configuration, each decision needs a
+    /// majority of the old voters and a majority of the new ones.
     Joint(Members),
     /// A command for the state machine. The core does not look inside.
     Command(Bytes),

@@ -20,7 +20,7 @@ pub struct FollowerHealth {
     pub silent_for: Duration,
     /// The time since the follower last stored something, or showed that it has the whole log.
     pub stuck_for: Duration,
-    /// The leader's shortest election timeout. A healthy follower may be silent for nearly so long, between two heartbeats.
+    /// The leader's shortest election timeout. A healthy follower may be silent almost this long between two heartbeats.
     pub election_timeout: Duration,
     /// Set while the leader resends the log, because the follower's directory is an older copy.
     pub older_copy: Option<OlderCopy>,
@@ -87,8 +87,8 @@ impl Raft {
         }
     }
 
-    /// The last entry that the core may forget. All followers that made progress within `timeout` have it, unless they
-    /// already lack forgotten entries. The others may need a checkpoint later.
+    /// The last entry that the core may forget. Every follower that made progress within `timeout` has this entry, unless
+    /// it already lacks forgotten entries. Other followers may need a checkpoint later.
     pub fn forgettable(&self, now: Time, timeout: Duration) -> LogIndex {
         self.forgettable_without(now, timeout, &[])
     }
@@ -149,7 +149,7 @@ impl Raft {
         peers.collect()
     }
 
-    /// Lets a leader begin a round of heartbeats with its next effects. Returns the number of that round.
+    /// Makes a leader begin a round of heartbeats at the next `take_effects`, and returns the number of that round.
     #[doc(hidden)]
     pub fn ask_for_round(&mut self) -> Option<u64> {
         match &mut self.role {
@@ -181,8 +181,8 @@ impl Raft {
         self.common.awaits_refill()
     }
 
-    /// Records that the members which were committed at `index` do not include this replica. It stops campaigning, unless
-    /// its log has later members.
+    /// Records that the configuration committed at `index` does not include this replica. The replica stops campaigning,
+    /// unless its log has a later configuration.
     #[doc(hidden)]
     pub fn removed_at(&mut self, now: Time, index: LogIndex) {
         self.common.removed_at = self.common.removed_at.max(Some(index));

@@ -1,7 +1,7 @@
 //! How much a leader sends to a follower before it has an answer, and in how many messages.
 //!
-//! A far follower needs many bytes in flight, or new entries wait for a round trip. On a thin link, the same bytes would hold
-//! the heartbeats back. So the window follows what the follower has shown that it can store.
+//! A distant follower needs many bytes in flight, or new entries wait for a round trip. On a slow link, as many bytes
+//! would delay the heartbeats. So the window's size follows the rate at which the follower has stored entries.
 //!
 //! Each message costs the follower a wake-up and a sync. So the leader batches entries between two messages, but only for a
 //! small fraction of a round trip. Reads are batched into rounds by the same rule.
@@ -13,8 +13,8 @@ use crate::time::Time;
 
 /// This many messages may be in flight without any delay between them. The follower writes one while the next one is on its
 /// way.
-pub(super) const UNHINDERED: usize = 2;
-/// The minimum time between any further messages. Timers are not more precise than this, and a near follower answers within it.
+pub(super) const UNDELAYED_MESSAGES: usize = 2;
+/// The minimum gap between messages beyond [`UNDELAYED_MESSAGES`]. Timers are no finer, and a near follower answers sooner.
 const SHORTEST_GAP: Duration = Duration::from_millis(1);
 /// The most messages per round trip, roughly. An operation then waits for 0.4 % of a round trip on average.
 const MESSAGES_PER_ROUND_TRIP: u32 = 128;
@@ -23,14 +23,14 @@ const MAX_GROWTH: f64 = 2.0;
 
 /// Returns the earliest time for the next message, given when the oldest and the newest unanswered message were sent. The gap
 /// grows while no answer comes, so a follower that hangs gets only a few hundred messages.
-pub(super) fn gathers_until(oldest: Time, newest: Time) -> Time {
+pub(super) fn earliest_next_send(oldest: Time, newest: Time) -> Time {
     newest + SHORTEST_GAP.max(newest.since(oldest) / MESSAGES_PER_ROUND_TRIP)
 }
 
 /// An unanswered message.
 #[derive(Clone, Copy, Debug)]
 struct Sent {
-    /// The position at which the message ends.
+    /// Where the message ends: a log index, or a byte offset in a checkpoint.
     last: u64,
     bytes: usize,
     /// The bytes in flight right after this message was sent.
@@ -77,8 +77,8 @@ impl Window {
     }
 
     /// When the next message may leave; none if it need not wait for the earlier ones.
-    pub(super) fn gathers_until(&self) -> Option<Time> {
+    pub(super) fn earliest_next_send(&self) -> Option<Time> {
         let (oldest, newest) = (self.sent.front()?, self.sent.back()?);
-        (self.sent.len() >= UNHINDERED).then(|| gathers_until(oldest.at, newest.at))
+        (self.sent.len() >= UNDELAYED_MESSAGES).then(|| earliest_next_send(oldest.at, newest.at))
     }
 }

@@ -88,7 +88,7 @@ impl Command {
         check_known("action", action_byte(payload)?, NEWEST_ACTION)
     }
 
-    /// Whether the command in a payload drops old messages. It reads no further than the kind of the action.
+    /// Whether a payload holds a `DropBefore` command. Decodes the payload only as far as the kind of the action.
     pub(crate) fn drops_messages(payload: &[u8]) -> bool {
         action_byte(payload) == Ok(DROP_BEFORE)
     }

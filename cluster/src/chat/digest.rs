@@ -132,7 +132,7 @@ impl Digests {
         (self.applied, *last)
     }
 
-    /// Adds the next entry and what came of it to the chain.
+    /// Adds the next entry, its outcome and its changes to the hash chain.
     pub(super) fn chain(&mut self, entry: &Entry, outcome: Option<&Outcome>, changes: &Changes) {
         let link = &mut self.link;
         link.clear();
@@ -147,7 +147,7 @@ impl Digests {
                 put_u32(link, 16);
                 link.extend_from_slice(&xxh3_128(command).to_le_bytes());
             }
-            // These are few and short.
+            // These entries are rare and short, so copying them costs little.
             Payload::Noop | Payload::Configuration(_) | Payload::Joint(_) => entry.encode(link),
         }
         match outcome {

@@ -7,7 +7,7 @@ use super::rooms::Room;
 use super::types::{Found, Page, Query, QueryError};
 use crate::raft::LogIndex;
 
-/// A client goes on after a position that the chat has not reached.
+/// The error for a query whose `after` lies beyond the end of the room or of the applied log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`after` is {after}, but the end is at {end}")]
 #[doc(hidden)]
@@ -17,8 +17,8 @@ pub struct BeyondEnd {
 }
 
 impl Chat {
-    /// Checks that a query goes on after a `seq` or a cursor that exists. If this state has all committed entries, no replica
-    /// can have given out a later one, unless the cluster has lost its newest entries since.
+    /// Checks that a query's `after` is a `seq` or a cursor that exists. If this state has all committed entries, no
+    /// replica can have given out a later position, unless the cluster has lost its newest entries since.
     pub(crate) fn check_position(&self, query: &Query) -> Result<(), BeyondEnd> {
         let (after, end) = match *query {
             Query::Messages {
@@ -35,7 +35,7 @@ impl Chat {
         }
     }
 
-    /// Answers a query for a room or an inbox, and returns the query for the messages after these.
+    /// Answers a query for a room or an inbox, and also returns the query for the next page.
     ///
     /// # Errors
     /// Those of [`Chat::query`]. ⚠ Only the first page may begin with the first message that is kept. A later one would skip
@@ -71,8 +71,8 @@ impl Chat {
         Ok((found, next))
     }
 
-    /// Moves the cursor of an inbox over dropped entries, as far as they are known to have nothing for it. Otherwise a quiet
-    /// inbox would fail when the messages of other rooms are dropped.
+    /// Advances an inbox's cursor past dropped entries, but only to `quiet_through`, up to which the inbox has no new
+    /// message. Otherwise a quiet inbox would fail when the messages of other rooms are dropped.
     pub(crate) fn skip_dropped(&self, query: &mut Query, quiet_through: LogIndex) {
         if let Query::Inbox { after, .. } = query {
             *after = (*after).max(quiet_through.min(self.kept_from.saturating_sub(1)));

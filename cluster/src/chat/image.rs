@@ -14,11 +14,11 @@ use super::users::{User, Users};
 use crate::codec::{self, DecodeError, Reader};
 use crate::raft::{LogIndex, Members, Term};
 
-/// How many bytes to gather before they are passed on.
+/// How many encoded bytes [`Image::encode`] collects before it passes them to its callback.
 const PIECE_BYTES: usize = 1 << 20;
 
-/// The state after an applied entry. It shares its lists with the chat, which copies a list only when it changes it. So
-/// another thread can encode the image while the chat goes on.
+/// The chat's state after an applied entry. The image shares its lists with the chat, which copies a list before changing
+/// it. So another thread can encode the image while the chat applies further entries.
 #[derive(Clone, Debug)]
 pub struct Image {
     digests: Digests,
@@ -46,7 +46,7 @@ impl Image {
         self.kept_from
     }
 
-    /// The first log index from which on there are at most `count` messages.
+    /// The lowest log index such that at most `count` messages have this index or a higher one.
     pub fn newest(&self, count: u64) -> LogIndex {
         let (applied, _) = self.applied();
         let (mut low, mut high) = (self.kept_from, applied + 1);
@@ -102,7 +102,7 @@ impl Image {
             session.encode(&mut out);
             pass_on(&mut out, PIECE_BYTES)?;
         }
-        // The first states had no such list. Without changes, they are still the same.
+        // Early versions wrote no list of members. Omit an empty list, so that such states keep the same bytes.
         if !self.members.is_empty() {
             codec::put_varint(&mut out, self.members.len() as u64);
         }
@@ -132,7 +132,7 @@ impl Chat {
     }
 
     /// Index and term of the entry before the first one that is kept; (0, 0) if nothing was dropped. A log that begins
-    /// after it has the texts of all messages.
+    /// right after this entry has the texts of all kept messages.
     pub fn log_base(&self) -> (LogIndex, Term) {
         match self.kept_from.checked_sub(1) {
             None | Some(0) => (0, 0),
@@ -149,7 +149,7 @@ impl Chat {
     /// Restores the state that [`Image::encode`] has written. The chat goes on with the next entry.
     ///
     /// # Errors
-    /// The bytes are no state.
+    /// The bytes are not a valid encoding of a state.
     pub fn restore(state: Bytes, limits: SessionLimits) -> Result<Chat, DecodeError> {
         let mut reader = Reader::new(state);
         let digests = Digests::decode(DIGEST_WINDOW, &mut reader)?;

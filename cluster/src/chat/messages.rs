@@ -17,7 +17,7 @@ pub(super) struct Messages {
     /// The number of pieces that were dropped whole.
     dropped: usize,
     full: Vec<Arc<[LogIndex]>>,
-    /// Fewer than [`PIECE`].
+    /// The indexes after the last full piece; always fewer than [`PIECE`].
     newest: Vec<LogIndex>,
 }
 
@@ -40,7 +40,7 @@ impl Messages {
         self.newest_piece() * PIECE + self.newest.len()
     }
 
-    /// The number of the piece `newest`.
+    /// The number of pieces before `newest`, including the dropped ones.
     fn newest_piece(&self) -> usize {
         self.dropped + self.full.len()
     }
@@ -99,7 +99,7 @@ impl Messages {
             first,
             dropped: first / PIECE,
             full: Vec::new(),
-            // The places of dropped messages.
+            // Zeros stand in for the dropped messages of the first piece.
             newest: vec![0; first % PIECE],
         };
         let mut index: LogIndex = 0;

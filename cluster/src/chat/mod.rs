@@ -54,8 +54,8 @@ pub struct Chat {
     kept_from: LogIndex,
     /// The first index of each term, from which the term of any applied entry follows.
     terms: Vec<(LogIndex, Term)>,
-    /// The members of each entry that has changed them. A log that begins after some of these entries needs the last one
-    /// before it.
+    /// Each applied change of members, with its log index. A log whose first entries were dropped needs the last change
+    /// before its start.
     members: Vec<(LogIndex, Members)>,
     digests: Digests,
     /// The changes of the current entry. Kept here to reuse the allocation.

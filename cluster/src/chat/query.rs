@@ -57,7 +57,7 @@ impl Chat {
                     .users
                     .rooms(user_id)
                     .ok_or(QueryError::NoSuchUser(user_id))?;
-                // The first inbox begins with what is kept.
+                // Cursor 0 starts at the oldest kept message. Any other cursor must not skip dropped messages.
                 if after > 0 && after < self.kept_from.saturating_sub(1) {
                     let cursor = self.kept_from - 1;
                     return Err(QueryError::InboxDropped { cursor });

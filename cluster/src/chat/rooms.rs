@@ -12,7 +12,7 @@ use super::users::position;
 use crate::codec::{self, DecodeError, Reader};
 use crate::raft::LogIndex;
 
-/// One room. No query returns its description, so that stays in the log.
+/// One room. No query returns a room's description, so the description stays in the log.
 #[derive(Clone, Debug)]
 pub(super) struct Room {
     id: u64,
@@ -116,7 +116,7 @@ impl Room {
 /// All rooms.
 #[derive(Debug, Default)]
 pub(super) struct Rooms {
-    /// Copies of the state share these.
+    /// The rooms in the order of their ids. Images of the chat share them until they change.
     by_id: Vec<Arc<Room>>,
     /// The log index of each room's newest message; 0 if it has none. An inbox skips rooms without
     /// new messages by looking only here.

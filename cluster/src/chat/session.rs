@@ -134,7 +134,7 @@ pub(super) struct Session {
 /// What to do with a write, judged by its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Admission {
-    /// Carry it out, and remember its outcome.
+    /// The key is new: carry the write out, and remember its outcome.
     New,
     /// Return this outcome: the write was carried out before.
     Again(Kept),
@@ -146,10 +146,10 @@ pub(super) enum Admission {
 #[derive(Debug)]
 pub(super) struct Sessions {
     limits: SessionLimits,
-    /// Copies of the state share these.
+    /// The open sessions by id. Images of the chat share them until they change.
     open: BTreeMap<u64, Arc<Session>>,
-    /// Every session once, as (a use, id). A write does not move its session here, because that would take longer than the
-    /// rest of it. So the use may be older than the last one, until [`Sessions::oldest`] gets to it.
+    /// Every session once, as (log index of a use, id). Writes do not update this set, because that would take longer
+    /// than the rest of the write. So the listed use may be outdated, until [`Sessions::oldest`] corrects it.
     by_last_use: BTreeSet<(LogIndex, u64)>,
     /// The number of outcomes in all sessions.
     outcomes: usize,

@@ -41,7 +41,7 @@ pub enum Action {
         name: String,
         /// At most 1024 characters.
         description: String,
-        /// A user.
+        /// The id of the user who creates the room.
         creator: u64,
     },
     /// Makes a user a member of a room. Joining twice does no harm.
@@ -74,7 +74,7 @@ pub enum Outcome {
     SessionRegistered {
         /// The id of the new session.
         session_id: u64,
-        /// How many of its newest writes are remembered.
+        /// How many of its newest writes the session remembers.
         window: u64,
     },
     /// A user exists now.
@@ -129,8 +129,7 @@ pub enum WriteError {
     /// The session was never opened, or has expired. Nothing was applied.
     #[error("session {0} is unknown or has expired")]
     SessionExpired(u64),
-    /// The sequence number is below the session's window: what came of it is forgotten.
-    /// Nothing was applied now.
+    /// The sequence number is below the session's window, so its outcome is forgotten. This attempt applied nothing.
     #[error("sequence {0} is below the session's window: its outcome is unknown")]
     OutcomeUnknown(u64),
     /// The key was used for another request. Nothing was applied.
@@ -141,12 +140,12 @@ pub enum WriteError {
 /// A read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Query {
-    /// The user of a name.
+    /// Looks up a user's id by name.
     UserNamed {
         /// The name that was requested.
         name: String,
     },
-    /// The room of a name.
+    /// Looks up a room's id by name.
     RoomNamed {
         /// The name that was requested.
         name: String,
@@ -155,27 +154,27 @@ pub enum Query {
     Members {
         /// The room.
         room_id: u64,
-        /// Only ids above this.
+        /// The answer lists only members with a higher id than this.
         after: u64,
-        /// At most so many.
+        /// The most members to return.
         limit: usize,
     },
     /// A page of a room's messages, oldest first.
     Messages {
         /// The room.
         room_id: u64,
-        /// Which page.
+        /// Which page of the room's messages to return.
         page: Page,
-        /// At most so many.
+        /// The most messages to return.
         limit: usize,
     },
     /// Messages in all rooms of a user, in log order.
     Inbox {
         /// The user.
         user_id: u64,
-        /// Only those whose log index is above this: the cursor.
+        /// The cursor: the answer has only messages with a higher log index.
         after: LogIndex,
-        /// At most so many.
+        /// The most messages to return.
         limit: usize,
     },
 }
@@ -215,9 +214,9 @@ pub enum Found {
     Messages(Vec<MessageRef>),
     /// Messages and the next cursor.
     Inbox {
-        /// In log order.
+        /// The messages, in log order.
         messages: Vec<MessageRef>,
-        /// Give it back as `after`.
+        /// The `after` for the query of the next page.
         cursor: LogIndex,
     },
 }
@@ -240,7 +239,7 @@ pub enum QueryError {
     /// The page would begin with messages that were dropped.
     #[error("the messages before {first_seq} were dropped")]
     MessagesDropped {
-        /// The first message of the room that is kept, or its next one.
+        /// The `seq` of the room's oldest kept message, or of its next message if none is kept.
         first_seq: u64,
     },
     /// Messages after an inbox's cursor were dropped.
@@ -260,7 +259,7 @@ pub struct ChatMessage {
     pub seq: u64,
     /// The id of the message's author.
     pub author: u64,
-    /// The leader's clock when it was sent, in milliseconds since the epoch.
+    /// The leader's clock when the message was sent, in milliseconds since the epoch.
     pub sent_at_ms: u64,
     /// The text, UTF-8.
     pub body: Bytes,
@@ -281,7 +280,7 @@ pub enum Answer {
     Inbox {
         /// The messages.
         messages: Vec<ChatMessage>,
-        /// Give it back as `after`.
+        /// The `after` for the query of the next page.
         cursor: LogIndex,
     },
 }

@@ -10,7 +10,7 @@ use crate::codec::{self, DecodeError, Reader};
 #[derive(Clone, Debug)]
 pub(super) struct User {
     name: Arc<str>,
-    /// The rooms that the user has joined, in this order.
+    /// The rooms that the user has joined, in the order of joining.
     rooms: Vec<u64>,
 }
 
@@ -36,7 +36,7 @@ impl User {
 /// All users.
 #[derive(Debug, Default)]
 pub(super) struct Users {
-    /// Copies of the state share these.
+    /// The users in the order of their ids. Images of the chat share them until they change.
     by_id: Vec<Arc<User>>,
     by_name: BTreeMap<Arc<str>, u64>,
 }

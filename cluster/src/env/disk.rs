@@ -38,14 +38,14 @@ pub trait Disk: Debug + Send + Sync {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Space {
-    /// The whole size.
+    /// The size of the file system, in bytes.
     pub total_bytes: u64,
-    /// How much of it this process can still use.
+    /// How many more bytes this process can use.
     pub free_bytes: u64,
 }
 
 impl Space {
-    /// A file system with this size, of which so much is free.
+    /// Describes a file system of `total_bytes`, of which `free_bytes` are free.
     pub fn new(total_bytes: u64, free_bytes: u64) -> Self {
         Space {
             total_bytes,

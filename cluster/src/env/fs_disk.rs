@@ -143,9 +143,9 @@ impl DiskFile for FsFile {
     }
 }
 
-/// Asks a file system that copies on write (btrfs) to write this empty file in place. Otherwise each
-/// write takes new blocks, and one inside an allocated file can run out of space. The log has checksums
-/// of its own, so it does not miss those that btrfs then leaves out.
+/// Asks a copy-on-write file system (btrfs) to write this empty file in place. Otherwise each write takes new blocks, and
+/// can run out of space even inside an allocated file. btrfs then keeps no checksums for the file, but the log has its
+/// own.
 fn write_in_place(file: &File) {
     // Ignore errors: most file systems refuse the flag because they do not copy on write.
     if let Ok(flags) = ioctl_getflags(file) {

@@ -34,7 +34,7 @@ pub trait Observer: Debug + Send + Sync {
     fn received_checkpoint(&self, index: LogIndex);
     /// The log has dropped its entries and begins after this one, because the leader's checkpoint has a later state.
     fn began_anew(&self, restored: &Restored);
-    /// All segments of the log that were sealed at the start are whole.
+    /// The background check has found no damage in the log segments that were sealed at the start.
     fn checked(&self);
     /// A connection to or from a peer is accepted. `directory_id` is the data directory that the peer has named.
     fn accepted(&self, peer: NodeId, directory_id: &str);

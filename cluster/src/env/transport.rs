@@ -23,7 +23,7 @@ pub trait Transport: Debug + Send + Sync {
     /// Opens a connection to `address`, a host and port.
     fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>>;
 
-    /// How the URLs of the replicas that it reaches begin.
+    /// The URL scheme of the replicas that this transport reaches, such as `http://`.
     fn scheme(&self) -> &'static str {
         "http://"
     }
@@ -55,18 +55,18 @@ impl Transport for TcpTransport {
     }
 }
 
-/// Hands a listening socket to the current runtime, and lets as many connections wait for it as the system allows.
+/// Registers a listening socket with the current runtime, and makes its backlog as long as the system allows.
 ///
-/// The usual queue has 128 places. Further clients would wait a second for TCP to try again.
+/// The usual backlog holds 128 connections. Further clients would wait a second for TCP to try again.
 ///
 /// # Errors
 /// The system refuses a change of the socket.
 #[doc(hidden)]
 pub fn with_long_queue(listener: std::net::TcpListener) -> io::Result<TcpListener> {
-    /// Linux lowers it to `net.core.somaxconn`.
-    const PLACES: u32 = 65_535;
+    /// The requested backlog, in connections. Linux lowers it to `net.core.somaxconn`.
+    const BACKLOG: u32 = 65_535;
     listener.set_nonblocking(true)?;
-    TcpSocket::from_std_stream(OwnedFd::from(listener).into()).listen(PLACES)
+    TcpSocket::from_std_stream(OwnedFd::from(listener).into()).listen(BACKLOG)
 }
 
 /// Accepts TCP connections.

@@ -10,7 +10,7 @@ use crate::env::{BoxFuture, Env};
 use crate::http::Origin;
 use crate::tls::ReplicaCerts;
 
-/// Runs a replica with its HTTP server. It has all options besides those of [`NodeOptions`].
+/// Runs a replica with its HTTP server. The builder sets every option that [`NodeOptions`] lacks.
 ///
 /// ```no_run
 /// # use telegraft_cluster::node::{NodeError, NodeOptions, Retention, RunBuilder};
@@ -71,7 +71,7 @@ impl RunBuilder {
         self
     }
 
-    /// Sets the web pages that may open a socket or change something, besides those at the replica's own address.
+    /// Sets the origins of web pages that may open a socket or write, besides the replica's own origin.
     pub fn allow_origins(mut self, origins: Vec<Origin>) -> Self {
         self.extras.access.origins = origins;
         self
@@ -121,7 +121,7 @@ pub fn run(
 }
 
 /// Like [`run`], but in the given environment, and with a runtime that serves clients. If `http` has threads of its own
-/// ([`http_threads`](super::http_threads)), this one only orders and applies commands.
+/// ([`http_threads`](super::http_threads)), the caller's runtime only orders and applies commands.
 ///
 /// # Errors
 /// Those of [`run`].
@@ -151,7 +151,7 @@ pub fn run_with(
     run_with_origins(env, http, options, more, Vec::new(), shutdown)
 }
 
-/// Like [`run_with`], and web pages from `origins` may open a socket or change something.
+/// Like [`run_with`], but web pages from `origins` may also open a socket or write.
 ///
 /// # Errors
 /// Those of [`run`].

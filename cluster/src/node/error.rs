@@ -27,7 +27,7 @@ pub enum NodeError {
         /// The system's error.
         source: io::Error,
     },
-    /// The system has no random numbers.
+    /// The system's source of random numbers has failed.
     #[error("no randomness: {0}")]
     Randomness(rand::rngs::SysError),
     /// The data directory belongs to another replica, or cannot be used.
@@ -58,7 +58,7 @@ pub enum NodeError {
     /// An actor reported that the node cannot go on.
     #[error("{0}")]
     Fatal(String),
-    /// A replica that is no member cannot go on alone.
+    /// Recovery was refused, because the replica is no member of its cluster.
     #[error(
         "replica {0} is no member of its cluster, so it may lack most messages: nothing was changed"
     )]
@@ -91,9 +91,9 @@ pub enum NodeError {
     OtherPeers {
         /// The data directory.
         directory: PathBuf,
-        /// Its cluster.
+        /// The id of the cluster to which the data directory belongs.
         cluster_id: String,
-        /// The members in its log, as `--peers` would name them.
+        /// The members in the directory's log, as `--peers` would name them.
         members: String,
     },
     /// A replica that is catching up cannot go on alone.
@@ -129,7 +129,7 @@ pub enum OptionsError {
         "--listen {listen} means every address of this machine{}, so other replicas cannot know \
          which one to use: set --advertise-url to the one at which clients and other replicas \
          reach this replica",
-        also(.peer.as_deref())
+        peer_address_clause(.peer.as_deref())
     )]
     NoUrl {
         /// The address for clients.
@@ -148,12 +148,12 @@ pub enum OptionsError {
     Insecure {
         /// The option, `--listen` or `--peer-listen`.
         option: &'static str,
-        /// Its value.
+        /// The address that was given for the option.
         address: SocketAddr,
     },
 }
 
-fn also(peer: Option<&str>) -> String {
+fn peer_address_clause(peer: Option<&str>) -> String {
     peer.map(|peer| format!(", and the peer address {peer} does too"))
         .unwrap_or_default()
 }

@@ -30,7 +30,7 @@ pub struct Node(pub(super) Arc<Inner>);
 pub(super) struct Inner {
     pub(super) context: Context,
     pub(super) cluster_id: String,
-    /// The way to the applier.
+    /// The channel for requests to the applier.
     pub(super) asks: mpsc::Sender<Ask>,
     pub(super) listeners: mpsc::Sender<Listener>,
     pub(super) view: watch::Receiver<View>,
@@ -39,7 +39,7 @@ pub(super) struct Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        self.context.life.go_on(Phase::Stopped);
+        self.context.life.advance_to(Phase::Stopped);
     }
 }
 
@@ -53,14 +53,14 @@ impl Node {
         self.0.context.fatal.raised().await
     }
 
-    /// Whether the node has [failed](Self::failed) only to start again, with a checkpoint from its leader.
+    /// Whether the node has [failed](Self::failed) only in order to restart, as after a checkpoint from its leader.
     pub fn starts_again(&self) -> bool {
         self.0.context.fatal.starts_again()
     }
 
     /// Begins to stop the node. It still answers open requests. If it leads, it transfers its leadership.
     pub fn drain(&self) {
-        self.0.context.life.go_on(Phase::Draining);
+        self.0.context.life.advance_to(Phase::Draining);
     }
 
     /// Waits until this replica does not lead.
@@ -76,7 +76,7 @@ impl Node {
 
     /// Ends all actors. Open requests get no answer.
     pub fn stop(&self) {
-        self.0.context.life.go_on(Phase::Stopped);
+        self.0.context.life.advance_to(Phase::Stopped);
     }
 
     /// Returns the last applied entry and the digest there.

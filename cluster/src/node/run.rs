@@ -27,16 +27,16 @@ use crate::raft::Configuration;
 const HAND_OVER_TIMEOUT: Duration = Duration::from_millis(1500);
 /// How long a stopping HTTP server may take to answer open requests.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long the actors of a node that starts again may take to end.
+/// When a node restarts inside its process, how long its old actors may take to end.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often to look whether they have ended.
+/// How often a restarting node checks whether its old log writer has released the data directory.
 const RELEASE_CHECK_INTERVAL: Duration = Duration::from_millis(10);
-/// The most threads for HTTP. Together they can send the replica's own thread as many requests as it can handle: HTTP takes
-/// up to three times as much processor time for each.
+/// The most threads for HTTP. A request takes up to three times as much processor time in HTTP as on the replica's own
+/// thread, so three threads can keep that thread busy.
 const MOST_HTTP_THREADS: usize = 3;
 
-/// Returns a good number of HTTP threads for each replica, if so many `processes` run on this machine and another one sends
-/// the requests. With 0, the replica's own thread should serve clients, too.
+/// Returns a good number of HTTP threads for each replica, if this machine runs `processes` replicas and one process that
+/// sends the requests. 0 means that the replica's own thread should serve clients, too.
 pub fn http_threads(processes: usize) -> usize {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     (cores / (processes + 1))
@@ -56,7 +56,7 @@ pub(super) struct Extras {
 /// How a replica has ended without an error.
 enum End {
     Stopped,
-    /// It must start again, because it has a checkpoint from its leader.
+    /// The replica must restart inside its process, as after a checkpoint from its leader.
     StartsAgain,
 }
 

@@ -23,7 +23,7 @@ use super::peers::transfers::Transfers;
 use super::peers::{Peers, addresses, links};
 use super::settings::bounds::MAX_BATCH;
 use super::settings::bounds::MAX_WINDOW_BYTES;
-use super::settings::timing::LONGEST_WISE_TIMEOUT;
+use super::settings::timing::LONGEST_ADVISED_TIMEOUT;
 use super::settings::{Settings, StartOptions};
 use super::shared::context::Context;
 use super::shared::metrics::LastingCounters;
@@ -45,9 +45,9 @@ const FIRST_ELECTION_INTERVAL: Duration = Duration::from_millis(5);
 const MIN_FOLLOWER_TIMEOUT: Duration = Duration::from_millis(100);
 /// The most entries in one AppendEntries, in bytes.
 const MAX_APPEND_BYTES: usize = 256 << 10;
-/// The same for the smallest batches. It still holds more entries than a follower syncs one by one in a round trip.
+/// The limit of an AppendEntries with the smallest batches. It is still more than a follower syncs singly in a round trip.
 const SHORT_APPEND_BYTES: usize = 16 << 10;
-/// How many AppendEntries with entries may be unanswered for each follower. Only one that has hung for seconds gets so many.
+/// How many AppendEntries with entries may be unanswered per follower. Only a follower that hangs for seconds reaches this.
 const MAX_INFLIGHT_APPENDS: usize = 512;
 /// How fast followers get entries that no majority needs. With the delay, they wake up less often, and sync fewer and
 /// larger batches. With the limit, a replica that joins takes little time from the others.
@@ -58,7 +58,7 @@ const SPARE_PACE: SparePace = SparePace {
 /// How long after a commit the leader announces it to an idle follower, so that the follower's subscribers get the message.
 /// Under load, the next AppendEntries carries the commit earlier.
 const ANNOUNCE_DELAY: Duration = Duration::from_millis(1);
-/// The core takes so many bytes of proposals beyond the bound for clients. So a drop gets through while clients are refused.
+/// The core accepts this many bytes beyond the clients' bound on open proposals, so a drop passes while clients are refused.
 const OPEN_DROP_BYTES: usize = 128 << 10;
 /// The most reads that wait for a round of heartbeats.
 const MAX_PENDING_READS: usize = 8192;
@@ -99,12 +99,12 @@ pub async fn start_with(
     start_as(env, settings, listener, &options, name, lasting).await
 }
 
-/// How sure the cluster id in the settings is.
+/// Where the cluster id in the settings comes from, and so whether it must be checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ClusterName {
-    /// The caller has named it, or it follows from the first members.
+    /// The caller has given the id, or the id follows from the first members.
     Certain,
-    /// It comes from the data directory. Only the members' addresses can show that this is the intended one.
+    /// The id comes from the data directory. Only the members' addresses can show that it is the intended cluster.
     FromDirectory,
 }
 
@@ -178,7 +178,7 @@ pub(super) async fn start_as(
     });
 
     let now = context.now();
-    // ⚠ A node may start again in the same environment. It must not repeat the numbers of its questions to the leader.
+    // ⚠ Mix in the time: a node that restarts with the same seed must not repeat the numbers of its ReadIndex requests.
     let seed = seeds.random::<u64>() ^ now.as_nanos();
     let config = raft_config(&settings, options);
     let core_options = raft_options(options).keep_earlier_promise(earlier_promise);
@@ -306,7 +306,7 @@ pub(super) async fn start_as(
 
 fn raft_config(settings: &Settings, options: &StartOptions) -> Config {
     let timing = options.timing;
-    // A follower with a small batch syncs a long message in many steps, and would seem stuck until the last one.
+    // Shorten the messages with the batch: a follower syncs a long one in many steps, and seems stuck until the last.
     let batch = match settings.durability {
         Durability::Fsync => options.bounds.batch,
         Durability::None => MAX_BATCH,
@@ -328,7 +328,7 @@ fn raft_options(start: &StartOptions) -> Options {
         .longest_election_timeout(start.timing.election_timeout().longest())
         .limit_lease(start.timing.promise_for_lease())
         .wait_for_followers(MIN_FOLLOWER_TIMEOUT)
-        .wait_for_late_votes(LONGEST_WISE_TIMEOUT)
+        .wait_for_late_votes(LONGEST_ADVISED_TIMEOUT)
         .adapt_window(MAX_WINDOW_BYTES, start.timing.longest_wait())
         .pace_spare_followers(SPARE_PACE)
         .announce_commits_after(ANNOUNCE_DELAY);

@@ -35,7 +35,7 @@ pub(super) enum NotReady {
     /// A linearizable read would wait for entries that were committed seconds ago.
     #[error(transparent)]
     Behind(#[from] Behind),
-    /// It has got a checkpoint from its leader, and not yet the log up to there.
+    /// The replica has a checkpoint from its leader, but its log has not reached that checkpoint yet.
     #[error("the texts of the messages are still coming from the leader")]
     NoTexts,
     /// The replica has lost entries that it acknowledged.
@@ -102,8 +102,8 @@ impl Node {
     pub(super) fn report_details(&self) -> StatusDetails {
         let shared = &self.0.context.shared;
         let disk = shared.health.check_disk(self.0.context.now()).err();
-        let standing = self.check_standing().err();
-        let errors = standing.iter().map(ToString::to_string);
+        let not_ready = self.check_state_and_membership().err();
+        let errors = not_ready.iter().map(ToString::to_string);
         let errors: Vec<String> = errors.chain(disk.iter().map(ToString::to_string)).collect();
         StatusDetails {
             used_ids: shared.used_ids(),
@@ -113,8 +113,8 @@ impl Node {
         }
     }
 
-    /// Checks for reasons not to serve that an operator must know of.
-    fn check_standing(&self) -> Result<(), NotReady> {
+    /// Fails if this replica has diverged, is an older copy, or is no member. The status reports these errors to operators.
+    fn check_state_and_membership(&self) -> Result<(), NotReady> {
         let context = &self.0.context;
         let shared = &context.shared;
         if let Some(index) = shared.diverged() {
@@ -141,7 +141,7 @@ impl Node {
 
     pub(super) fn check_ready(&self) -> Result<(), NotReady> {
         let context = &self.0.context;
-        self.check_standing()?;
+        self.check_state_and_membership()?;
         if context.life.phase() != Phase::Running {
             return Err(NotReady::Stopping);
         }

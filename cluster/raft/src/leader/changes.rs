@@ -17,7 +17,7 @@ impl Leader {
         now: Time,
         next: Configuration,
     ) -> Result<(Term, LogIndex), ChangeRefusal> {
-        // ⚠ Until an entry of this term is committed, a change of an earlier leader may still come to light.
+        // ⚠ Until an entry of this term is committed, another replica may still commit an earlier leader's change.
         if !self.serves(common) || self.transfer.is_some() {
             return Err(ChangeRefusal::NotYet);
         }
@@ -29,7 +29,7 @@ impl Leader {
         }
         let voters = &common.members.configuration.voters;
         let payload = if next.voters.keys().eq(voters.keys()) {
-            // The majorities stay the same.
+            // The voters stay the same, so no joint consensus is needed.
             Payload::Configuration(next)
         } else {
             Payload::Joint(Members {
@@ -55,9 +55,9 @@ impl Leader {
         index
     }
 
-    /// Ends a change once it is committed: the new voters decide alone. The leader tells removed members that this is
-    /// committed, so that they do not campaign any more, and forgets them. ⚠ Not earlier: an entry that a later leader
-    /// removes must not have changed the majorities for good.
+    /// Continues a change of members once its entry is committed. After the joint entry, the leader appends the new members.
+    /// After that entry, it tells removed members of the commit, so that they stop campaigning, and forgets them. ⚠ Neither
+    /// step may come earlier: a later leader may remove an uncommitted entry, which must leave no lasting effect.
     pub(super) fn end_change(&mut self, common: &mut Common, now: Time) {
         if common.changed_at() > common.commit || !self.serves(common) {
             return;
@@ -82,13 +82,13 @@ impl Leader {
         }
     }
 
-    /// Whether this replica is no voter any more, by a committed change.
+    /// Whether a committed change of members has removed this replica from the voters.
     pub(crate) fn has_left(&self, common: &Common) -> bool {
         !common.is_voter() && common.changed_at() <= common.commit
     }
 
     /// Asks the follower with the longest log to lead, so that nobody waits for an election timeout.
-    pub(crate) fn name_successor(&self, common: &mut Common) {
+    pub(crate) fn ask_successor_to_campaign(&self, common: &mut Common) {
         let voters = common.members.configuration.voters.keys();
         let known = voters.filter_map(|id| Some((self.peers.get(id)?.match_index, *id)));
         if let Some((_, successor)) = known.max() {

@@ -26,21 +26,21 @@ use crate::types::{LogIndex, NodeId, Term};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct OlderCopy {
-    /// The last entry that it had acknowledged.
+    /// The last entry that the follower had acknowledged.
     pub acknowledged: LogIndex,
-    /// Term and index of the entry that ends the refill. It has the leader's term, and no later entry was committed when the
-    /// leader noticed the copy.
+    /// Term and index of the entry that ends the refill. The entry has the leader's term, and no later entry was
+    /// committed when the leader noticed the loss.
     pub refill_to: (Term, LogIndex),
 }
 
 /// What a follower's earlier answers have shown.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
-    /// The last entry that it has acknowledged. Unlike the match index, it may date from an earlier leadership.
+    /// The last entry that the follower has acknowledged. Unlike the match index, it may date from an earlier leadership.
     pub(crate) acknowledged: LogIndex,
-    /// The newest round when that acknowledgement arrived. Answers to later rounds are surely newer than it.
+    /// The leader's newest round when `acknowledged` last rose. Answers to later rounds were sent after that acknowledgement.
     acknowledged_in: u64,
-    /// The last round in which it has acknowledged an entry that this leader has not sent.
+    /// The last round in which the follower acknowledged an entry that this leader has not sent.
     unsent_in: u64,
     /// Set while the leader resends the log to this follower, whose directory is an older copy.
     pub(crate) older_copy: Option<OlderCopy>,
@@ -66,9 +66,9 @@ pub(super) fn check(
     let history = &mut peer.history;
     match result {
         AppendResult::Matched { durable } if durable > peer.offered.max(common.commit) => {
-            // Once a round, since a follower of an earlier version just repeats its answer.
+            // Reply at most once per round, because a follower of an earlier Telegraft version just repeats its answer.
             if mem::replace(&mut history.unsent_in, newest_round) < newest_round {
-                name_own_entry(common, id, newest_round, durable.min(common.log.last()));
+                send_heartbeat_at(common, id, newest_round, durable.min(common.log.last()));
             }
             return Err(Contradiction::UnsentEntry(durable));
         }
@@ -82,7 +82,7 @@ pub(super) fn check(
         AppendResult::Conflict { hint_index, .. }
             if history.has_lost_entries(round, hint_index) =>
         {
-            // Later entries are left out: this leader may lose them in a crash, and then need the follower's vote.
+            // The refill ends here, because this leader may lose later entries in a crash and then need the follower's vote.
             let index = first_index.max(common.commit).max(common.log.durable());
             let copy = OlderCopy {
                 acknowledged: mem::take(&mut history.acknowledged),
@@ -90,15 +90,15 @@ pub(super) fn check(
             };
             history.older_copy = Some(copy);
             common.older_copies.insert(id, copy);
-            peer.start_over(hint_index);
+            peer.restart_probing(hint_index);
         }
         AppendResult::Conflict { .. } => {}
     }
     Ok(())
 }
 
-/// Sends a heartbeat that names the entry at `index`. The usual heartbeats name an earlier one, on which both logs may agree.
-fn name_own_entry(common: &mut Common, id: NodeId, round: u64, index: LogIndex) {
+/// Sends a heartbeat whose `prev_index` is `index`. Usual heartbeats name an earlier entry, on which both logs may agree.
+fn send_heartbeat_at(common: &mut Common, id: NodeId, round: u64, index: LogIndex) {
     let Some(prev_term) = common.log.term(index) else {
         return;
     };

@@ -14,7 +14,7 @@ impl Leader {
         self.rounds.newest() + 1
     }
 
-    /// The last entry that all followers have which made progress within `timeout`, and can go on from this log.
+    /// The lowest match index of the followers that progressed within `timeout` and will not skip ahead by a checkpoint.
     pub(crate) fn all_have(&self, now: Time, timeout: Duration, ignored: &[NodeId]) -> LogIndex {
         let peers = self.peers.iter().filter(|(id, _)| !ignored.contains(id));
         let peers = peers
@@ -40,7 +40,7 @@ impl Leader {
         }
     }
 
-    /// Forgets what would show that a follower has lost entries.
+    /// Resets the followers' acknowledged indexes, so that their next answers cannot be taken for a loss of entries.
     pub(crate) fn forget_acknowledgements(&mut self) {
         for peer in self.peers.values_mut() {
             peer.history.acknowledged = 0;

@@ -12,9 +12,9 @@ use crate::raft::{Entry, LogIndex, Payload, Term};
 /// The memory that an entry takes in addition to its command, in bytes.
 const ENTRY_OVERHEAD_BYTES: usize = 64;
 
-/// The newest commands, contiguous. ⚠ These include all commands that are not durable on this replica: at
-/// their indexes the log may still hold the entries that they supersede. A leader bounds their number by
-/// its open proposals, and a follower's leader by its window.
+/// The newest commands, contiguous. ⚠ They include every command that is not durable on this replica, because the log may
+/// still hold a superseded entry at its index. The leader's bound on open proposals limits their number on the leader,
+/// and the leader's window limits it on a follower.
 #[derive(Debug)]
 struct Tail {
     first: LogIndex,
@@ -148,7 +148,7 @@ impl Bodies {
 struct StoredMessages {
     reader: LogReader,
     references: std::vec::IntoIter<MessageRef>,
-    /// The term with which each of them was applied.
+    /// The term with which the entry of each reference was applied.
     terms: std::vec::IntoIter<Term>,
     /// The commands that were not durable at the time of the request, in the order of their indexes.
     unwritten: VecDeque<(LogIndex, Bytes)>,
@@ -182,7 +182,7 @@ impl StoredMessages {
                 .map_err(|error| Refusal::Storage(error.to_string()))?
                 .into();
         }
-        // ⚠ Only index and term together identify an entry. Another entry has the text of another message.
+        // ⚠ Check the term too: an entry of another term at this index holds the text of a different message.
         let entry = self.fetched.pop_front().filter(|entry| entry.term == term);
         match entry.map(|entry| entry.payload) {
             Some(Payload::Command(command)) => Ok(command),

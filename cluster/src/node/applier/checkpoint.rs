@@ -7,21 +7,21 @@ use super::Applier;
 use crate::node::shared::health::ReadFor;
 use crate::raft::LogIndex;
 
-/// The distance between two checkpoints is at least this fraction of the number of messages, so that writing them takes
-/// the same share of the time with any number.
-const CHECKPOINT_PART: u64 = 64;
+/// At least `kept messages / CHECKPOINT_DIVISOR` entries lie between two checkpoints. So writing checkpoints takes the same
+/// share of the time however many messages there are.
+const CHECKPOINT_DIVISOR: u64 = 64;
 
 impl Applier {
     /// Hands over the state for a checkpoint if enough entries were applied since the last one.
     ///
-    /// A replica that lacks `lag` entries waits until it has come half of the way. It applies entries much faster than usual,
-    /// and so many checkpoints would slow down the other replicas on its machine.
+    /// A replica that lacks `lag` entries first applies as many since its last checkpoint. It catches up much faster than
+    /// entries usually arrive, and frequent checkpoints would slow down the other replicas on its machine.
     pub(super) fn offer_checkpoint(&mut self, lag: u64) {
         let messages = self.chat.kept_messages();
-        let distance = self.checkpoint_distance.max(messages / CHECKPOINT_PART);
+        let distance = self.checkpoint_distance.max(messages / CHECKPOINT_DIVISOR);
         let due = self.since_checkpoint >= distance.max(lag)
             || self.bytes_since_checkpoint >= self.checkpoint_bytes;
-        // ⚠ A newer checkpoint lets the log drop entries, perhaps the one that `look_at_log` waits for.
+        // ⚠ A newer checkpoint lets the log drop entries, perhaps the one that `check_log_caught_up` waits for.
         if due
             && self.has_texts()
             && let Ok(place) = self.channels.images.try_reserve()
@@ -37,9 +37,9 @@ impl Applier {
         self.needs.is_none()
     }
 
-    /// After a checkpoint from the leader, the log has to catch up with it. ⚠ Its length alone proves nothing: it may end
-    /// with entries of an earlier leader that are yet to be superseded.
-    pub(super) async fn look_at_log(&mut self) {
+    /// Answers the waiting reads once the log has caught up with the leader's checkpoint. ⚠ The log's length alone proves
+    /// nothing: it may end with entries of an earlier leader that are yet to be superseded.
+    pub(super) async fn check_log_caught_up(&mut self) {
         let Some(needed) = self.needs.filter(|(index, _)| self.reader.last() >= *index) else {
             return;
         };

@@ -20,7 +20,7 @@ const LISTENER_CHUNK: usize = 64;
 pub(super) struct Listeners {
     by_room: BTreeMap<u64, Vec<Listener>>,
     by_user: BTreeMap<u64, Vec<Listener>>,
-    /// The number of listeners in these two maps.
+    /// The number of listeners in `by_room` and `by_user`.
     parked: usize,
     /// The listeners that may have a page now.
     due: VecDeque<Listener>,
@@ -52,7 +52,7 @@ impl Listeners {
         }
     }
 
-    /// Makes the listeners of the changed rooms due, and those of their members' inboxes.
+    /// Unparks the listeners of the rooms with new messages, and the inbox listeners of these rooms' members.
     pub(super) fn wake(&mut self, chat: &Chat) {
         while let Some(room_id) = self.changed_rooms.pop_first() {
             let of_room = self.by_room.remove(&room_id);
@@ -83,7 +83,7 @@ impl Listeners {
         self.parked += 1;
     }
 
-    /// Makes the parked listeners due that meet `condition`.
+    /// Moves the parked listeners that meet `condition` to `due`.
     fn sweep(&mut self, condition: impl Fn(&Listener) -> bool) {
         let mut swept = Vec::new();
         for lists in [&mut self.by_room, &mut self.by_user] {
@@ -140,7 +140,7 @@ impl Applier {
         Ok(None)
     }
 
-    /// Fails if this replica's listeners should go to another one.
+    /// Fails if subscribers should move to another replica, because this one has diverged or is behind.
     fn check_listening(&self) -> Result<(), ListenError> {
         let shared = &self.context.shared;
         if let Some(index) = shared.diverged() {

@@ -35,17 +35,17 @@ const APPLY_CHUNK: usize = 256;
 const REPLAY_CHUNK_BYTES: usize = 1 << 20;
 /// How long to wait before reading again an entry that is committed but not durable here yet.
 const REPLAY_RETRY: Duration = Duration::from_millis(5);
-/// If messages are dropped, a checkpoint is due after this fraction of those that are kept. Only a checkpoint allows to drop
-/// more.
-const RETENTION_PART: u64 = 4;
-/// How often to look whether the log has the entry that it needs.
+/// With retention, a checkpoint is due once the new messages reach the retention limit divided by this number. More
+/// messages can be dropped only after a checkpoint.
+const RETENTION_DIVISOR: u64 = 4;
+/// How often to check whether the log has caught up with a checkpoint from the leader.
 const LOG_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The clients of one message's entries.
+/// The clients that wait for the entries of one [`Work`] message.
 struct Writes {
-    /// In the order of their indexes.
+    /// The unanswered writes, in the order of their indexes.
     open: VecDeque<CommittedWrite>,
-    /// The results that the first of them has so far.
+    /// The results collected so far for the first write in `open`.
     results: Vec<WriteResult>,
 }
 
@@ -69,7 +69,7 @@ pub(crate) struct Applier {
     bytes_since_checkpoint: u64,
     /// Whether this replica has applied what was committed when it started. Before that, reads wait.
     up_to_date: bool,
-    /// The log must have the entry with this index and term before reads are answered: it has the texts of the messages.
+    /// The checkpoint's last entry, while the log lacks it. Reads wait until the log has it, and so all texts of the messages.
     needs: Option<(LogIndex, Term)>,
     channels: Channels,
     context: Context,
@@ -80,7 +80,7 @@ pub(crate) struct Applier {
 pub(crate) struct Channels {
     pub(crate) work: mpsc::Receiver<Work>,
     pub(crate) asks: mpsc::Receiver<Ask>,
-    /// The most of them to take at a wake-up.
+    /// The most requests to take from `asks` at one wake-up.
     pub(crate) batch: usize,
     /// The reads of subscriptions. Thousands may come at once, and must not fill the channel of other reads.
     pub(crate) listeners: mpsc::Receiver<Listener>,
@@ -92,7 +92,7 @@ pub(crate) struct Channels {
 }
 
 impl Applier {
-    /// Goes on from the state `chat`. If the log does not reach that state yet, `needs` is the state's last entry.
+    /// Creates an applier that continues from `chat`. If the log does not reach that state yet, `needs` is its last entry.
     pub(crate) fn new(
         context: Context,
         chat: Chat,
@@ -113,13 +113,15 @@ impl Applier {
             listeners: Listeners::default(),
             reports: BTreeMap::new(),
             checkpoint_distance: match retention.messages {
-                Some(messages) => limits.checkpoint_entries.min(messages / RETENTION_PART + 1),
+                Some(messages) => limits
+                    .checkpoint_entries
+                    .min(messages / RETENTION_DIVISOR + 1),
                 None => limits.checkpoint_entries,
             },
             since_checkpoint: 0,
             checkpoint_bytes: retention
                 .bytes
-                .map_or(u64::MAX, |bytes| bytes / RETENTION_PART),
+                .map_or(u64::MAX, |bytes| bytes / RETENTION_DIVISOR),
             bytes_since_checkpoint: 0,
             up_to_date: false,
             needs,
@@ -128,7 +130,7 @@ impl Applier {
         };
         let has_texts = &applier.context.shared.has_texts;
         has_texts.store(needs.is_none(), Ordering::Relaxed);
-        applier.tell();
+        applier.publish_applied();
         let (applied, _) = applier.chat.applied();
         let metrics = &applier.context.metrics;
         metrics.checkpoint_index.set(gauge_value(applied));
@@ -148,7 +150,7 @@ impl Applier {
             tokio::select! {
                 biased;
                 () = life.reaches(Phase::Stopped) => return,
-                _ = log_check.tick(), if !self.has_texts() => self.look_at_log().await,
+                _ = log_check.tick(), if !self.has_texts() => self.check_log_caught_up().await,
                 _ = sweeps.tick(), if self.listeners.any_parked() => self.sweep_listeners(),
                 work = self.channels.work.recv() => match work {
                     Some(work) => {
@@ -232,8 +234,8 @@ impl Applier {
                             return false;
                         }
                     }
-                    // Waiting reads go on waiting, because these states are old.
-                    self.tell();
+                    // Publish the progress, but answer no waiting reads: a state in the middle of a replay is outdated.
+                    self.publish_applied();
                 }
                 // Other replicas have committed the entry, and it is not on this replica's disk yet.
                 Some(Err(LogError::NotThere(_))) => tokio::time::sleep(REPLAY_RETRY).await,
@@ -292,7 +294,7 @@ impl Applier {
     }
 
     /// Publishes the last applied index.
-    fn tell(&self) {
+    fn publish_applied(&self) {
         let (index, digest) = self.chat.applied();
         self.channels
             .applied
@@ -310,12 +312,12 @@ impl Applier {
 
     /// Publishes the last applied index, and wakes the subscriptions that waited for it.
     fn publish(&mut self) {
-        self.tell();
+        self.publish_applied();
         self.up_to_date = true;
         self.listeners.wake(&self.chat);
     }
 
-    /// Answers the reads and reports that waited for an entry. Thousands of reads may be due, so other tasks run in between.
+    /// Answers the reads and compares the digests that waited for an entry. Yields in between, as thousands may be due.
     async fn answer_waiting(&mut self) {
         let readable = self.readable();
         let index = self.chat.applied().0;

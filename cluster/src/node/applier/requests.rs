@@ -42,7 +42,7 @@ impl Applier {
                         "a replica's state differs from the leader's"
                     );
                 }
-                // If the lane is full, the follower's next report repeats this.
+                // If the channel is full, the follower's next report leads to another comparison.
                 let _ = self
                     .channels
                     .compared
@@ -83,8 +83,8 @@ impl Applier {
         let answer = match self.chat.query(&read.query) {
             Err(error) => Ok(Err(error)),
             Ok(found) => match self.chat.check_position(&read.query) {
-                // ⚠ Such a position dates from before a restore, so the client would skip new messages. A local read
-                // cannot tell, because this replica may be behind.
+                // ⚠ A position beyond the end dates from before a restore, so the client would skip new messages. A local
+                // read skips this check, because this replica may just be behind.
                 Err(beyond) if !read.is_local => Ok(Ok(ReadAnswer::beyond_end(&found, beyond))),
                 _ => self.with_texts(found).map(Ok),
             },

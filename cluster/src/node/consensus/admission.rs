@@ -1,10 +1,10 @@
-//! Which writes a leader takes. If it refuses writes because of its own disk, it gives way to a majority that is better off.
+//! Which writes a leader accepts. If its own disk makes it refuse writes, it hands over to a majority with healthier disks.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::upkeep::Why;
+use super::upkeep::HandOverReason;
 use super::{Consensus, HOUSEKEEPING};
 use crate::http::Refusal;
 use crate::node::mailboxes::WriteReply;
@@ -14,16 +14,16 @@ use crate::node::{Bounds, Limits};
 use crate::raft::{Entry, LogIndex, Role, Status};
 use crate::time::Time;
 
-/// The bounds of what a leader holds for its clients and its followers.
+/// The bounds on a leader's open proposals and on its wait for followers, and how long its disk has held writes up.
 #[derive(Debug)]
 pub(crate) struct Admission {
     open_bytes: usize,
     drops_messages: bool,
     /// See [`Limits::follower_patience`].
     pub(super) follower_timeout: Duration,
-    /// The end of the log when this leader began to refuse writes, until that entry is durable here.
+    /// The last log index when this leader began to refuse writes. Cleared once that entry is durable here.
     refused_at: Option<LogIndex>,
-    /// Grows while that entry waits only for this leader's disk, and shrinks at all other times.
+    /// Grows while the entry at `refused_at` is committed but not durable here, and shrinks at all other times.
     outrun_for: Duration,
 }
 
@@ -38,8 +38,8 @@ impl Admission {
         }
     }
 
-    /// Counts one interval of housekeeping. Returns whether this leader's disk has held writes up for [`STALLED_AFTER`], at once
-    /// or again and again.
+    /// Accounts for one housekeeping interval. Returns whether this leader's disk has held writes up for
+    /// [`STALLED_AFTER`], in one stretch or in several.
     fn is_outrun(&mut self, status: &Status) -> bool {
         let is_over = |index: &mut _| status.role != Role::Leader || *index <= status.durable_index;
         self.refused_at.take_if(is_over);
@@ -63,7 +63,7 @@ impl Consensus {
         if fitting == commands.len() {
             return self.propose(now, commands, reply);
         }
-        let refusal = self.too_many_open(commands.len() - fitting);
+        let refusal = self.refuse_as_overloaded(commands.len() - fitting);
         if fitting == 0 {
             reply.refuse(refusal);
         } else {
@@ -75,8 +75,8 @@ impl Consensus {
         self.admission.refused_at.get_or_insert_with(last);
     }
 
-    /// How many of the commands fit beside the open proposals. A single one may have any length. ⚠ A drop comes after all open
-    /// entries, so it can free a disk only if these fit into its ballast. A follower's disk may be nearly full at any time.
+    /// How many commands fit beside the open proposals; a lone one always fits. ⚠ A drop follows all open entries in the
+    /// log, so it can free a full disk only if they fit into the ballast. A follower's disk may be nearly full at any time.
     fn count_fitting(&self, commands: &[Bytes]) -> usize {
         let Some(mut open) = self.core.open_bytes() else {
             return commands.len();
@@ -94,28 +94,28 @@ impl Consensus {
         commands.iter().take_while(fits).count()
     }
 
-    /// Counts so many refused writes, and returns their refusal.
-    pub(super) fn too_many_open(&self, writes: usize) -> Refusal {
+    /// Adds `writes` refused writes to the overload metric, and returns their refusal.
+    pub(super) fn refuse_as_overloaded(&self, writes: usize) -> Refusal {
         self.context.metrics.overload_many("open-proposals", writes);
         Refusal::Overloaded("open proposals")
     }
 
-    /// Lets another replica lead if this one refuses writes, and a majority without it is better off.
+    /// Transfers the leadership if this replica refuses writes, and a majority of other voters can store them sooner.
     ///
     /// - ⚠ A new leader serves no read until a majority has stored its first entry, and all before it. A follower that has just
     ///   died or filled its disk still seems to have space. So a follower counts only if it has stored the waiting entries.
     /// - If disks are full, only the leader's drops can free them. So a leader with a slow disk lets all disks fill, and a full
-    ///   follower that has stored more is better off.
-    /// - If too many proposals are open, they must wait only for this leader's disk most of the time. Disks that are equally
-    ///   slow finish at about the same time, so they do not pass the lead around.
-    pub(super) fn give_way_if_refusing(&mut self, now: Time) {
+    ///   follower that has stored more than the leader would free them sooner.
+    /// - With too many open proposals, the leader hands over only if they mostly wait for its own disk alone. Equally slow
+    ///   disks finish at about the same time, so their replicas do not pass the leadership around.
+    pub(super) fn hand_over_if_refusing_writes(&mut self, now: Time) {
         let status = self.core.status();
         let is_outrun = self.admission.is_outrun(&status);
         if !is_outrun && !self.context.shared.refuses_writes() {
             return;
         }
         let followers = self.judge_followers(now);
-        // A full leader's log has stopped growing. A slow leader's log still grows, so its first refusal sets the mark.
+        // Followers must have a full leader's whole log. A slow leader's log still grows, so use its end at the first refusal.
         let waiting = self.admission.refused_at.filter(|_| is_outrun);
         let waiting = waiting.unwrap_or(status.last_index);
         let is_better_off = |id| {
@@ -126,7 +126,7 @@ impl Consensus {
             })
         };
         if self.core.members().1.agree(is_better_off) {
-            self.hand_over_unless_recent(now, Why::RefusesWrites);
+            self.hand_over_unless_recent(now, HandOverReason::RefusesWrites);
         }
     }
 }

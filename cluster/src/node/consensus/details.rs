@@ -4,7 +4,7 @@ use crate::http::api::{Discarded, LogTerm, RaftDetails, Vote};
 use crate::raft::{Raft, Role};
 use crate::time::Time;
 
-/// The most terms in a status. They cover at least as many entries.
+/// The most terms that a status lists. Each term has an entry, so they cover at least the newest 20 entries.
 const MAX_LOG_TERMS: usize = 20;
 
 pub(super) fn of(core: &Raft, now: Time) -> RaftDetails {

@@ -1,7 +1,7 @@
 //! Decides which replica has diverged when states differ, and keeps it from leading.
 //!
-//! ⚠ The leader may be the one that has diverged: nobody has compared its state yet, or it has restarted since. So it blames a
-//! follower only once no majority can outvote it. If a majority differs from it, it stops serving itself.
+//! ⚠ The leader itself may have diverged: its state was never compared, or it has restarted since. So it blames a
+//! follower only once no majority can differ from the leader. If a majority does differ, the leader stops serving.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{self, Discriminant};
@@ -18,7 +18,7 @@ use crate::time::Time;
 pub(super) struct Divergence {
     /// What the reports of each follower have shown, while this replica leads.
     followers: BTreeMap<NodeId, Finding>,
-    /// The followers that a majority has outvoted. That they differ says nothing against this leader.
+    /// The followers that a majority has outvoted. Their differing digests are no evidence that this leader has diverged.
     outvoted: BTreeSet<NodeId>,
     /// The last contradiction that was logged, with its sender and term. A peer repeats it with each heartbeat.
     logged: Option<(NodeId, Term, Discriminant<Contradiction>)>,
@@ -40,7 +40,7 @@ impl Divergence {
             self.outvoted.remove(&follower);
             Finding::SameThrough(index)
         } else {
-            // Keep the first index. Under load, the other followers may never be ahead of the newest one.
+            // Keep the first differing index: under load, the other followers may never confirm the newest one.
             let index = self.differs_at(follower).unwrap_or(index);
             let is_told = false;
             Finding::Differs { index, is_told }
@@ -65,7 +65,7 @@ impl Divergence {
     }
 
     /// The followers whose states differ and that have not been told, each with the index.
-    fn untold(&self) -> Vec<(NodeId, LogIndex)> {
+    fn unnotified_followers(&self) -> Vec<(NodeId, LogIndex)> {
         let followers = self.followers.iter();
         let untold = followers.filter_map(|(id, finding)| match *finding {
             Finding::Differs { index, is_told } if !is_told => Some((*id, index)),
@@ -101,7 +101,7 @@ impl Consensus {
         }
     }
 
-    /// Tells the followers that have diverged, or finds that this leader has.
+    /// Notifies the followers that have diverged, or marks this leader as diverged if a majority differs from it.
     pub(super) fn judge_digests(&mut self, now: Time) {
         // Only a leader has followers, so all findings end with the leadership.
         let followers = self.core.followers(now);
@@ -111,7 +111,7 @@ impl Consensus {
             .retain(|id, _| followers.contains_key(id));
         divergence.outvoted.retain(|id| followers.contains_key(id));
         let (_, members) = self.core.members();
-        for (follower, index) in divergence.untold() {
+        for (follower, index) in divergence.unnotified_followers() {
             let objects =
                 |voter| divergence.differs(voter) && !divergence.outvoted.contains(&voter);
             if members.agree(objects) {

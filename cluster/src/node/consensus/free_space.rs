@@ -14,7 +14,7 @@ use crate::time::Time;
 /// The most dropped entries that a leader keeps for its followers, in bytes. Clients send far less while a follower gets a
 /// checkpoint, so the follower can go on from there.
 const MAX_HELD_BYTES: u64 = 1 << 30;
-/// How long a follower's report of a full disk counts.
+/// How long a follower's report of a full disk stays valid.
 const REPORT_LIFETIME: Duration = HOUSEKEEPING.saturating_mul(6);
 
 /// The reports of full disks that followers send to their leader.
@@ -23,7 +23,7 @@ pub(super) struct FullDisks {
     /// When each follower last reported a full disk. A follower repeats the report while its disk is full, so an old report
     /// expires.
     received: BTreeMap<NodeId, Time>,
-    /// When this replica last reported; none if it has reported space since.
+    /// When this replica last reported a full disk; none if it has reported free space since.
     sent: Option<Time>,
 }
 
@@ -35,7 +35,7 @@ impl FullDisks {
 }
 
 impl Consensus {
-    /// Lets the log begin after the entries whose messages are dropped, as far as no follower needs them.
+    /// Removes the entries of dropped messages from the start of the log, except those that a follower still needs.
     pub(super) fn shorten_log(&mut self, now: Time) {
         let Some(beginning) = self.reader.beginning(self.first_to_keep(now)) else {
             return;
@@ -88,7 +88,7 @@ impl Consensus {
         }
     }
 
-    /// Takes a follower's report.
+    /// Records a follower's report that its disk is full, or has space again.
     pub(super) fn disk_reported(&mut self, now: Time, peer: NodeId, is_full: bool) {
         if is_full {
             self.full_disks.received.insert(peer, now);

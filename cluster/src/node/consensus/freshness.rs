@@ -1,4 +1,4 @@
-//! Remembers what was committed in the last seconds. A replica that lacks the oldest of these entries is behind.
+//! Remembers the commit indexes of the last seconds. A replica is behind if it has not reached the oldest of them.
 
 use std::collections::VecDeque;
 
@@ -27,7 +27,7 @@ impl Consensus {
             .replace(now)
             .is_some_and(|before| now.since(before) >= BEHIND_AFTER)
         {
-            // The process was stopped. What its leader has sent meanwhile is still in the sockets.
+            // The process was paused. Take no sample yet: the leader's newer messages are still in the sockets.
             commits.waits_until = Some(now + HOUSEKEEPING);
         }
         if commits.waits_until.is_some_and(|until| now < until) {
@@ -38,7 +38,7 @@ impl Consensus {
         while recent.pop_front_if(is_old).is_some() {}
         if recent.back().is_none_or(|(at, _)| now >= *at + HOUSEKEEPING)
             && let Some((leader, commit)) = leader.zip(self.core.leader_commit())
-            // A follower that only hears its leader cannot ask it for a read index.
+            // Skip the sample if the link to the leader is down: this follower could not ask for a read index.
             && self.channels.peers.reach(leader).error().is_none()
         {
             recent.push_back((now, commit));

@@ -13,7 +13,7 @@ use crate::node::shared::health::STALLED_AFTER;
 use crate::raft::{LogIndex, NodeId, OlderCopy};
 use crate::time::Time;
 
-/// How long a follower's report of a hanging read counts. If each of its reads is slow, the next report comes within this time.
+/// How long a follower's report of a hanging read stays valid. If all its reads are slow, it reports again in this time.
 const READ_REPORT_LIFETIME: Duration = STALLED_AFTER.saturating_mul(2);
 
 /// Why a follower stores nothing.
@@ -28,35 +28,35 @@ enum Stall {
 /// A leader's judgement of a follower.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Judgement {
-    /// The last entry that it has stored.
+    /// The last entry that the follower has stored.
     pub(super) match_index: LogIndex,
-    /// The newest round that it has answered.
+    /// The newest round of heartbeats that the follower has answered.
     round: u64,
     stall: Option<Stall>,
     is_full: bool,
     read_hangs: bool,
     older_copy: Option<OlderCopy>,
-    /// Whether its state differs from the leader's.
+    /// Whether the follower's state differs from the leader's.
     differs: bool,
 }
 
 impl Judgement {
-    /// Whether it takes further entries.
+    /// Whether the follower can store further entries: it is neither stalled nor full.
     pub(super) fn can_store(&self) -> bool {
         self.stall.is_none() && !self.is_full
     }
 
-    /// Whether it answers, and has the same log and state as the leader as far as it has got.
+    /// Whether the follower is not stalled, has lost no entries, and has not diverged from the leader.
     pub(super) fn is_sound(&self) -> bool {
         self.stall.is_none() && self.older_copy.is_none() && !self.differs
     }
 
-    /// Whether it could serve as the leader. A full disk does not rule that out: a leader frees its disk by a drop.
+    /// Whether the follower could serve as the leader. A full disk does not rule that out: a leader frees it by a drop.
     pub(super) fn can_lead(&self) -> bool {
         self.is_sound() && !self.read_hangs
     }
 
-    /// Why it does not catch up, for an operator.
+    /// Tells an operator why the follower does not catch up; none if no reason is known.
     pub(super) fn trouble(&self) -> Option<String> {
         match self.older_copy {
             Some(copy) => Some(format!(
@@ -104,7 +104,7 @@ impl Consensus {
         }
     }
 
-    /// Tells the followers that the core has just found to be older copies. The frame leaves before their refill.
+    /// Notifies the followers that the core has just found to have lost entries. The frame is sent before their refill.
     pub(super) fn tell_older_copies(&mut self, now: Time) {
         for (peer, copy) in self.core.take_older_copies() {
             tracing::warn!(
@@ -113,7 +113,7 @@ impl Consensus {
                 copy.acknowledged
             );
             self.tell_older_copy(peer, copy);
-            // The status must show it at once.
+            // Run the housekeeping now, so that the status shows the older copy at once.
             self.next_housekeeping = now;
         }
     }
@@ -124,8 +124,8 @@ impl Consensus {
         self.channels.peers.send(peer, frame);
     }
 
-    /// Repeats the frames for older copies, which may be lost, and publishes what is wrong with each peer.
-    pub(super) fn look_after_peers(&self, now: Time) {
+    /// Resends the `StaleCopy` frames, which may have been lost, and publishes what is wrong with each peer.
+    pub(super) fn report_peer_problems(&self, now: Time) {
         let followers = self.judge_followers(now);
         for (peer, follower) in &followers {
             if let Some(copy) = follower.older_copy {
@@ -150,7 +150,7 @@ impl Consensus {
         self.context.shared.set_peer_errors(errors.collect());
     }
 
-    /// Publishes why this replica does not take part in elections.
+    /// Publishes whether this replica awaits a refill or was removed. In both cases it does not campaign.
     pub(super) fn publish_own_health(&self) {
         let shared = &self.context.shared;
         let awaits_refill = self.core.awaits_refill();

@@ -1,4 +1,4 @@
-//! Notes on disk which promise the present leader needs, for the time after a restart.
+//! Records on disk how long the leader needs this replica to grant no vote, so that the promise survives a restart.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(crate) struct LeaseNotes {
     directory: PathBuf,
     /// The promise that this replica needs when it leads.
     own: Duration,
-    /// The sender of the last AppendEntries, and what it needs.
+    /// The sender of the last AppendEntries, with its term and the promise that its lease needs.
     heard: Option<(NodeId, LeaseNote)>,
     /// The last note, and the task that writes it.
     written: Option<(LeaseNote, JoinHandle<()>)>,
@@ -33,7 +33,7 @@ impl LeaseNotes {
         }
     }
 
-    /// Records a message of a peer that needs this `promise` when it leads.
+    /// Records the sender of an AppendEntries, and the `promise` that its lease needs. Ignores other messages.
     pub(super) fn received(&mut self, from: NodeId, message: &Message, promise: Duration) {
         if matches!(message.body, Body::AppendEntries { .. }) {
             let term = message.term;
@@ -45,7 +45,7 @@ impl LeaseNotes {
     pub(super) fn update(&mut self, env: &Env, status: &Status) {
         let term = status.term;
         let note = match self.heard {
-            // ⚠ A sole voter leads before its term is durable. After a crash, another replica may win that term.
+            // ⚠ Require `serving`: a sole voter leads in a term that is not durable yet, and may lose that term in a crash.
             _ if status.serving => LeaseNote {
                 term,
                 promise: self.own,

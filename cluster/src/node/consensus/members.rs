@@ -11,8 +11,8 @@ use crate::node::shared::state::Roster;
 use crate::raft::{ChangeRefusal, Configuration, NodeId, Role, Status, Term};
 use crate::time::Time;
 
-/// How many entries a learner may lack when it becomes a voter. It then needs a fraction of a second for them.
-const CAUGHT_UP: u64 = 1_000;
+/// How many entries a learner may still lack when it becomes a voter. It stores that many in a fraction of a second.
+const MAX_PROMOTION_LAG: u64 = 1_000;
 
 /// A change that waits until the replicas which it needs have answered a round. ⚠ An answer from before the request is not
 /// enough: the operator may just have stopped that replica.
@@ -21,7 +21,7 @@ pub(super) struct AskedChange {
     change: MemberChange,
     term: Term,
     round: u64,
-    /// When the change is refused.
+    /// The deadline for the answers. After it, the change is refused.
     until: Time,
     reply: ChangeReply,
 }
@@ -29,13 +29,13 @@ pub(super) struct AskedChange {
 /// A change that is in progress.
 #[derive(Debug)]
 pub(super) enum OpenChange {
-    /// It is complete when the leader of this term has committed the new members.
+    /// A change of members, which is complete when the leader of this term has committed the new members.
     Members { term: Term, reply: ChangeReply },
     /// A transfer of leadership, which is complete when the replica with this id leads.
     Leader { id: NodeId, reply: ChangeReply },
 }
 
-/// What a request has begun.
+/// Whether a request has started a change.
 enum Begun {
     Change,
     /// The cluster already has the requested state.
@@ -43,14 +43,14 @@ enum Begun {
 }
 
 impl Consensus {
-    /// Takes a request for a change.
+    /// Accepts a request for a change, and starts a round of heartbeats to see which replicas answer.
     pub(super) fn change(&mut self, now: Time, change: MemberChange, reply: ChangeReply) {
-        // An earlier request of this wake-up may need no answers.
+        // An earlier request of this wake-up may be able to begin without any answers, so try it first.
         self.begin_asked_change(now);
         if self.asked_change.is_some() {
             return drop(reply.send(Err(ChangeRefused::InProgress)));
         }
-        // ⚠ A follower may not know the present members.
+        // ⚠ Only the leader handles the request, because a follower may not know the present members.
         let Some(round) = self.core.ask_for_round() else {
             return drop(reply.send(Err(ChangeRefused::NotLeader)));
         };
@@ -74,7 +74,7 @@ impl Consensus {
         let begun = match asked.change {
             _ if status.role != Role::Leader => Err(ChangeRefused::NotLeader),
             _ if status.term != asked.term => Err(ChangeRefused::NotYet),
-            MemberChange::Lead { id } => self.let_lead(now, id, &reliable),
+            MemberChange::Lead { id } => self.begin_leader_transfer(now, id, &reliable),
             _ => self.change_members(now, &asked.change, &status, reliable),
         };
         match begun {
@@ -118,8 +118,8 @@ impl Consensus {
         Ok(Begun::Change)
     }
 
-    /// Checks that a majority of the next voters is `reliable`. ⚠ Members count as soon as they are in the log, so nobody
-    /// could undo a change that lacks this majority.
+    /// Checks that a majority of the next voters is `reliable`. ⚠ New members take effect as soon as they are in the log,
+    /// so without this majority the cluster could not even undo the change.
     fn check_majority(
         &self,
         next: &Configuration,
@@ -163,7 +163,7 @@ impl Consensus {
     }
 
     /// Transfers the leadership.
-    fn let_lead(
+    fn begin_leader_transfer(
         &mut self,
         now: Time,
         id: NodeId,
@@ -202,12 +202,12 @@ impl Consensus {
                 if let Some(replaced) = replaces {
                     remove(&mut next, *replaced)?;
                 }
-                // A learner may take the address of a member that is gone from there, in order to replace it.
+                // A learner may take the address of a member that no longer answers there, in order to replace that member.
                 let is_gone = |other| self.channels.peers.reach(other).error().is_some();
                 let taken = next.members().find(|(other, address)| {
                     other != id && address == peer && (*voter || !is_gone(*other))
                 });
-                // Replicas may have swapped their addresses.
+                // Allow a taken address if the replica already listens there: replicas may have swapped their addresses.
                 if let Some((other, _)) = taken.filter(|_| !self.is_at(*id, peer)) {
                     return Err(ChangeRefused::AddressTaken(other));
                 }
@@ -240,7 +240,7 @@ impl Consensus {
         let peer = status.peers.iter().find(|peer| peer.id == id);
         let peer = peer.ok_or(ChangeRefused::NoLearner(id))?;
         let lacks = status.last_index - peer.match_index;
-        if peer.match_index > 0 && lacks <= CAUGHT_UP {
+        if peer.match_index > 0 && lacks <= MAX_PROMOTION_LAG {
             return Ok(());
         }
         Err(match self.channels.peers.reach(id) {
@@ -253,7 +253,7 @@ impl Consensus {
         })
     }
 
-    /// Answers the changes that are complete, and follows new members.
+    /// Updates the links when the members or the leader change, and answers the requests whose change is complete.
     pub(super) fn follow_changes(&mut self, status: &Status) {
         let (at, _) = self.core.members();
         let follows = (at, at <= status.commit_index, status.leader);

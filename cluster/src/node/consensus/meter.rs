@@ -13,7 +13,7 @@ const MAX_OPEN: usize = 64;
 /// The heartbeats that no follower has answered yet.
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
-    /// The term and the round of the last one that was sent.
+    /// The term and the round of the last heartbeat that was sent.
     newest: (Term, u64),
     open: VecDeque<((Term, u64), Time)>,
 }
@@ -46,7 +46,7 @@ impl Heartbeats {
     }
 }
 
-/// Records a wake-up at which the actor has taken so many messages from its mailbox.
+/// Records the batch size and the mailbox's depth at a wake-up at which the actor took `taken` messages.
 pub(super) fn wake_up(taken: usize, mailbox: &Mailbox, metrics: &Metrics) {
     if taken > 0 {
         metrics.batch.observe(taken as f64);

@@ -45,17 +45,17 @@ use upkeep::merged;
 /// How often a follower reports its digest to the leader, and the log writer retries a full disk.
 const HOUSEKEEPING: Duration = Duration::from_millis(100);
 
-/// The client of successive proposals that are not committed yet.
+/// One client's successive proposals, which are not committed yet.
 #[derive(Debug)]
 struct PendingWrite {
-    /// The first of the entries.
+    /// The log index of the first proposal.
     index: LogIndex,
     term: Term,
     reply: WriteReply,
     proposed_at: Time,
 }
 
-/// A read that has no index yet.
+/// A read that waits for its read index.
 #[derive(Debug)]
 struct PendingRead {
     query: Query,
@@ -85,7 +85,7 @@ pub(crate) struct Consensus {
     channels: Channels,
     /// Proposals in the order of their indexes.
     writes: VecDeque<PendingWrite>,
-    /// Ordered, so that a simulated node refuses them in the same order each time it stops.
+    /// Reads that wait for a read index. The map is ordered, so that a stopping simulated node refuses them in a fixed order.
     reads: BTreeMap<ReadContext, PendingRead>,
     next_read: u64,
     /// Appends that did not fit into the writer's queue. The core's bounds limit them.
@@ -94,7 +94,7 @@ pub(crate) struct Consensus {
     backlog: Option<Work>,
     /// The applied index that this replica last reported to the leader.
     reported: LogIndex,
-    /// After a stall, the core handles no timeouts before this time.
+    /// After the process was paused, the core handles no timeouts before this time.
     grace: Option<Time>,
     next_housekeeping: Time,
     /// Whether this replica transfers its leadership because it is about to stop.
@@ -106,9 +106,9 @@ pub(crate) struct Consensus {
     /// When each follower last said that a read of its disk hangs.
     hanging_reads: BTreeMap<NodeId, Time>,
     recent_commits: freshness::RecentCommits,
-    /// The earliest time of the next transfer because of this replica's disk.
+    /// The earliest time at which trouble with this replica's disk may start another transfer of leadership.
     next_hand_over: Time,
-    /// What the links follow: the entry with the members, whether it is committed, and the leader.
+    /// What the links were last updated for: the index of the members' entry, whether it is committed, and the leader.
     followed: (LogIndex, bool, Option<NodeId>),
     /// The change of members that has not begun yet.
     asked_change: Option<AskedChange>,
@@ -183,7 +183,7 @@ impl Consensus {
                     }
                     self.handing_over = true;
                 }
-                // Before the mailbox, which may never be empty.
+                // Poll this channel before the mailbox, which may never be empty and would starve it.
                 Some((follower, compared)) = self.channels.compared.recv() => {
                     self.divergence.note(follower, compared);
                 }
@@ -350,7 +350,7 @@ impl Consensus {
             ProposeRefusal::NotLeader { leader: None } | ProposeRefusal::Transferring => {
                 Refusal::NoLeader
             }
-            ProposeRefusal::Overloaded => self.too_many_open(writes),
+            ProposeRefusal::Overloaded => self.refuse_as_overloaded(writes),
         })
     }
 
@@ -451,7 +451,7 @@ impl Consensus {
         }
     }
 
-    /// Takes the clients of the proposals up to `through`.
+    /// Removes and returns the pending writes up to the index `through`. Splits a write that is only partly committed.
     fn committed_writes(&mut self, through: LogIndex, now: Time) -> Vec<CommittedWrite> {
         let mut writes = Vec::new();
         while let Some(mut write) = self.writes.pop_front_if(|write| write.index <= through) {

@@ -14,10 +14,9 @@ use crate::node::shared::state::Applied;
 use crate::raft::{Committed, Entry, Fetch, LogIndex, NodeId, PeerProgress, Role};
 use crate::time::Time;
 
-/// If a timer fires this much too late, the process was stopped. Messages that its peers have sent
-/// meanwhile may still be in the sockets.
+/// If a timer fires this much too late, the process was paused. Its peers' messages may still wait in the sockets.
 const STALL: Duration = Duration::from_millis(100);
-/// How long the links then get to deliver these messages before the core handles timeouts.
+/// After a pause of the process, how long the links get to deliver waiting messages before the core handles timeouts.
 const STALL_GRACE: Duration = Duration::from_millis(30);
 /// A leader that cannot read or write its log transfers its leadership, but not again within
 /// this time. Otherwise two such replicas would pass the leadership to and fro.
@@ -27,7 +26,7 @@ const MAX_BACKLOG_BYTES: usize = 16 << 20;
 
 /// Why a leader hands its leadership over.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-pub(super) enum Why {
+pub(super) enum HandOverReason {
     #[error("this replica stops")]
     Stops,
     #[error("this replica cannot read its log")]
@@ -37,8 +36,8 @@ pub(super) enum Why {
 }
 
 impl Consensus {
-    /// Lets the core handle timeouts. ⚠ This happens after the peers' messages of the same wake-up, and
-    /// not at once after the process was stopped for a while.
+    /// Lets the core handle timeouts. ⚠ The actor calls this after the peers' messages of the same wake-up. If the
+    /// process was paused, the timeouts wait for [`STALL_GRACE`].
     pub(super) fn handle_timeouts(&mut self) {
         let now = self.context.now();
         match self.grace {
@@ -95,9 +94,8 @@ impl Consensus {
             Err(LogError::NotThere(_)) => Vec::new(),
             Err(error) => {
                 tracing::error!(peer, first, "cannot read the log for a follower: {error}");
-                // Another replica may be able to read them, and there may be no majority
-                // without this follower.
-                self.hand_over_unless_recent(now, Why::CannotRead);
+                // Hand over: another replica may be able to read these entries, and a majority may need this follower.
+                self.hand_over_unless_recent(now, HandOverReason::CannotRead);
                 Vec::new()
             }
         };
@@ -126,16 +124,16 @@ impl Consensus {
         self.shorten_log(now);
         self.publish_majority_space(now);
         self.report_hanging_reads(now);
-        self.give_way_if_refusing(now);
+        self.hand_over_if_refusing_writes(now);
         self.judge_digests(now);
-        self.look_after_peers(now);
+        self.report_peer_problems(now);
         let view = *self.channels.view.borrow();
         if view.role == Role::Leader {
             self.offer_checkpoint();
             if self.handing_over {
-                self.hand_over(now, Why::Stops);
+                self.hand_over(now, HandOverReason::Stops);
             } else if self.is_held_up_by_read(now) {
-                self.hand_over_unless_recent(now, Why::CannotRead);
+                self.hand_over_unless_recent(now, HandOverReason::CannotRead);
             }
         } else if let Some(leader) = view.leader {
             let Applied { index, digest } = *self.channels.applied.borrow();
@@ -174,7 +172,7 @@ impl Consensus {
     }
 
     /// Transfers the leadership because of this replica's disk, unless it has just tried that.
-    pub(super) fn hand_over_unless_recent(&mut self, now: Time, why: Why) {
+    pub(super) fn hand_over_unless_recent(&mut self, now: Time, why: HandOverReason) {
         if now >= self.next_hand_over {
             self.hand_over(now, why);
         }
@@ -184,9 +182,9 @@ impl Consensus {
         }
     }
 
-    /// Transfers the leadership to a voter that has all committed entries, and space if possible. It chooses another one in each
-    /// term, because a peer that cannot read its log either gives the leadership back.
-    fn hand_over(&mut self, now: Time, why: Why) {
+    /// Transfers the leadership to a voter that has all committed entries, preferably one with disk space. The choice
+    /// rotates with the term, because a peer that cannot read its log either would hand the leadership back.
+    fn hand_over(&mut self, now: Time, why: HandOverReason) {
         let status = self.core.status();
         let mut candidates = status.peers;
         let voters = &self.core.members().1.configuration.voters;
@@ -220,8 +218,8 @@ pub(super) fn merged(mut backlog: Work, work: Work, durable: LogIndex) -> Work {
                 let contiguous =
                     later.entries.first().map(|entry| entry.index) == Some(earlier.through + 1);
                 if !contiguous {
-                    // The core has left the entries in between to the log, so they and all earlier ones
-                    // are durable.
+                    // The core omits entries only if they are durable, so the applier can read the gap and all earlier
+                    // entries from the log.
                     entries.clear();
                 }
                 entries.extend(later.entries);

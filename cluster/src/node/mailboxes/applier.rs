@@ -10,16 +10,16 @@ use crate::time::Time;
 
 /// The most waiting messages from the consensus actor, which keeps further ones itself.
 pub(crate) const WORK_CAPACITY: usize = 64;
-/// The most waiting requests of others; more are refused with 503.
+/// The most requests that wait for the applier, such as local reads; more are refused with 503.
 pub(crate) const READS_CAPACITY: usize = 4096;
 /// The most listeners in the channel, and the most parked ones; more are refused with 503. Those of cancelled subscriptions
 /// count until the next sweep.
 pub(crate) const LISTENERS_CAPACITY: usize = 2 * MAX_SUBSCRIPTIONS;
 
-/// The client of successive committed entries, which gets their outcomes.
+/// One client's successive committed entries, with the channel for their outcomes.
 #[derive(Debug)]
 pub(crate) struct CommittedWrite {
-    /// The first of the entries.
+    /// The log index of the first entry.
     pub(crate) index: LogIndex,
     pub(crate) term: Term,
     pub(crate) reply: WriteReply,
@@ -30,7 +30,7 @@ pub(crate) struct CommittedWrite {
 pub(crate) struct ReadyRead {
     pub(crate) query: Query,
     pub(crate) index: LogIndex,
-    /// Whether other replicas may have applied later entries when the read began.
+    /// Whether the read has no read index, so that other replicas may have applied later entries when it began.
     pub(crate) is_local: bool,
     pub(crate) reply: ReadReply,
 }
@@ -43,15 +43,15 @@ pub(crate) struct Work {
     /// The last committed entry that is durable on this replica. Entries may be committed before this
     /// replica's disk has them.
     pub(crate) durable: LogIndex,
-    /// How many further entries the leader has committed.
+    /// How many entries the leader has committed beyond this replica's commit index.
     pub(crate) lag: u64,
-    /// The clients of these entries, in order.
+    /// The clients that wait for the entries in `committed`, in log order.
     pub(crate) writes: Vec<CommittedWrite>,
     /// Reads whose read index is known.
     pub(crate) reads: Vec<ReadyRead>,
 }
 
-/// A request of another part of the node.
+/// A request to the applier from another part of the node.
 #[derive(Debug)]
 pub(crate) enum Ask {
     /// A read that needs no read index.

@@ -24,10 +24,10 @@ const COMPLETIONS_CAPACITY: usize = 64;
 /// The most waiting peer messages. The links wait while the lane is full, so further ones stay in their connections.
 const PEERS_CAPACITY: usize = 512;
 
-/// Places in the clients' lane beyond the size of the mailbox. So the status, operators and retention get through overload.
-const SPARE_PLACES: usize = 16;
+/// Extra slots in the clients' lane, so that status requests, changes of members and drops get through an overload.
+const EXTRA_SLOTS: usize = 16;
 
-/// The refusal of a request that finds no room.
+/// The refusal for a request that does not fit into the mailbox.
 pub(crate) const FULL: Refusal = Refusal::Overloaded("the mailbox is full");
 
 /// An input of the consensus actor.
@@ -35,7 +35,7 @@ pub(crate) const FULL: Refusal = Refusal::Overloaded("the mailbox is full");
 pub(crate) enum Input {
     /// The log writer has made batches durable.
     Completed(Completion),
-    /// A peer has sent a message. If it leads, its lease relies on this promise.
+    /// A peer has sent a message. If the peer leads, its lease needs this replica to grant no vote for `promise`.
     Peer {
         from: NodeId,
         message: Message,
@@ -59,11 +59,11 @@ pub(crate) enum Input {
     ReadHangs(NodeId),
     /// A command that drops messages. It is proposed even if the disk is full, because it frees space.
     ProposeDrop { command: Bytes, reply: WriteReply },
-    /// A follower has got so many bytes of a checkpoint.
+    /// The follower `peer` has been sent the first `bytes` bytes of a checkpoint.
     SentCheckpoint { peer: NodeId, bytes: u64 },
-    /// The leader says that this replica is an older copy.
+    /// The leader says that this replica's data directory is an older copy, which has lost acknowledged entries.
     StaleCopy(StaleCopy),
-    /// A peer says that the members which were committed at this index do not include this replica.
+    /// A peer says that the configuration committed at the index `at` does not include this replica.
     Removed { at: LogIndex },
     /// A client has sent a request.
     Client(ClientInput),
@@ -96,7 +96,7 @@ pub(crate) enum ClientInput {
 }
 
 impl Input {
-    /// How many messages this counts for. The bounds and the metrics count each write.
+    /// The input's weight in the mailbox's bounds and metrics: the number of its writes, or 1 for any other input.
     pub(crate) fn weight(&self) -> usize {
         match self {
             Input::Client(ClientInput::Write { commands, .. }) => commands.len(),
@@ -104,7 +104,7 @@ impl Input {
         }
     }
 
-    /// Whether it counts towards the size of the mailbox.
+    /// Whether this input is a client's write or read. Only those count towards the size of the mailbox.
     fn is_request(&self) -> bool {
         matches!(
             self,
@@ -140,16 +140,16 @@ pub(crate) fn split_commands(commands: &mut Vec<Bytes>, count: usize) -> Vec<Byt
     commands.split_off(count)
 }
 
-/// What the lengths of the lanes do not tell.
+/// Counts of waiting requests. The lanes' lengths do not give them, because one message may hold several writes.
 #[derive(Debug, Default)]
 struct Waiting {
-    /// The weight of all requests.
+    /// The total weight of the waiting writes and reads.
     requests: AtomicUsize,
-    /// The writes that have no place of their own in a lane, because they share a message with another one.
+    /// The waiting writes beyond the first one of each message. They take no slot in a lane.
     extra_writes: AtomicUsize,
 }
 
-/// The sending side of each lane. With a plain queue, all are the same.
+/// The sending side of each lane. With a plain queue, all three senders feed the same channel.
 #[derive(Clone, Debug)]
 pub(crate) struct Lanes {
     pub(crate) completions: mpsc::Sender<Input>,
@@ -161,8 +161,8 @@ pub(crate) struct Lanes {
 }
 
 impl Lanes {
-    /// Puts a request into the lane of the clients. If only the first writes of a message fit, it refuses the others, and
-    /// returns their number. So a message may have more writes than the mailbox holds.
+    /// Puts a request into the clients' lane. If only the first writes of a message fit, refuses the others and returns
+    /// how many were refused. So a message may have more writes than the mailbox holds.
     pub(crate) fn ask(&self, mut input: Input) -> Result<usize, TrySendError<()>> {
         let place = self.clients.try_reserve()?;
         if !input.is_request() {
@@ -193,13 +193,13 @@ struct Lane {
     rest: Option<Input>,
 }
 
-/// The receiving side.
+/// The receiving side of all lanes, from which the consensus actor takes its inputs.
 #[derive(Debug)]
 pub(crate) struct Mailbox {
-    /// In order of priority.
+    /// The lanes, the most urgent one first.
     lanes: Vec<Lane>,
     waiting: Arc<Waiting>,
-    /// The most weight to take at a wake-up.
+    /// The most input to take at one wake-up, measured by [`Input::weight`].
     batch: usize,
     /// Whether timeouts are handled before clients' requests.
     pub(crate) prioritised: bool,
@@ -218,10 +218,10 @@ pub(crate) fn mailbox(kind: Kind, bounds: Bounds) -> (Lanes, Mailbox) {
         Kind::Lanes => [
             lane(COMPLETIONS_CAPACITY),
             lane(PEERS_CAPACITY),
-            lane(size + SPARE_PLACES),
+            lane(size + EXTRA_SLOTS),
         ],
         Kind::Fifo => {
-            let all = lane(COMPLETIONS_CAPACITY + PEERS_CAPACITY + size + SPARE_PLACES);
+            let all = lane(COMPLETIONS_CAPACITY + PEERS_CAPACITY + size + EXTRA_SLOTS);
             [all.clone(), all.clone(), all]
         }
     };
@@ -268,7 +268,7 @@ impl Mailbox {
                     let weight = input.weight();
                     room -= weight;
                     requests += if input.is_request() { weight } else { 0 };
-                    // The rest takes the place of its message.
+                    // Writes that were split off stay in the lane as one message, whose first write is no longer an extra one.
                     extra_writes += weight - usize::from(rest.is_none());
                     inputs.push(input);
                     next = (room > 0).then(|| queue.try_recv().ok()).flatten();

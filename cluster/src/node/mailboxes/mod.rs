@@ -1,5 +1,5 @@
-//! The messages between the actors, and the bounds of their mailboxes. Each file but `writes` has those of one receiver. An actor imports
-//! these instead of the actor that it talks to.
+//! The messages between the actors, and the bounds of their mailboxes. Each file except `writes` has the messages for one
+//! actor. A sender imports these types instead of the receiving actor.
 
 pub(crate) mod applier;
 pub(crate) mod consensus;
@@ -17,7 +17,7 @@ pub(crate) const IMAGES_CAPACITY: usize = 1;
 /// The most waiting messages about the transfer of a checkpoint: the open requests of eight followers. Others are lost, and the
 /// leader offers its checkpoint again.
 pub(crate) const TRANSFERS_CAPACITY: usize = 128;
-/// The most waiting comparisons of followers' digests: one for each. The next comparison replaces a lost one.
+/// The most waiting comparisons of digests: one for each follower. The next comparison replaces a lost one.
 pub(crate) const COMPARED_CAPACITY: usize = MAX_MEMBERS;
 
 /// How a follower's digest at an index compares with this replica's.

@@ -16,6 +16,6 @@ pub(crate) struct Queued {
     pub(crate) append: Option<Append>,
     /// Where the log begins from now on, if that changes.
     pub(crate) beginning: Option<Beginning>,
-    /// When the consensus actor handed it over.
+    /// When the consensus actor queued this append.
     pub(crate) at: Time,
 }

@@ -1,13 +1,13 @@
 //! How the results of writes get back to their client. Writes that were sent together are answered together.
 //!
-//! The core may refuse the later ones of them, or commit them later. Their reply is then split, and the results of the first
-//! part say where those of the next one arrive.
+//! The core may refuse the later writes of a group, or commit them later. The group's reply is then split, and the
+//! results of the first part carry the channel for those of the next part.
 
 use tokio::sync::oneshot;
 
 use crate::http::{Refusal, WriteResult};
 
-/// Makes the reply for `count` successive writes, and the end at which their client waits.
+/// Makes the channel for the results of `count` successive writes: its sender, and the receiver for the client.
 pub(crate) fn write_reply(count: usize) -> (WriteReply, WriteResults) {
     let (sender, receiver) = oneshot::channel();
     let reply = WriteReply {

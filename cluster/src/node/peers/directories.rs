@@ -16,7 +16,7 @@ type Directories = BTreeMap<NodeId, String>;
 /// The record of a replica that was seen with two directories. No directory has this id, so the replica is refused.
 const SEVERAL: &str = "several";
 
-/// How the record of a peer compares with the directory that it names.
+/// How this replica's record of a peer's data directory compares with the directory that the peer names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Record {
     Missing,
@@ -29,7 +29,7 @@ fn lock(local: &Local) -> MutexGuard<'_, KnownPeers> {
     known_peers.expect("no holder of this lock panics")
 }
 
-/// Changes the records, and lets the links pass new ones on.
+/// Applies `change` to the known directories. If it adds any, wakes the links, which send them to their peers.
 fn update<T>(local: &Local, change: impl FnOnce(&mut KnownPeers) -> T) -> T {
     let mut known = lock(local);
     let before = known.directories().len();
@@ -56,7 +56,7 @@ pub(super) fn of_peer(local: &Local, peer: NodeId) -> Option<String> {
     known.filter(|directory_id| directory_id != SEVERAL)
 }
 
-/// What this replica has recorded about a peer that names this directory.
+/// Compares the directory that a peer names with the one that this replica has recorded for that peer.
 pub(super) fn compare(local: &Local, peer: NodeId, directory_id: &str) -> Record {
     match lock(local).directories().get(&peer) {
         None => Record::Missing,
@@ -72,7 +72,7 @@ pub(super) fn knows_a_voter(local: &Local, members: &Members) -> bool {
 }
 
 /// Waits until this replica knows more than `told` directories, and returns all of them.
-pub(super) async fn news(local: &Local, told: usize) -> Directories {
+pub(super) async fn wait_for_more(local: &Local, told: usize) -> Directories {
     loop {
         let more = local.more_peers.notified();
         let known = lock(local).directories().clone();
@@ -83,8 +83,8 @@ pub(super) async fn news(local: &Local, told: usize) -> Directories {
     }
 }
 
-/// Learns the directories that a peer knows. Returns false if it cannot record them, for example on a full disk. The peer
-/// must then connect again, and repeat them.
+/// Records the directories that a peer knows. Returns false if they cannot be stored, for example on a full disk. The
+/// peer must then connect again, and repeat them.
 pub(super) fn learn(local: &Local, from: NodeId, theirs: Directories) -> bool {
     let (id, members) = (local.context.id, local.context.shared.members());
     let corrected = update(local, |known| {
@@ -92,7 +92,7 @@ pub(super) fn learn(local: &Local, from: NodeId, theirs: Directories) -> bool {
     });
     match corrected {
         Ok(false) => {}
-        // This ends the connections of the wrong peer.
+        // A record was corrected. The restart closes the connections of the peer whose directory was wrong.
         Ok(true) => local.context.fatal.start_again(format!(
             "replica {from} knows that a peer has lost its data directory"
         )),
@@ -104,7 +104,7 @@ pub(super) fn learn(local: &Local, from: NodeId, theirs: Directories) -> bool {
     true
 }
 
-/// Decides what replica `id` records when a peer tells it `theirs`.
+/// Returns the records that replica `id` adds or changes when a peer sends it the directories `theirs`.
 fn to_record(
     id: NodeId,
     members: &Members,
@@ -117,11 +117,11 @@ fn to_record(
         Some(own) if *own == told => None,
         // ⚠ Either directory may be the lost one, and an entry that this replica lacks may have promoted the peer.
         Some(_) if !members.is_voter(peer) => Some((peer, SEVERAL.to_owned())),
-        // A voter has learned the right directory before the entry that lets the peer vote.
+        // Keep the record: a voter learns the right directory before it gets the entry that lets the peer vote.
         Some(_) if members.is_voter(id) => None,
         // Keep the record. Otherwise it would alternate between `SEVERAL` and a directory, with a restart each time.
         Some(own) if own == SEVERAL || told == SEVERAL => None,
-        // A new replica may have met the peer before it heard from any other voter.
+        // Take the sender's record: as a new replica, this one may have met the peer before any other voter.
         Some(_) => Some((peer, told)),
     });
     news.collect()

@@ -46,7 +46,7 @@ pub(super) enum ConnectError {
 }
 
 impl ConnectError {
-    /// Whether something has answered, and no connection came of it.
+    /// Whether the address has answered, but the handshake was refused or invalid.
     pub(super) fn is_refusal(&self) -> bool {
         matches!(
             self,
@@ -97,7 +97,7 @@ enum Refusal {
 }
 
 impl Refusal {
-    /// The reason in the metrics.
+    /// The `reason` label of this refusal in the metrics.
     fn reason(&self) -> &'static str {
         match self {
             Refusal::Cluster { .. } | Refusal::LockedOut { .. } => "wrong-cluster",
@@ -116,8 +116,8 @@ pub(super) struct Connection {
     pub(super) newest_kind: u8,
 }
 
-/// Connects to `peer`, of any version. With `says_address`, this replica says where the peer can connect to it: the peer may
-/// have missed the change that made this replica a member.
+/// Connects to `peer`, whichever version it runs. With `says_address`, the hello includes this replica's address, because
+/// the peer may have missed the change that made this replica a member.
 pub(super) async fn connect(
     local: &Local,
     peer: NodeId,
@@ -172,7 +172,7 @@ async fn introduce(
         .await
         .map_err(|_| ConnectError::HandshakeTimeout)??;
     if let Some(theirs) = welcome.status()
-        && !member_status::act_on(local, theirs, Dialler::ThisReplica)
+        && !member_status::handle_peer_status(local, theirs, Dialler::ThisReplica)
     {
         // The node is ending.
         return std::future::pending().await;
@@ -217,7 +217,7 @@ pub(super) async fn welcome(
     let checked = match &hello.status {
         Some(theirs)
             if hello.to == local.context.id
-                && !member_status::act_on(local, theirs, Dialler::Peer) =>
+                && !member_status::handle_peer_status(local, theirs, Dialler::Peer) =>
         {
             Err(Refusal::Lost(hello.to))
         }
@@ -235,7 +235,9 @@ pub(super) async fn welcome(
             metrics.reject_peer(refusal.reason());
             let reason = refusal.to_string();
             // A removed replica tries again until it is stopped.
-            if matches!(refusal, Refusal::NotAMember(_)) || !is_news(local, hello.from, &reason) {
+            if matches!(refusal, Refusal::NotAMember(_))
+                || !note_refusal_if_new(local, hello.from, &reason)
+            {
                 tracing::debug!(peer = hello.from, "a peer was refused: {refusal}");
             } else {
                 tracing::warn!(peer = hello.from, "a peer was refused: {refusal}");
@@ -255,7 +257,7 @@ pub(super) async fn welcome(
     }
     if let Some(address) = hello.peer {
         let met = Input::Met(hello.from, address);
-        // If the lane is full, a stranger gets no answers, and connects again.
+        // If the lane is full, this replica opens no link to the unknown peer, which gets no answers and connects again.
         let _ = local.context.lanes.peers.try_send(met);
     }
     Some(hello.from)
@@ -264,14 +266,14 @@ pub(super) async fn welcome(
 /// Counts a connection on the peer port whose TLS handshake has failed, and logs a new reason.
 pub(super) fn note_failed_tls(local: &Local, error: &io::Error) {
     local.context.metrics.reject_peer("tls");
-    // No replica has the id 0.
-    if is_news(local, 0, &error.to_string()) {
+    // The peer is unknown, so record the reason under the id 0, which no replica has.
+    if note_refusal_if_new(local, 0, &error.to_string()) {
         tracing::warn!("a connection on the peer port was refused: {error}");
     }
 }
 
 /// Records why a peer was refused. Returns whether the reason differs from the last one.
-fn is_news(local: &Local, peer: NodeId, reason: &str) -> bool {
+fn note_refusal_if_new(local: &Local, peer: NodeId, reason: &str) -> bool {
     let mut refusals = local
         .refusals
         .lock()
@@ -304,7 +306,7 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
     }
     let shared = &local.context.shared;
     let is_member = shared.members().contains(hello.from);
-    // A replica that was away for long may know none of the present members. One that has a leader knows them.
+    // Admit an unlisted peer only without a leader: after a long absence, this replica may know no present member.
     let may_be_new = hello.peer.is_some() && !shared.has_leader.load(Ordering::Relaxed);
     if !(is_member || (may_be_new && is_related(local, hello))) {
         return Err(Refusal::NotAMember(hello.from));
@@ -312,8 +314,8 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
     Ok(directories::check(local, hello.from, &hello.directory_id)?)
 }
 
-/// Whether a stranger can be a member that this replica has missed. ⚠ Otherwise it may be of another cluster with the same id,
-/// to which an operator has added this address. Its log would overwrite this one.
+/// Whether an unlisted peer can be a member whose addition this replica has missed. ⚠ If not, the peer may belong to
+/// another cluster with the same id, to which an operator has added this address. Its log would overwrite this replica's.
 fn is_related(local: &Local, hello: &Hello) -> bool {
     let Some(theirs) = &hello.status else {
         // An earlier version does not say what it knows.

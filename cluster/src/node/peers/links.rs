@@ -33,7 +33,7 @@ pub(crate) use connect::accept;
 
 /// About how much to write to a connection at once, in bytes.
 const WRITE_BYTES: usize = 512 << 10;
-/// How long a peer may take to take bytes from a connection.
+/// How long a write to a connection may wait for the peer to accept the bytes.
 const IO_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Starts the link to `peer` and returns its outbox and its task. The link ends when the outbox is dropped and empty.
@@ -71,7 +71,7 @@ struct Link {
     /// The peer's address in the log.
     address: String,
     frames: Outgoing,
-    /// Whether the peer may not know this replica, because it has refused it.
+    /// Whether the peer has refused the last connection, and so may not know that this replica is a member.
     is_unknown: bool,
     rng: StdRng,
 }
@@ -92,14 +92,14 @@ impl Link {
             // The announcement is sent together with the first frame.
             announcement.encode(&mut buffer);
         }
-        let mut more_peers = pin!(directories::news(&self.local, 0));
+        let mut more_peers = pin!(directories::wait_for_more(&self.local, 0));
         let mut nothing = [0; 1];
         loop {
             let first = tokio::select! {
                 biased;
-                // ⚠ This comes first, so the peer knows a replica's directory before the entry that lets it vote.
+                // ⚠ Send directories first, so that the peer knows a replica's directory before the entry that lets it vote.
                 known = &mut more_peers => {
-                    more_peers.set(directories::news(&self.local, known.len()));
+                    more_peers.set(directories::wait_for_more(&self.local, known.len()));
                     Frame::Directories(known)
                 }
                 frame = self.frames.next() => match frame {
@@ -165,11 +165,11 @@ async fn receive_frames(
     }
 }
 
-/// Passes a peer's frame to the actor that handles it. `promise` is what the peer needs when it leads. Returns whether the
-/// connection may go on.
+/// Passes a peer's frame to the actor that handles it. `promise` is how long the peer's lease needs this replica to grant
+/// no vote. Returns whether the connection may stay open.
 ///
-/// It waits for the consensus actor, which never blocks. The other actors may wait for a disk, so their frames are dropped if
-/// they find no room.
+/// Waits for space in the mailbox of the consensus actor, which never blocks. The other actors may wait for a disk, so
+/// their frames are dropped if their mailboxes are full.
 async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Duration) -> bool {
     let context = &local.context;
     let to_consensus = async |input| context.lanes.peers.send(input).await.is_err();
@@ -177,7 +177,7 @@ async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Durati
         Frame::Raft(message) => {
             let campaigns = matches!(message.body, Body::RequestVote { pre_vote: true, .. });
             if campaigns && context.shared.is_stranger(from) {
-                // The sender has missed its removal. It learns of it in its next handshake.
+                // The sender does not know that it was removed. Close the connection, so that its next handshake tells it.
                 return false;
             }
             let input = Input::Peer {

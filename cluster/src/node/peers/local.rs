@@ -13,14 +13,14 @@ use crate::node::settings::timing::Timing;
 use crate::node::shared::context::Context;
 use crate::raft::NodeId;
 
-/// What the links need of this node.
+/// The state of this node that all its links share.
 #[derive(Debug)]
 pub(crate) struct Local {
     pub(crate) context: Context,
     pub(crate) identity: Identity,
     pub(crate) data_dir: PathBuf,
     pub(crate) timing: Timing,
-    /// The replicas' addresses in the options. Those in the log come first.
+    /// The replicas' addresses from the options. A link tries the address in the log first.
     pub(crate) given_addresses: BTreeMap<NodeId, String>,
     /// The addresses that each peer has named as its own.
     pub(crate) named_addresses: Mutex<BTreeMap<NodeId, Vec<String>>>,
@@ -30,12 +30,12 @@ pub(crate) struct Local {
     /// Tells the links that `known_peers` has grown. A `watch` channel would wake them in random order, so a simulation
     /// could not be repeated.
     pub(crate) more_peers: Notify,
-    /// The mark in the data directory, if the directory is a stale copy.
+    /// The content of the file that marks the data directory as an older copy; none if there is no such mark.
     pub(crate) stale_copy: Mutex<Option<StaleCopy>>,
     /// Why each peer was last refused. A reason is logged once.
     pub(crate) refusals: Mutex<BTreeMap<NodeId, String>>,
-    /// The way to the applier.
+    /// The channel for requests to the applier.
     pub(crate) asks: mpsc::Sender<Ask>,
-    /// The way to the actor that sends and receives checkpoints.
+    /// The channel to the actor that sends and receives checkpoints.
     pub(crate) transfers: mpsc::Sender<(NodeId, Transfer)>,
 }

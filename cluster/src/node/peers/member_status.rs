@@ -1,8 +1,8 @@
 //! What peers tell a replica about itself: that its data directory is lost or an older copy, or that it was removed.
 //!
-//! ⚠ A peer can be wrong. It may have lost its own directory, have met an emptied replica first, or belong to another cluster
-//! with the same id. So a replica believes only a voter whose own directory does not contradict the records. That the peer
-//! calls itself a voter is not enough: [`is_witness`] says who else must confirm it.
+//! ⚠ A peer can be wrong. It may have lost its own directory, have met an emptied replica first, or belong to another
+//! cluster with the same id. So a replica believes only a voter whose directory does not contradict the replica's
+//! records. The peer's own claim to be a voter is not enough: [`is_witness`] has the further conditions.
 
 use super::addresses;
 use super::directories::{self, Record};
@@ -25,7 +25,7 @@ enum Finding {
     Removed,
 }
 
-/// Who has opened the connection.
+/// Which side has opened the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Dialler {
     ThisReplica,
@@ -58,8 +58,8 @@ pub(super) fn status_for(local: &Local, peer: NodeId) -> MemberStatus {
     }
 }
 
-/// The index of committed members to tell `peer`; 0 if there is none. A restarted replica knows of no commit until it has a
-/// leader, and an outgrown copy may be the reason why it has none.
+/// The index of a committed configuration to report to `peer`; 0 if none is known. A restarted replica knows of no commit
+/// until it has a leader, which an outgrown copy may prevent. So it falls back on the previous configuration.
 fn settled_at(roster: &Roster, peer: NodeId) -> LogIndex {
     if roster.is_committed {
         return roster.at;
@@ -81,8 +81,8 @@ fn role(members: &Members, id: NodeId) -> MemberRole {
     }
 }
 
-/// Acts on what a peer says. Returns false if this replica ends because of it.
-pub(super) fn act_on(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> bool {
+/// Acts on the status in a peer's handshake. Returns false if this replica must stop because of it.
+pub(super) fn handle_peer_status(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> bool {
     let context = &local.context;
     let (id, peer, roster) = (context.id, theirs.sender, context.shared.roster());
     let contact = Contact {
@@ -93,7 +93,7 @@ pub(super) fn act_on(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> 
     let cause = match find(&local.identity, &roster, contact, theirs) {
         None => return true,
         Some(Finding::Removed) => {
-            // If the lane is full, the next handshake repeats this.
+            // If the lane is full, the next handshake reports the removal again.
             let at = theirs.settled_at;
             let _ = context.lanes.peers.try_send(Input::Removed { at });
             return true;
@@ -118,7 +118,7 @@ pub(super) fn act_on(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> 
         reason.push_str(". If the peer belongs to another cluster, correct the address there, and delete lost.json here");
     }
     let lost = Lost { reason };
-    // ⚠ Otherwise the replica would serve again after each restart, until a peer reaches it.
+    // ⚠ Store the notice. Otherwise the replica would serve again after each restart, until a peer reaches it.
     if let Err(error) = lost.store(context.env.disk.as_ref(), &local.data_dir) {
         tracing::error!("{error}");
     }
@@ -126,7 +126,7 @@ pub(super) fn act_on(local: &Local, theirs: &MemberStatus, dialler: Dialler) -> 
     false
 }
 
-/// Decides what a peer's words mean for this replica.
+/// Decides whether a peer's status shows that this replica's directory is lost or outdated, or that it was removed.
 fn find(
     own: &Identity,
     roster: &Roster,
@@ -146,7 +146,7 @@ fn find(
         let is_believed = is_sure && is_witness(roster, contact, theirs);
         return is_believed.then_some(Finding::OtherDirectory);
     }
-    // The peer names this very directory, so it is no stranger.
+    // The peer knows this replica by its current directory, so the two have met before.
     if theirs.cluster_id != own.cluster_id || theirs.settled_at == 0 {
         return None;
     }
@@ -157,10 +157,10 @@ fn find(
     is_removed.then_some(Finding::Removed)
 }
 
-/// Whether a peer that knows this replica by another directory may stop it. ⚠ This replica's own log must list it as a voter.
+/// Whether a peer that knows this replica by another directory may stop it. ⚠ This replica's log must list the peer as a voter.
 ///
-/// The log of an emptied replica may list none of the present voters, and only they can stop it from acknowledging writes.
-/// So a replica that knows no other voter also believes a peer that has dialled it as one of its voters.
+/// There is one exception. An emptied replica's log may list none of the present voters, and only they can stop it from
+/// acknowledging writes. So a replica that knows no other voter also believes a peer that dials it and calls it a voter.
 fn is_witness(roster: &Roster, contact: Contact, theirs: &MemberStatus) -> bool {
     let is_claimed = contact.dialler == Dialler::Peer && theirs.receiver_role == MemberRole::Voter;
     roster.members.is_voter(theirs.sender) || (is_claimed && !contact.knows_a_voter)

@@ -1,4 +1,4 @@
-//! The links to the other members. They follow the changes of members.
+//! The links to the other members. Links are opened and closed as the members change.
 //!
 //! | file | subject |
 //! |---|---|
@@ -75,7 +75,7 @@ impl Peers {
         outboxes.get(&to).is_some_and(|outbox| outbox.send(frame))
     }
 
-    /// Whether the link to a peer reaches it.
+    /// The state of the connection to a peer.
     pub(crate) fn reach(&self, peer: NodeId) -> Reach {
         let outboxes = self.outboxes.borrow();
         outboxes.get(&peer).map(Outbox::reach).unwrap_or_default()
@@ -87,9 +87,9 @@ impl Peers {
         given.is_some_and(|given| given == address)
     }
 
-    /// Connects to new members. Once their entry is committed, it disconnects from former ones. ⚠ Not earlier: a leader that
-    /// removes itself needs the others' answers to commit that. The `leader` is never disconnected: a replica that was away
-    /// for long learns only from it that it is a member.
+    /// Connects to new members, and disconnects from former ones once their removal is committed. ⚠ Not earlier: a leader
+    /// that removes itself needs the others' answers to commit the removal. The link to `leader` always stays: a replica
+    /// that was away for long learns only from the leader that it is a member.
     pub(crate) fn follow(&mut self, roster: Roster, leader: Option<NodeId>) {
         let own = self.local.context.id;
         let all = roster.members.all();
@@ -127,8 +127,8 @@ impl Peers {
         self.connect_to_met(id);
     }
 
-    /// Makes sure that a replica without a leader can answer a message. ⚠ A candidate may need its vote although
-    /// its log does not list that candidate. A candidate whose connection is still open does not send its address again.
+    /// Opens a link to the sender of a message if this replica has no leader. ⚠ A candidate may need this replica's vote
+    /// although this replica's log does not list it. A candidate whose connection is still open does not resend its address.
     pub(crate) fn heard_from(&mut self, id: NodeId) {
         if !self.local.context.shared.has_leader.load(Ordering::Relaxed) {
             self.connect_to_met(id);

@@ -11,8 +11,8 @@ use crate::node::settings::bounds::MAX_WINDOW_BYTES;
 use crate::node::shared::metrics::Metrics;
 use crate::raft::{Body, Message, NodeId};
 
-/// The most waiting frames for one peer in each lane. While a thin link carries a window, a near majority can answer
-/// thousands of rounds of heartbeats, and each round has a frame for this peer too.
+/// The most waiting frames for one peer in each lane. While a slow link carries one window of entries, a nearby majority
+/// can answer thousands of rounds of heartbeats, and each round queues a frame for this peer too.
 const MAX_FRAMES: usize = 16 << 10;
 /// The most waiting entries for one peer, in bytes: a window of AppendEntries, and room for its last message and for pieces
 /// of a checkpoint.
@@ -40,7 +40,7 @@ pub(crate) enum Reach {
     At(String),
     /// Nothing answers at the peer's address, for this reason. The peer may be starting.
     NoAnswer(String),
-    /// Something else answers there, or the two replicas refuse each other, for this reason.
+    /// A program other than a replica answers at the address, or the two replicas refuse each other, for this reason.
     Refused(String),
 }
 
@@ -73,7 +73,7 @@ impl State {
 /// The outboxes of the links, by peer.
 pub(crate) type Outboxes = Arc<BTreeMap<NodeId, Outbox>>;
 
-/// The receiving side.
+/// The receiving side of an [`Outbox`], from which the link takes the frames to send.
 #[derive(Debug)]
 pub(super) struct Outgoing {
     urgent: mpsc::Receiver<Frame>,

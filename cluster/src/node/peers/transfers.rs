@@ -24,15 +24,15 @@ use crate::node::shared::state::Applied;
 use crate::raft::{LogIndex, NodeId, Term, Window};
 use crate::time::Time;
 
-/// The length of a piece, in bytes. It is the same in all versions, because a replica asks for pieces that follow unseen ones.
+/// The length of a piece, in bytes. All versions must use the same, because a replica computes offsets to ask ahead.
 const PIECE_BYTES: usize = 256 << 10;
 /// The most pieces that a replica asks for at once. A leader of an earlier version has space for no more requests.
 const MAX_OPEN_PIECES: usize = 16;
 /// The pause after each piece. With it, a transfer takes at most 50 MB a second from the leader's disk and network.
 const PAUSE: Duration = Duration::from_millis(5);
-/// If no piece has arrived for so long, the next offer makes the replica ask again.
+/// If no piece has arrived for this long, the leader's next offer makes the replica ask again.
 const LOST_AFTER: Duration = Duration::from_secs(1);
-/// If no peer has said anything about a checkpoint for so long, all unfinished transfers end. Their files take disk space.
+/// After this long without any message about a checkpoint, unfinished transfers end, because their files take disk space.
 const GIVEN_UP_AFTER: Duration = Duration::from_secs(60);
 
 /// The actor that sends and receives checkpoints.
@@ -103,7 +103,7 @@ impl Transfers {
         self.inbox.recv().await
     }
 
-    /// Removes the unfinished checkpoint. If it found no space, the next one gets the ballast's: it will free the whole log.
+    /// Removes the unfinished checkpoint. If it lacked space, releases the ballast: the next one will free the whole log.
     async fn discard_arriving(&mut self, found_no_space: bool) {
         self.arriving = None;
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
@@ -129,8 +129,8 @@ impl Transfers {
     }
 
     fn offered(&mut self, leader: NodeId, first: LogIndex) {
-        // ⚠ The log may reach so far since the offer was made. Otherwise a late offer would make the replica start again and
-        // again.
+        // ⚠ Ignore the offer if the log has reached `first` since it was made. Otherwise late offers would make the
+        // replica restart again and again.
         if self.committed() + 1 >= first {
             return;
         }
@@ -185,7 +185,7 @@ impl Transfers {
         if bytes < piece.length {
             self.sending.insert(peer, file);
         }
-        // If the lane is full, the next piece repeats this.
+        // If the lane is full, the next piece reports the progress again.
         let sent = Input::SentCheckpoint { peer, bytes };
         let _ = self.context.lanes.peers.try_send(sent);
         self.send(peer, Transfer::Piece(piece));
@@ -211,7 +211,7 @@ impl Transfers {
                 (self.context.blocking(receive).await?, Window::default())
             }
         };
-        // A piece may arrive twice. Only the first one leads to the next.
+        // A piece may arrive twice. Only the first copy is written and triggers further requests.
         if file.received() == piece.offset {
             let (index, length) = (piece.index, piece.length);
             file = self
@@ -240,7 +240,7 @@ impl Transfers {
         Ok(())
     }
 
-    /// Checks the whole checkpoint, and lets the node start again with it.
+    /// Verifies the received checkpoint, and restarts the node from it.
     async fn complete(&mut self, leader: NodeId, file: NewCheckpoint) -> io::Result<()> {
         let sessions = self.sessions;
         let observer = self.context.env.observer.clone();

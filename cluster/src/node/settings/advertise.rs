@@ -10,7 +10,7 @@ use crate::node::error::OptionsError;
 /// The address at which others reach a replica's HTTP server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Advertise {
-    /// This URL.
+    /// The URL that the user has given.
     Url(String),
     /// The address on which the server listens. If that means every address of the machine, the host of
     /// the replica's address for peers takes its place.
@@ -18,8 +18,8 @@ pub enum Advertise {
 }
 
 impl Advertise {
-    /// Returns the address for a URL from the user. One without a port gets that of its scheme, because other replicas dial
-    /// the URL's host and port as they are written.
+    /// Returns the address for a URL from the user. A URL without a port gets its scheme's default port, because other
+    /// replicas dial the URL's host and port as they are written.
     pub(crate) fn given(url: &str) -> Advertise {
         let url = url.trim_end_matches('/');
         let lacks_port = |uri: &Uri| uri.port().is_none() && uri.path() == "/";
@@ -31,7 +31,7 @@ impl Advertise {
         Advertise::Url(format!("{url}{port}"))
     }
 
-    /// Returns the URL of a replica whose address for peers is `peer`. It begins with `scheme`, unless it is given.
+    /// Returns the URL of a replica whose address for peers is `peer`. A derived URL begins with `scheme`; a given one is kept.
     pub(crate) fn url(&self, scheme: &str, peer: Option<&str>) -> Result<String, OptionsError> {
         let listen = match self {
             Advertise::Url(url) => return Ok(url.clone()),

@@ -1,11 +1,11 @@
 //! How much the actors take at once, and how much may wait for them.
 
-/// The default and the largest batch, in messages. So many requests fit into one AppendEntries, and take less than a
-/// millisecond, so that they do not delay heartbeats.
+/// The default and the largest batch, in messages. This many requests fit into one AppendEntries, and take less than a
+/// millisecond, so they do not delay heartbeats.
 pub const MAX_BATCH: usize = 1024;
 /// The default for the most client requests that wait in the consensus actor's mailbox.
 pub const DEFAULT_MAILBOX_SIZE: usize = 4096;
-/// The largest size of that mailbox, in requests.
+/// The largest allowed size of the consensus actor's mailbox, in requests.
 pub const MAX_MAILBOX_SIZE: usize = 65_536;
 /// The most proposals that are not committed yet, or not durable on the leader's own disk, in bytes.
 /// These are 100,000 messages of 128 bytes, far more than all clients together have open. The bound
@@ -21,7 +21,7 @@ pub(crate) const MAX_WINDOW_BYTES: usize = MAX_OPEN_BYTES;
 pub(crate) struct Bounds {
     /// The most messages that the consensus actor takes at a wake-up.
     pub(crate) batch: usize,
-    /// The most waiting client requests. More are refused with 503. Each write of a message counts.
+    /// The most waiting client requests; more are refused with 503. A message with several writes counts once for each.
     pub(crate) mailbox_size: usize,
     /// The most open proposals of clients, in bytes.
     pub(crate) open_bytes: usize,

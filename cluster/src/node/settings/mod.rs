@@ -15,9 +15,8 @@ use advertise::Advertise;
 use bounds::{Bounds, MAX_BATCH, MAX_MAILBOX_SIZE, MAX_OPEN_BYTES};
 use timing::Timing;
 
-/// How long a follower waits for its leader before it starts an election, at least, by default. A failover may take
-/// two seconds, even if the first election is split. A busy machine delays messages by far less than
-/// this.
+/// The default for the shortest election timeout. It lets a failover end within two seconds, even if the first election
+/// is split. A busy machine delays messages by far less than this.
 #[doc(hidden)]
 pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// The default size of a log segment, in bytes. It takes a few seconds to fill at full speed, so the next
@@ -57,7 +56,7 @@ pub struct Settings {
     pub id: NodeId,
     /// The id of the cluster.
     pub cluster_id: String,
-    /// The first members. Later the log has the members, and an address from here is tried only if the log's fails.
+    /// The initial members. Later the log defines the members, and an address from here is tried only if the logged one fails.
     pub members: Configuration,
     /// The data directory.
     pub data_dir: PathBuf,
@@ -118,15 +117,15 @@ impl StartOptions {
         self
     }
 
-    /// Sets the most messages that an actor takes at a wake-up, from 1 to [`MAX_BATCH`], which is the default. Another number
-    /// counts as the nearest of these. A smaller batch than the default also limits the entries in each sync of the log.
+    /// Sets the most messages that an actor takes at a wake-up, clamped to between 1 and [`MAX_BATCH`], which is the
+    /// default. A smaller batch than the default also limits the entries in each sync of the log.
     pub fn batch(mut self, messages: usize) -> Self {
         self.bounds.batch = messages.clamp(1, MAX_BATCH);
         self
     }
 
-    /// Sets the most client requests that wait for the consensus actor, from 1 to [`MAX_MAILBOX_SIZE`]. Another number counts as
-    /// the nearest of these. The default is [`DEFAULT_MAILBOX_SIZE`](super::DEFAULT_MAILBOX_SIZE).
+    /// Sets the most client requests that wait for the consensus actor, clamped to between 1 and [`MAX_MAILBOX_SIZE`].
+    /// The default is [`DEFAULT_MAILBOX_SIZE`](super::DEFAULT_MAILBOX_SIZE).
     pub fn mailbox_size(mut self, requests: usize) -> Self {
         self.bounds.mailbox_size = requests.clamp(1, MAX_MAILBOX_SIZE);
         self
@@ -150,9 +149,9 @@ impl StartOptions {
 /// messages applies. By default, all messages are kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Retention {
-    /// Keep at least so many of the newest messages.
+    /// Keep at least this many of the newest messages.
     pub messages: Option<u64>,
-    /// Keep at least so many bytes of the log.
+    /// Keep at least this many bytes of the log.
     pub bytes: Option<u64>,
 }
 
@@ -175,10 +174,10 @@ pub struct Limits {
     pub checkpoint_entries: u64,
     /// How many messages the cluster keeps.
     pub retention: Retention,
-    /// A leader keeps dropped entries for a follower that needs them until it has made no progress for so long, or until they
-    /// take too much of its disk.
+    /// How long a leader keeps dropped entries for a follower that needs them but makes no progress. The leader removes
+    /// them earlier if they take too much of its disk.
     pub follower_patience: Duration,
-    /// What sessions remember. ⚠ This is a part of the state machine, so all replicas need the same.
+    /// The limits of the chat's sessions. ⚠ They are part of the state machine, so all replicas need the same limits.
     pub sessions: SessionLimits,
 }
 
@@ -187,7 +186,7 @@ impl Default for Limits {
         Limits {
             raft_tail_bytes: 16 << 20,
             applier_tail_bytes: 32 << 20,
-            // Replaying these takes some 0.3 s.
+            // Replaying this many entries takes about 0.3 s.
             checkpoint_entries: 100_000,
             retention: Retention::default(),
             follower_patience: Duration::from_secs(60),

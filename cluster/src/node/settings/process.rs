@@ -20,8 +20,8 @@ pub struct NodeOptions {
     pub listen: SocketAddr,
     /// The address for peers.
     pub peer_listen: SocketAddr,
-    /// The first members, including this replica, with their addresses for peers. Later the log has the
-    /// members, and an address from here is tried only if the log's fails.
+    /// The initial members, including this replica, with their addresses for peers. Later the log defines the members,
+    /// and an address from here is tried only if the logged one fails.
     pub peers: BTreeMap<NodeId, String>,
     /// The data directory.
     pub data_dir: PathBuf,

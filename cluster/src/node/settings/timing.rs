@@ -8,17 +8,17 @@ use serde::{Deserialize, Serialize};
 
 use super::ELECTION_TIMEOUT;
 
-/// ⚠ No lease relies on a longer promise. Versions without a choice of timeouts give this promise and rely on it, so it must
-/// never change.
+/// ⚠ The longest time for which a lease needs followers to grant no vote. Versions with a fixed election timeout give and
+/// need exactly this promise, so it must never change.
 pub(crate) const LONGEST_PROMISE: Duration = Duration::from_millis(600);
-/// By default, a leader sends so many heartbeats in the shortest election timeout. All but the last may be late.
+/// By default, a leader sends this many heartbeats per shortest election timeout. Only one must arrive in time.
 const HEARTBEATS_PER_TIMEOUT: u32 = 6;
-/// A follower with a shorter timeout waits only for [`LONGEST_PROMISE`], however long its leader's timeout is.
+/// Caps the default heartbeat: a follower with a short timeout waits only [`LONGEST_PROMISE`], whatever its leader's is.
 const LONGEST_DERIVED_HEARTBEAT: Duration = Duration::from_millis(200);
-/// A busy machine or a slow sync can delay a replica for longer than this.
-const SHORTEST_WISE_TIMEOUT: Duration = Duration::from_millis(100);
-/// Requests wait about so long for a leader.
-pub(crate) const LONGEST_WISE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A shorter election timeout gets a warning, because a busy machine or a slow sync can delay a replica this long.
+const SHORTEST_ADVISED_TIMEOUT: Duration = Duration::from_millis(100);
+/// A longer election timeout gets a warning, because requests wait only about this long for a leader.
+pub(crate) const LONGEST_ADVISED_TIMEOUT: Duration = Duration::from_secs(5);
 /// The bound of [`Timing::longest_wait`]. It is above any round trip, and far below the time for which requests wait.
 const LONGEST_WAIT: Duration = Duration::from_millis(1500);
 /// Timers fire in steps of this length.
@@ -92,7 +92,7 @@ impl Default for ElectionTimeout {
 impl FromStr for ElectionTimeout {
     type Err = TimingError;
 
-    /// Reads `150ms-300ms`. One value means from that to twice as much.
+    /// Parses a range such as `150ms-300ms`. A single value gives the range from that value to twice as much.
     fn from_str(text: &str) -> Result<Self, TimingError> {
         match text.split_once(['-', '–']) {
             Some((shortest, longest)) => Self::new(duration(shortest)?, duration(longest)?),
@@ -159,7 +159,7 @@ impl From<ElectionTimeout> for Timing {
 }
 
 impl Timing {
-    /// Without a `heartbeat`, it is a sixth of the shortest timeout, and at most 200 ms.
+    /// Combines a timeout and a heartbeat. The default heartbeat is a sixth of the shortest timeout, and at most 200 ms.
     ///
     /// # Errors
     /// The heartbeat is not below the shortest timeout.
@@ -189,12 +189,12 @@ impl Timing {
             .unwrap_or(derived.min(LONGEST_DERIVED_HEARTBEAT))
     }
 
-    /// The promise of its followers on which this replica relies when it leads.
+    /// How long followers must promise to grant no vote, so that this replica's lease is safe when it leads.
     pub(crate) fn promise_for_lease(self) -> Duration {
         self.election_timeout.shortest.min(LONGEST_PROMISE)
     }
 
-    /// How long the bytes in flight to a peer may take to arrive and be stored. Heartbeats wait behind them on a thin link.
+    /// How long the bytes in flight to a peer may take to arrive and be stored. On a slow link, heartbeats wait behind them.
     pub(crate) fn longest_wait(self) -> Duration {
         (self.election_timeout.shortest * 3 / 4).min(LONGEST_WAIT)
     }
@@ -205,7 +205,7 @@ impl Timing {
         let ElectionTimeout { shortest, longest } = timeout;
         let of_timeout = [
             (
-                shortest < SHORTEST_WISE_TIMEOUT,
+                shortest < SHORTEST_ADVISED_TIMEOUT,
                 "is so short that a busy machine or a slow disk can depose a leader",
             ),
             (
@@ -217,7 +217,7 @@ impl Timing {
                 "is a narrow range, so replicas often campaign together and split the votes",
             ),
             (
-                longest > LONGEST_WISE_TIMEOUT,
+                longest > LONGEST_ADVISED_TIMEOUT,
                 "is so long that requests time out while a failed leader is replaced",
             ),
         ];

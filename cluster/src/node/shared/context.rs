@@ -16,7 +16,7 @@ pub(crate) struct Context {
     /// This replica.
     pub(crate) id: NodeId,
     pub(crate) env: Env,
-    /// The way to the consensus actor.
+    /// The sending side of the consensus actor's mailbox.
     pub(crate) lanes: Lanes,
     pub(crate) shared: Arc<Shared>,
     pub(crate) metrics: Arc<Metrics>,

@@ -10,7 +10,7 @@ use crate::node::settings::ELECTION_TIMEOUT;
 use crate::raft::LogIndex;
 use crate::time::Time;
 
-/// A replica is stalled if it has not answered for so long, or has stored nothing of what it lacks.
+/// A replica is stalled if for this long it has not answered, or has stored none of the entries that it lacks.
 pub(crate) const STALLED_AFTER: Duration = ELECTION_TIMEOUT.saturating_mul(2);
 /// A replica is behind if it lacks what was committed this long ago. An election takes about a second, and a read may take five.
 pub(crate) const BEHIND_AFTER: Duration = Duration::from_secs(3);
@@ -26,7 +26,7 @@ pub(crate) enum DiskTrouble {
     Hangs(Duration),
 }
 
-/// Who waits for a read of the disk.
+/// The purpose of a disk read: entries for the applier, or entries or a checkpoint for a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReadFor {
     Applier,
@@ -36,11 +36,11 @@ pub(crate) enum ReadFor {
 /// The facts by which a replica judges itself.
 #[derive(Debug, Default)]
 pub(crate) struct OwnHealth {
-    /// Whether the disk is full. The log writer sets this field and the next one.
+    /// Whether the disk is full. The log writer sets this field and `writing_since`.
     is_full: AtomicBool,
     /// When the current write began; none between writes.
     writing_since: RwLock<Option<Time>>,
-    /// When each read began that Raft or the state machine waits for. There is about one for each follower, and one for the applier.
+    /// The start and purpose of each unfinished disk read. There is about one for each follower, and one for the applier.
     reading_since: RwLock<Vec<(Time, ReadFor)>>,
     /// What the leader had committed [`BEHIND_AFTER`] ago; 0 if that is not known. The consensus actor sets it.
     fresh_from: AtomicU64,
@@ -51,24 +51,24 @@ impl OwnHealth {
         self.is_full.load(Ordering::Relaxed)
     }
 
-    /// Records whether the log's disk is full, and returns whether it was.
-    pub(crate) fn set_full(&self, is_full: bool) -> bool {
+    /// Records whether the log's disk is full, and returns the previous value.
+    pub(crate) fn swap_is_full(&self, is_full: bool) -> bool {
         self.is_full.swap(is_full, Ordering::Relaxed)
     }
 
-    /// Records that the log writer begins a write at this time, or that it has ended one.
+    /// Records when the log writer began its current write; none once the write has ended.
     pub(crate) fn set_writing_since(&self, since: Option<Time>) {
         *self.writing_since.write().expect(NO_PANIC) = since;
     }
 
-    /// Records that a read begins at this time. It lasts until the result is dropped.
+    /// Records that a read begins at `since`. The read counts as unfinished until the returned guard is dropped.
     pub(crate) fn begin_read(&self, since: Time, purpose: ReadFor) -> OpenRead<'_> {
         let read = (since, purpose);
         self.reading_since.write().expect(NO_PANIC).push(read);
         OpenRead(self, read)
     }
 
-    /// Says who waits for each read that has taken [`STALLED_AFTER`].
+    /// Returns the purpose of each unfinished read that has taken at least [`STALLED_AFTER`].
     pub(crate) fn hanging_reads(&self, now: Time) -> Vec<ReadFor> {
         let reads = self.reading_since.read().expect(NO_PANIC);
         let hanging = reads.iter().filter(|(at, _)| now >= *at + STALLED_AFTER);

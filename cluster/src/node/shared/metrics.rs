@@ -18,7 +18,7 @@ fn durations() -> Histogram {
     buckets(1e-5, 1.6, 32)
 }
 
-/// The bounds are labels that people read, so they are rounded to three digits.
+/// Makes a histogram with exponential buckets. People read the bounds as labels, so they are rounded to three digits.
 fn buckets(first: f64, factor: f64, count: u16) -> Histogram {
     let bounds = exponential_buckets(first, factor, count).map(|bound| {
         format!("{bound:.2e}")
@@ -28,8 +28,8 @@ fn buckets(first: f64, factor: f64, count: u16) -> Histogram {
     Histogram::new(bounds)
 }
 
-/// The buckets of numbers of messages: powers of two up to 512, then steps of 512 up to more than the default mailbox
-/// holds, then steps of a half up to more than the largest one holds.
+/// The buckets for numbers of messages: powers of two up to 512, then steps of 512 beyond the default size of the
+/// mailbox, then factors of 1.5 beyond its largest size.
 fn counts() -> Histogram {
     let steps = (2..=10).map(|step| f64::from(step * 512));
     Histogram::new(
@@ -73,7 +73,7 @@ pub(crate) struct Metrics {
     pub(crate) apply: Histogram,
     /// The messages in the mailbox when the consensus actor wakes up.
     pub(crate) mailbox_depth: Histogram,
-    /// The messages that it then takes.
+    /// The messages that the consensus actor takes at one wake-up.
     pub(crate) batch: Histogram,
     /// The time from sending a heartbeat until the leader has handled the first answer.
     pub(crate) heartbeat: Histogram,
@@ -139,7 +139,7 @@ impl Metrics {
                 "heartbeat",
                 "From sending a heartbeat until the leader has handled the first answer",
                 Unit::Seconds,
-                // A second has so few heartbeats that its p99 is only as exact as one bucket.
+                // Use fine buckets: one second has so few heartbeats that their p99 is only as exact as one bucket.
                 buckets(5e-4, 1.15, 60),
             ),
             log_bytes: all.with_unit(
@@ -197,7 +197,7 @@ impl Metrics {
         }
     }
 
-    /// Records a write with its sync, and what the log had written before and after it.
+    /// Records a write with its sync. `before` and `after` are the log's totals of bytes and syncs around the write.
     pub(crate) fn log_synced(&self, took: Duration, before: Written, after: Written) {
         self.sync.observe(took.as_secs_f64());
         self.log_bytes.inc_by(after.bytes - before.bytes);
@@ -252,7 +252,7 @@ impl Registrar {
     }
 }
 
-/// Records that each of so many writes has spent `time` in a stage.
+/// Records that `writes` writes have each spent `time` in a stage.
 pub(crate) fn observe_writes(stage: &Histogram, time: Duration, writes: usize) {
     let seconds = time.as_secs_f64();
     for _ in 0..writes {

@@ -36,11 +36,11 @@ pub(crate) struct Applied {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Roster {
     pub(crate) members: Arc<Members>,
-    /// The entry with these members, or the base of the log.
+    /// The index of the entry with these members, or the base of the log.
     pub(crate) at: LogIndex,
-    /// Whether this replica knows that the entry is committed.
+    /// Whether this replica knows that the entry at `at` is committed.
     pub(crate) is_committed: bool,
-    /// The entry with the members before these, if this replica was a voter among them. That entry is committed.
+    /// The index of the previous members' entry, if this replica was a voter among them. That entry is committed.
     pub(crate) voted_before_at: Option<LogIndex>,
 }
 
@@ -90,7 +90,7 @@ impl Life {
     }
 
     /// Enters a phase, unless the node has already reached it.
-    pub(crate) fn go_on(&self, to: Phase) {
+    pub(crate) fn advance_to(&self, to: Phase) {
         if self.0.phase.fetch_max(to as u8, Ordering::AcqRel) < to as u8 {
             self.0.changed.notify_waiters();
         }
@@ -185,7 +185,7 @@ impl Shared {
         self.free_bytes.load(Ordering::Relaxed)
     }
 
-    /// How many bytes of entries a disk of this size still takes when it is full, before a drop must free it.
+    /// How many bytes of entries still fit into the ballast's space once the disk is full, before a drop must free it.
     pub(crate) fn ballast_entry_bytes(&self) -> u64 {
         self.ballast_entry_bytes.load(Ordering::Relaxed)
     }
@@ -266,7 +266,7 @@ impl Shared {
 #[derive(Clone, Debug)]
 struct End {
     reason: String,
-    /// Whether it can start again at once.
+    /// Whether the node can restart at once.
     starts_again: bool,
 }
 

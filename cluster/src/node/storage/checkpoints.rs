@@ -23,14 +23,14 @@ use crate::raft::{LogIndex, Restored, Term};
 
 /// How often to look whether the log has caught up with a checkpoint.
 const LOG_CHECK_INTERVAL: Duration = Duration::from_millis(10);
-/// Checkpoints for lack of space take at most this fraction of the time.
-const URGENT_PART: u32 = 4;
+/// After a checkpoint, the actor pauses this many times as long as it took, before it writes another for lack of space.
+const URGENT_PAUSE_FACTOR: u32 = 4;
 
 /// The actor that writes checkpoints. After each one, the log may drop what the chat has dropped before, and the leader
 /// proposes to drop more messages if there are too many. Encoding and writing happen on other threads.
 ///
-/// Usually the applier decides when a checkpoint is due, by the number of new entries. Full disks allow no new entries,
-/// whether they are this replica's or its followers'. So this actor then asks for the state by itself.
+/// Usually the applier decides when a checkpoint is due, by the number of new entries. But no new entries arrive while
+/// this replica's disk or its followers' disks are full. So this actor then asks the applier for the state.
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
     pub(crate) images: mpsc::Receiver<Image>,
@@ -66,10 +66,10 @@ impl Checkpoints {
             let begun = self.context.now();
             let written = self.write(&image).await;
             let took = self.context.now().since(begun);
-            pause = SPACE_CHECK_INTERVAL.max(took * URGENT_PART);
+            pause = SPACE_CHECK_INTERVAL.max(took * URGENT_PAUSE_FACTOR);
             self.measure_free_space().await;
             if let Err(error) = &written {
-                // The old checkpoint still serves.
+                // The previous checkpoint is still valid.
                 if !has_failed {
                     tracing::warn!(index, "cannot write a checkpoint: {error}");
                 }
@@ -109,7 +109,7 @@ impl Checkpoints {
         space.beside_ballast.is_some()
     }
 
-    /// Makes a state the durable checkpoint, unless that has this state or a later one.
+    /// Writes `image` as the durable checkpoint, unless the checkpoint already has this state or a later one.
     async fn write(&mut self, image: &Image) -> io::Result<()> {
         let at = (image.applied().0, image.term());
         if at.0 <= self.written {
@@ -148,7 +148,7 @@ impl Checkpoints {
             .peers
             .send(Input::Dropped { first })
             .await;
-        self.drops.propose_excess(image).await;
+        self.drops.propose_dropping_excess(image).await;
     }
 
     async fn log_holds(&self, entry: (LogIndex, Term)) -> io::Result<bool> {
@@ -157,7 +157,7 @@ impl Checkpoints {
         holds.await.map_err(io::Error::other)
     }
 
-    /// Removes an unfinished checkpoint. If it found no space and the disk can be freed, the next one gets the ballast's.
+    /// Removes an unfinished checkpoint. If the disk was full and retention can free it, releases the ballast for the next one.
     async fn discard(&self, found_no_space: bool) {
         let (disk, directory) = (Arc::clone(&self.context.env.disk), self.directory.clone());
         let ballast =
@@ -175,7 +175,7 @@ impl Checkpoints {
 /// The state with which a node starts.
 pub(super) struct Start {
     pub(super) chat: Chat,
-    /// The log, if it had to begin anew after a checkpoint from the leader.
+    /// The log's new state, if the log was reset to continue from the leader's checkpoint.
     pub(super) restored: Option<Restored>,
 }
 
@@ -192,17 +192,19 @@ pub(super) fn restore(
     restored: &Restored,
     limits: SessionLimits,
 ) -> Result<Start, NodeError> {
-    // What an earlier process has left behind only takes space.
+    // Remove the unfinished checkpoints of an earlier process, which only take space.
     let _ = NewCheckpoint::discard_all(disk, directory);
-    let loaded = fit(Checkpoint::read(disk, directory), restored).and_then(|checkpoint| {
-        let chat = Chat::restore(checkpoint.state, limits).map_err(|error| error.to_string())?;
-        Ok((chat, restored.holds((checkpoint.index, checkpoint.term))))
-    });
+    let loaded =
+        usable_checkpoint(Checkpoint::read(disk, directory), restored).and_then(|checkpoint| {
+            let chat =
+                Chat::restore(checkpoint.state, limits).map_err(|error| error.to_string())?;
+            Ok((chat, restored.holds((checkpoint.index, checkpoint.term))))
+        });
     let chat = match loaded {
         Ok((chat, true)) => chat,
         Ok((chat, false)) => return begin_anew(log, restored, chat),
         Err(why) => {
-            do_without(directory, restored, why)?;
+            require_whole_log(directory, restored, why)?;
             Chat::with_limits(limits)
         }
     };
@@ -210,8 +212,8 @@ pub(super) fn restore(
     Ok(Start { chat, restored })
 }
 
-/// Returns the checkpoint if the log holds its last entry, or if it is the leader's. Otherwise says why it is of no use.
-pub(super) fn fit(
+/// Returns the checkpoint if the log holds its last entry, or if it came from the leader. Otherwise says why it is unusable.
+pub(super) fn usable_checkpoint(
     read: Result<Option<Checkpoint>, CheckpointError>,
     restored: &Restored,
 ) -> Result<Checkpoint, String> {
@@ -227,7 +229,7 @@ pub(super) fn fit(
 }
 
 /// Checks that the log has all entries, because the checkpoint cannot be used for the reason `why`.
-pub(super) fn do_without(
+pub(super) fn require_whole_log(
     directory: &Path,
     restored: &Restored,
     why: String,

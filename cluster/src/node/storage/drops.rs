@@ -38,7 +38,7 @@ impl Drops {
             if self.context.shared.refuses_writes()
                 && let Some(image) = self.current_image().await
             {
-                self.propose_excess(image).await;
+                self.propose_dropping_excess(image).await;
             }
         }
         std::future::pending().await
@@ -52,7 +52,7 @@ impl Drops {
     }
 
     /// Proposes to drop the oldest messages, if this state has too many.
-    pub(super) async fn propose_excess(&self, image: Image) {
+    pub(super) async fn propose_dropping_excess(&self, image: Image) {
         let first = image.kept_from();
         let (retention, reader) = (self.retention, self.reader.clone());
         let keep_from = blocking(self.context.env.spawner.as_ref(), move || {

@@ -22,12 +22,12 @@ pub struct Survivor {
     lock: Option<DirectoryLock>,
     /// The replica.
     pub id: NodeId,
-    /// Its cluster.
+    /// The id of the replica's cluster.
     pub cluster_id: String,
     /// The index and term of the last entry in its log. Of several survivors, the one with the latest term has the most
     /// messages, and among those the one with the highest index.
     pub last: (LogIndex, Term),
-    /// The members that it knows.
+    /// The members at the end of the replica's log.
     pub members: Members,
 }
 
@@ -59,14 +59,14 @@ impl Survivor {
         };
         let options = log_options(&settings, env.seed);
         let restored = Log::inspect(Arc::clone(&env.disk), &data_dir.join("log"), &options)?;
-        match checkpoints::fit(Checkpoint::read(disk, data_dir), &restored) {
-            // ⚠ New entries would take the indexes of messages that are in the state, and lend them their texts.
+        match checkpoints::usable_checkpoint(Checkpoint::read(disk, data_dir), &restored) {
+            // ⚠ New entries would reuse the indexes of messages in the checkpoint, which would then show the wrong texts.
             Ok(ahead) if !restored.holds((ahead.index, ahead.term)) => {
                 let checkpoint = ahead.index;
                 return Err(NodeError::CatchingUp { id, checkpoint });
             }
             Ok(_) => {}
-            Err(why) => checkpoints::do_without(data_dir, &restored, why)?,
+            Err(why) => checkpoints::require_whole_log(data_dir, &restored, why)?,
         }
         Ok(Survivor {
             id,
@@ -103,7 +103,7 @@ impl Survivor {
             lock: _lock,
             ..
         } = open(&self.env, &self.settings, self.env.seed)?;
-        // The disk may be full.
+        // Release the ballast, because the disk may be too full for the new entry.
         ballast.release();
         log.keep_ballast(ballast, Some(Command::drops_messages));
         // No other replica can lead this term or an earlier one now. An entry of this term also ends the wait for a refill.
@@ -118,9 +118,9 @@ impl Survivor {
                 ..Configuration::default()
             }),
         };
-        // The new cluster may repeat the term of the note. A disk that cannot remove it fails in the next step, too.
+        // Remove the lease note, whose term the new cluster may reuse. If the disk fails here, it fails in the next step too.
         let _ = LeaseNote::remove(disk, directory);
-        // ⚠ The lock-out comes first. After a crash between the two, the command can be repeated.
+        // ⚠ Store the new cluster id before the new members. After a crash between the two, the command can be repeated.
         identity.recovered(self.env.seed).store(disk, directory)?;
         let completion = log.append(vec![Append {
             batch: 1,

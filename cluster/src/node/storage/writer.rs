@@ -19,7 +19,7 @@ pub(crate) struct LogWriter {
     pub(crate) ballast: Ballast,
     /// The segment in which the writer last measured the disk's space.
     pub(crate) measured_in: Option<u64>,
-    /// The writer takes no further append once it has so many entries.
+    /// The writer adds no further append to a batch that has this many entries.
     pub(crate) batch: usize,
     pub(crate) queue: mpsc::Receiver<Queued>,
     pub(crate) context: Context,
@@ -32,7 +32,7 @@ pub(crate) struct LogWriter {
 struct Gathered {
     appends: Vec<Append>,
     beginning: Option<Beginning>,
-    /// When the consensus actor handed each of them over.
+    /// When the consensus actor queued each append.
     times: Vec<Time>,
 }
 
@@ -91,7 +91,7 @@ impl LogWriter {
                 .set_free_space(self.ballast.measure_free_space());
         }
         let full = self.log.out_of_space();
-        let was_full = self.context.shared.health.set_full(full);
+        let was_full = self.context.shared.health.swap_is_full(full);
         match (was_full, full) {
             (false, true) => {
                 metrics.lasting.disk_fulls.inc();

@@ -90,7 +90,7 @@ pub(crate) async fn accept(local: Arc<Local>, listener: Box<dyn Listener>) {
     let context = &local.context;
     let life = context.life.clone();
     let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
-    let latest: Latest = Arc::default();
+    let latest: NewestConnections = Arc::default();
     let accepting = async {
         loop {
             let stream = match listener.accept().await {
@@ -128,14 +128,14 @@ pub(crate) async fn accept(local: Arc<Local>, listener: Box<dyn Listener>) {
     }
 }
 
-/// The newest connection of each peer. It replaces the earlier one, which may be half open.
-type Latest = Arc<Mutex<BTreeMap<NodeId, AbortHandle>>>;
+/// The task of each peer's newest connection. A new connection replaces the earlier one, which may be half open.
+type NewestConnections = Arc<Mutex<BTreeMap<NodeId, AbortHandle>>>;
 
 /// Makes the handshake on an accepted connection, and reads its frames.
 async fn listen(
     local: Arc<Local>,
     mut stream: Box<dyn Stream>,
-    latest: &Latest,
+    latest: &NewestConnections,
     myself: AbortHandle,
 ) {
     let mut input = BytesMut::new();

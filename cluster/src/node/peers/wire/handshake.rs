@@ -30,7 +30,7 @@ pub(crate) struct Hello {
 /// The answer to a [`Hello`]. It has a status only if the hello had one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Welcome {
-    /// The sender may send frames.
+    /// The receiver accepts the connection, so the replica that opened it may send frames.
     Accepted {
         directory_id: String,
         url: String,
@@ -52,8 +52,8 @@ pub(crate) struct MemberStatus {
     pub sender: NodeId,
     pub sender_directory: String,
     pub sender_role: MemberRole,
-    /// The index of the sender's members if it knows that they are committed. Otherwise 0, or for a receiver that is a
-    /// member, the index of earlier committed members among which the sender was a voter.
+    /// The index of the sender's configuration, if the sender knows it to be committed. If not, and the receiver is a
+    /// member: the index of the previous configuration, if the sender was a voter in it. Otherwise 0.
     pub settled_at: LogIndex,
     pub receiver_role: MemberRole,
     /// The data directory by which the sender knows the receiver.
@@ -62,7 +62,7 @@ pub(crate) struct MemberStatus {
     pub sender_addresses: Vec<String>,
 }
 
-/// What a replica is among the sender's members.
+/// A replica's role in the sender's configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::FromRepr)]
 #[repr(u8)]
 pub(crate) enum MemberRole {
@@ -97,7 +97,7 @@ impl MemberStatus {
                 value: value.into(),
             })
         };
-        // An earlier version ends before this field.
+        // The status of an earlier version lacks this field, which is then empty.
         let addresses = |reader: &mut Reader| -> Result<Vec<String>, DecodeError> {
             let count = reader.u8("number of addresses").unwrap_or(0);
             (0..count).map(|_| reader.string("address")).collect()
@@ -116,7 +116,7 @@ impl MemberStatus {
     }
 }
 
-/// Appends a frame of `kind`. With a status, it goes into a frame of the kind `outer`, after the status.
+/// Appends a frame of `kind`. If there is a status, a frame of the kind `outer` wraps the status, `kind` and the body.
 fn put_greeting(
     out: &mut Vec<u8>,
     (outer, kind): (u8, u8),

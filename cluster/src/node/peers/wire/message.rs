@@ -27,17 +27,17 @@ pub(crate) enum Frame {
     Applied { index: LogIndex, digest: Digest },
     /// The leader's digest at this index differs from the follower's.
     Diverged { index: LogIndex },
-    /// A part of the conversation in which a follower gets the leader's checkpoint.
+    /// A message of the exchange in which a follower gets the leader's checkpoint.
     Transfer(Transfer),
-    /// The ids of the data directories that the sender knows, by replica. This comes first on each connection.
+    /// The ids of the data directories that the sender knows, by replica. This precedes all Raft messages.
     Directories(BTreeMap<NodeId, String>),
     /// The follower has lost entries that it acknowledged. It must not vote for a log that ends before this entry.
     StaleCopy(StaleCopy),
     /// A follower's disk is full, or has free space again.
     Disk { is_full: bool },
-    /// The sender's shortest election timeout. Its lease needs no longer promise. This holds for the rest of the connection.
+    /// The sender's shortest election timeout. For the rest of the connection, its lease needs no promise longer than this.
     Timeout(Duration),
-    /// A read of a follower's disk hangs. The follower repeats this while that lasts.
+    /// A read of a follower's disk hangs. The follower repeats this frame until the read ends.
     ReadHangs,
 }
 

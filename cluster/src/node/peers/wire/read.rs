@@ -23,7 +23,7 @@ pub(crate) enum ReadError {
 }
 
 impl ReadError {
-    /// The reason in the metrics.
+    /// The `reason` label of this error in the metrics.
     pub(crate) fn reason(&self) -> &'static str {
         match self {
             ReadError::Io(_) => "io",
@@ -45,8 +45,8 @@ pub(crate) async fn read_frame<T>(
         if let Some(frame) = decode(input)? {
             return Ok(frame);
         }
-        // Entries share the buffer's memory as long as they exist. With a new buffer for each of them,
-        // they would hold far more memory than they need.
+        // Reuse the buffer while it has space. Decoded entries keep their buffer alive, so a new buffer for each read
+        // would hold far more memory than the entries need.
         if input.capacity() - input.len() < MIN_READ_BYTES {
             input.reserve(READ_BYTES);
         }

@@ -32,12 +32,12 @@ pub(crate) enum Transfer {
     },
     /// A follower asks for a piece.
     Ask {
-        /// The last entry in the checkpoint that it has begun to receive; 0 if there is none.
+        /// The last entry in the checkpoint that the follower has begun to receive; 0 if there is none.
         index: LogIndex,
         /// Where the piece begins.
         offset: u64,
     },
-    /// The leader answers.
+    /// The leader sends the piece that the follower asked for.
     Piece(Piece),
 }
 
