@@ -1,4 +1,4 @@
-//! From a request's body to the action that it asks for.
+//! Parses a request's body into the action that the request asks for.
 
 use std::borrow::Cow;
 
@@ -25,7 +25,7 @@ pub(super) async fn parse(write: Write, body: &Bytes) -> Result<Action, Failure>
     if body.len() <= UNCOUNTED_BYTES {
         return parse_now(write, body);
     }
-    // A long body takes a millisecond, and this thread serves all clients.
+    // Parsing a long body takes a millisecond, and this thread serves all clients.
     let body = body.clone();
     spawn_blocking(move || parse_now(write, &body))
         .await

@@ -58,7 +58,7 @@ pub(super) fn found(answer: Answer, applied_index: LogIndex) -> Reply {
     }
 }
 
-/// The answer to a read that begins beyond the end: an empty page that says so. `cursor` is that of an inbox.
+/// The answer to a read that begins after the last message: an empty page with `beyond_end`. Only an inbox has a `cursor`.
 pub(super) fn beyond_end(cursor: Option<LogIndex>, applied_index: LogIndex) -> Reply {
     #[derive(Serialize)]
     struct EmptyPage {

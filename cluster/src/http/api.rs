@@ -98,7 +98,7 @@ pub struct MessageSent {
     pub seq: u64,
     /// The index of its log entry.
     pub index: u64,
-    /// The term of its log entry; 0 if another program does not say it.
+    /// The term of its log entry; 0 if the server is another program that omits this field.
     #[serde(default)]
     pub term: u64,
 }
@@ -113,7 +113,7 @@ pub struct Message<'a> {
     /// The text.
     #[serde(borrow)]
     pub body: Cow<'a, str>,
-    /// When the leader received the message, in milliseconds since the epoch; 0 if another program does not say it.
+    /// When the leader received the message, in milliseconds since the epoch; 0 if the server omits this field.
     #[serde(default)]
     pub sent_at: u64,
 }
@@ -140,7 +140,7 @@ pub struct InboxMessage<'a> {
     /// The text.
     #[serde(borrow)]
     pub body: Cow<'a, str>,
-    /// When the leader received the message, in milliseconds since the epoch; 0 if another program does not say it.
+    /// When the leader received the message, in milliseconds since the epoch; 0 if the server omits this field.
     #[serde(default)]
     pub sent_at: u64,
 }
@@ -193,13 +193,13 @@ pub struct Problem {
     /// The kind of problem, `urn:telegraft:problem:<name>`. These names do not change.
     #[serde(rename = "type")]
     pub kind: String,
-    /// The kind in words.
+    /// A description of the kind of problem, for people.
     pub title: String,
     /// The HTTP status.
     pub status: u16,
     /// What was wrong with this request.
     pub detail: String,
-    /// If messages were dropped: the first message of the room that is kept, or its next one.
+    /// If messages were dropped: the seq of the room's oldest kept message, or of its next message if none is kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_seq: Option<u64>,
     /// If messages of an inbox were dropped: the value of `after` with which to go on.
@@ -230,7 +230,7 @@ impl Problem {
 pub struct MemberWanted {
     /// The address at which the replica listens for its peers.
     pub peer: String,
-    /// Whether it votes.
+    /// Whether the member votes.
     pub voter: bool,
     /// A member that is removed in the same step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -241,7 +241,7 @@ pub struct MemberWanted {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewLeader {
-    /// The voter that is to lead.
+    /// The voter that should become the leader.
     pub id: NodeId,
 }
 
@@ -280,7 +280,7 @@ pub struct StatusAnswer {
     /// The state of the replica.
     #[serde(flatten)]
     pub status: NodeStatus,
-    /// An id for a new replica: it is above those of all present and past replicas that this one knows.
+    /// An id for a new replica, higher than the id of every present or past replica that the answering replica knows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_id: Option<NodeId>,
 }
@@ -295,10 +295,10 @@ pub struct FullStatus {
     /// The fields for operators.
     #[serde(flatten)]
     pub details: StatusDetails,
-    /// With TLS: when the replica's certificate expires, or one that has signed it, in seconds since 1970.
+    /// With TLS: the earliest expiry in the replica's certificate chain, in seconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expiry_unix_s: Option<u64>,
-    /// Says that this time is near or past, or why the replica does not use its changed certificates.
+    /// A warning that the certificate expires soon or has expired, or that the replica refuses its changed certificate files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_warning: Option<String>,
 }
@@ -308,7 +308,7 @@ pub struct FullStatus {
 #[serde(default)]
 #[non_exhaustive]
 pub struct StatusDetails {
-    /// The ids of the replica and of all whose data directories it knows, including removed ones.
+    /// The replica's own id, and the id of each peer whose data directory it knows, including removed peers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub used_ids: Vec<NodeId>,
     /// What is wrong with the replica.
@@ -330,16 +330,16 @@ pub struct RaftDetails {
     /// The replica's vote in its current term.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vote: Option<Vote>,
-    /// Whether it is a candidate that only asks whether it would be elected, and so keeps its term.
+    /// Whether the replica is in a pre-vote, which does not raise its term.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pre_vote: bool,
-    /// The time until its election timer runs out. Only followers and candidates report it.
+    /// The time until the replica's election timer runs out. Only followers and candidates report it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub election_timer_ms: Option<u64>,
-    /// The last 20 terms that have entries in its log, the oldest first.
+    /// The last 20 terms that have entries in the replica's log, the oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub log_terms: Vec<LogTerm>,
-    /// The entries that it has discarded last since it started.
+    /// The conflicting entries that the replica has most recently discarded, if any since its start.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub discarded: Option<Discarded>,
 }
@@ -366,7 +366,7 @@ pub struct LogTerm {
     pub last_index: LogIndex,
 }
 
-/// Uncommitted entries that had to make way for those of a later leader, in [`RaftDetails`].
+/// Uncommitted entries that a later leader's entries have replaced, in [`RaftDetails`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Discarded {
@@ -397,7 +397,7 @@ pub struct MemberStatus {
     pub id: NodeId,
     /// The address at which the member listens for its peers.
     pub peer: String,
-    /// Whether it votes.
+    /// Whether the member votes.
     pub voter: bool,
     /// The member's HTTP address, if the answering replica knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -409,9 +409,9 @@ pub struct MemberStatus {
 pub struct PeerStatus {
     /// The follower's id.
     pub id: NodeId,
-    /// The last entry that is durable there.
+    /// The last entry that is durable on the follower.
     pub match_index: LogIndex,
-    /// How many of the leader's entries are not durable there.
+    /// How many of the leader's entries are not durable on the follower yet.
     pub lag: u64,
     /// Whether the leader still searches for the point up to which the logs agree.
     pub probing: bool,

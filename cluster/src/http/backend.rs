@@ -18,7 +18,7 @@ use crate::chat::{Action, DigestAt, Outcome, Query, SessionKey};
 use crate::env::BoxFuture;
 use crate::raft::{LogIndex, NodeId};
 
-/// The most members of a cluster. Each costs its leader a connection and a copy of every message.
+/// The most members of a cluster. Each member costs the leader a connection and a copy of every message.
 pub const MAX_MEMBERS: usize = 100;
 
 /// How fresh the answer to a read must be.
@@ -42,7 +42,7 @@ pub enum Consistency {
     /// heartbeats.
     #[default]
     Linearizable,
-    /// The same, as long as the leader's lease holds. The lease relies on the machine's clock, which must
+    /// Like `Linearizable`, as long as the leader's lease holds. The lease relies on the machine's clock, which must
     /// also run while a virtual machine is paused.
     Lease,
     /// The answer includes what this replica has applied.
@@ -58,7 +58,7 @@ pub enum MemberChange {
         id: NodeId,
         /// The address at which the member listens for its peers.
         peer: String,
-        /// Whether it votes. Only a member that has almost the whole log can become a voter.
+        /// Whether the member votes. Only a member that has almost the whole log can become a voter.
         voter: bool,
         /// A member that this one replaces. It is removed in the same step.
         replaces: Option<NodeId>,
@@ -68,7 +68,7 @@ pub enum MemberChange {
         /// The member.
         id: NodeId,
     },
-    /// Lets a voter lead.
+    /// Transfers the leadership to a voter.
     Lead {
         /// The voter.
         id: NodeId,
@@ -97,7 +97,7 @@ pub enum ChangeRefused {
     /// There is no such voter.
     #[error("node {0} is no voter")]
     NoSuchVoter(NodeId),
-    /// A voter must have been a learner.
+    /// The node is not a learner, and only a learner can become a voter.
     #[error("node {0} is no learner: add it as one first, so that it can catch up")]
     NoLearner(NodeId),
     /// The learner lacks too many entries.
@@ -125,7 +125,7 @@ pub enum ChangeRefused {
     Unreachable {
         /// The learner.
         id: NodeId,
-        /// Its address, and what happens there.
+        /// The learner's address, and what happens when the leader connects to it.
         reason: String,
     },
     /// The learner is connected, and does not catch up.
@@ -133,7 +133,7 @@ pub enum ChangeRefused {
     Stuck {
         /// The learner.
         id: NodeId,
-        /// What the leader sees.
+        /// The cause, as the leader sees it.
         reason: String,
     },
     /// Something other than the learner answers at its address, or its id was used before.
@@ -141,7 +141,7 @@ pub enum ChangeRefused {
     WrongPeer {
         /// The learner.
         id: NodeId,
-        /// Its address, and what happens there.
+        /// The learner's address, and what happens when the leader connects to it.
         reason: String,
     },
     /// The cluster would stop after the change.
@@ -181,7 +181,7 @@ pub struct NewSend {
     pub author: u64,
     /// The message's text.
     pub body: Bytes,
-    /// Makes a retry safe.
+    /// The idempotency key, which makes a retry safe.
     pub key: Option<SessionKey>,
 }
 
@@ -205,8 +205,8 @@ pub trait Backend: Send + Sync + 'static {
         deadline: Duration,
     ) -> impl Future<Output = Result<Outcome, Refusal>> + Send;
 
-    /// Carries out sends in their order, and returns one result for each. ⚠ After the first poll, they are ordered before
-    /// all later writes.
+    /// Carries out sends in their order, and returns one result for each. ⚠ Once the future has been polled, the sends
+    /// are ordered before all later writes.
     #[doc(hidden)]
     fn send_all(
         &self,
@@ -270,7 +270,7 @@ pub trait Backend: Send + Sync + 'static {
         None
     }
 
-    /// Returns what the status says besides [`NodeStatus`].
+    /// Returns the fields of the status that are not in [`NodeStatus`].
     fn status_details(&self) -> StatusDetails {
         StatusDetails::default()
     }
@@ -278,7 +278,7 @@ pub trait Backend: Send + Sync + 'static {
     /// Returns the status, unless the backend takes too long.
     fn status(&self) -> impl Future<Output = Result<NodeStatus, Refusal>> + Send;
 
-    /// Returns the digest at an index, or at the last applied one, and this index.
+    /// Returns an index and the digest at that index. Without `index`, it uses the last applied index.
     fn digest(
         &self,
         index: Option<LogIndex>,
@@ -293,7 +293,7 @@ pub trait Backend: Send + Sync + 'static {
     /// Whether the backend can serve requests.
     ///
     /// # Errors
-    /// It cannot. The text says why; `/readyz` shows it.
+    /// The backend cannot serve. The text gives the reason, which `/readyz` shows.
     fn ready(&self) -> Result<(), String>;
 
     /// Returns the metrics as OpenMetrics. The server converts them for clients of the older format.

@@ -11,12 +11,12 @@ use super::limits::MAX_BODY_BYTES;
 use super::memory::{Held, Memory, UNCOUNTED_BYTES};
 use super::problem::{self, Failure, seconds};
 
-/// The most bytes that all long bodies may take together. Further ones get 503.
+/// The most bytes that all long bodies may take together. Further long requests get 503.
 const MAX_HELD_BYTES: usize = 64 << 20;
-/// How much of a refused body to read on, in bytes. Many clients read the answer only after they have
+/// The most bytes of a refused request's body to read and discard. Many clients read the answer only after they have
 /// sent everything.
 const DRAIN_BYTES: usize = 1 << 20;
-/// How long to read on.
+/// The longest time to spend on discarding a refused request's body.
 const DRAIN_TIME: Duration = Duration::from_millis(500);
 
 /// Reads the bodies of requests.
@@ -109,8 +109,8 @@ impl RequestBodies {
     }
 }
 
-/// Reads and ignores the rest of a refused request, within bounds. Returns whether that was all of it, so
-/// that the connection can be used again.
+/// Reads and ignores the rest of a refused request, within bounds. Returns whether the body has ended, so that the
+/// connection can be used again.
 pub(super) async fn drain(expects_continue: bool, body: &mut Incoming) -> bool {
     if body.is_end_stream() {
         return true;

@@ -1,7 +1,7 @@
-//! Bounds the bytes that a socket holds, so that it takes no room that another socket needs.
+//! Bounds the bytes that a socket holds, so that no socket takes the memory that another socket needs.
 //!
-//! A socket always has [`OWN_BYTES`]. It gets more only while all sockets together are below their bound. So a socket without
-//! room has something open, and gets room again when that is written. It never waits for another socket's bytes.
+//! A socket always has [`OWN_BYTES`]. It gets more only while all sockets together are below their bound. So a socket
+//! at its limit has unwritten answers, and regains capacity by writing them. It never waits for another socket's bytes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -9,7 +9,7 @@ use std::task::Context;
 
 use futures_util::task::AtomicWaker;
 
-/// What a socket may hold whatever the others do, in bytes.
+/// The bytes that a socket may always hold, however many bytes the other sockets hold.
 const OWN_BYTES: usize = 64 << 10;
 
 /// The bytes that all sockets hold for one purpose, and their bounds.
@@ -38,7 +38,7 @@ pub(super) struct Budget(Arc<Account>);
 struct Account {
     pool: Arc<Pool>,
     used_bytes: AtomicUsize,
-    /// The socket's task, while it waits for room.
+    /// The socket's task, while it waits for capacity.
     waiting: AtomicWaker,
 }
 
@@ -51,19 +51,19 @@ impl Budget {
         }))
     }
 
-    /// Whether the socket may take one more thing, of any size.
-    pub(super) fn has_room(&self) -> bool {
+    /// Whether the socket may take one more request or page, of any size.
+    pub(super) fn has_capacity(&self) -> bool {
         let (used, pool) = (self.0.used_bytes.load(Ordering::Relaxed), &self.0.pool);
         used < OWN_BYTES
             || (used < pool.max_bytes_per_socket
                 && pool.used_bytes.load(Ordering::Relaxed) < pool.max_bytes)
     }
 
-    /// Like [`Budget::has_room`]. If there is none, the task is woken when the socket gives bytes back.
-    pub(super) fn has_room_or_wake(&self, context: &Context<'_>) -> bool {
-        self.has_room() || {
+    /// Like [`Budget::has_capacity`]. If the result is false, the task is woken when the socket releases bytes.
+    pub(super) fn has_capacity_or_wake(&self, context: &Context<'_>) -> bool {
+        self.has_capacity() || {
             self.0.waiting.register(context.waker());
-            self.has_room()
+            self.has_capacity()
         }
     }
 
@@ -98,7 +98,7 @@ mod tests {
 
     /// Takes KiB after KiB, as long as there is room.
     fn fill(budget: &Budget) -> Vec<Charge> {
-        std::iter::from_fn(|| budget.has_room().then(|| budget.charge(1 << 10))).collect()
+        std::iter::from_fn(|| budget.has_capacity().then(|| budget.charge(1 << 10))).collect()
     }
 
     #[test]

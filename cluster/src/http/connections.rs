@@ -1,7 +1,7 @@
 //! Accepts connections, bounds their number and closes them.
 //!
-//! Each connection stores its current stage and when the stage began. A regular sweep closes those that
-//! have been in their stage for too long. This costs a request a few stores and no timer.
+//! Each connection stores its current stage and when the stage began. A regular sweep closes the connections that have
+//! been in their stage for too long. This costs a request a few stores and no timer.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -61,7 +61,7 @@ async fn run(
     let server = Arc::new(Server {
         handler: Arc::new(handler),
         now_ms: Arc::default(),
-        max_connections: possible_connections(options.max_connections),
+        max_connections: connection_limit(options.max_connections),
         open: Mutex::default(),
     });
     let mut http = http1::Builder::new();
@@ -85,7 +85,7 @@ async fn run(
             _ = sweeps.tick() => server.sweep(&mut clock, false),
             accepted = listener.accept() => match accepted {
                 Ok((stream, _)) => server.take(stream, &http),
-                Err(error) if is_starved(&error) => {
+                Err(error) if is_out_of_resources(&error) => {
                     tracing::warn!(%error, "cannot accept connections");
                     server.sweep(&mut clock, true);
                     sleep(ACCEPT_PAUSE).await;
@@ -101,16 +101,16 @@ async fn run(
 }
 
 /// Whether the process or the system has no file descriptors or no memory left.
-fn is_starved(error: &io::Error) -> bool {
+fn is_out_of_resources(error: &io::Error) -> bool {
     use rustix::io::Errno;
     [Errno::MFILE, Errno::NFILE, Errno::NOBUFS, Errno::NOMEM]
         .iter()
         .any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
 }
 
-/// Returns how many of the `wanted` connections the process has file descriptors for. It leaves some for
-/// the log, which would fail without them.
-fn possible_connections(wanted: usize) -> usize {
+/// Returns how many of the `wanted` connections the process has file descriptors for. Some descriptors stay reserved
+/// for the log, which would fail without them.
+fn connection_limit(wanted: usize) -> usize {
     let allowed = descriptors::raise();
     let reserved = descriptors::SERVER_RESERVE.min(allowed / 2);
     let left = usize::try_from(allowed - reserved).unwrap_or(usize::MAX);
@@ -125,7 +125,7 @@ fn possible_connections(wanted: usize) -> usize {
 struct Clock {
     now: Duration,
     last: Instant,
-    /// The longest step, which is longer than the usual time between two sweeps.
+    /// The most that one `advance` adds to the clock. It is longer than the usual time between two sweeps.
     max_step: Duration,
 }
 
@@ -196,7 +196,7 @@ impl Server {
     /// Answers with 503 before closing the connection, if that is possible without waiting.
     fn turn_away(&self, stream: &TcpStream) {
         if self.handler.guard.is_on() {
-            // An answer would take a handshake.
+            // With TLS, sending the 503 would need a handshake first.
             return;
         }
         // Closing a socket with unread bytes resets the connection, and the client may lose the answer.
@@ -206,14 +206,14 @@ impl Server {
         let _ = stream.try_write(&refusal(&failure, self.handler.leader_url()));
     }
 
-    /// Closes connections that have been in their stage for too long. `starved` means that the process
+    /// Closes connections that have been in their stage for too long. `out_of_resources` means that the process
     /// has run out of file descriptors.
-    fn sweep(&self, clock: &mut Clock, starved: bool) {
+    fn sweep(&self, clock: &mut Clock, out_of_resources: bool) {
         let now = clock.advance();
         self.now_ms.store(now, Ordering::Relaxed);
         let options = &self.handler.options;
         let mut open = self.lock();
-        let crowded = starved || open.len() * 8 >= self.max_connections * CROWDED_EIGHTHS;
+        let crowded = out_of_resources || open.len() * 8 >= self.max_connections * CROWDED_EIGHTHS;
         let idle_timeout = |is_crowded| {
             if is_crowded {
                 options.crowded_idle_timeout.min(options.idle_timeout)
@@ -222,7 +222,7 @@ impl Server {
             }
         };
         let idle = idle_timeout(crowded);
-        // Other sockets wait for the places of long pages that are not read.
+        // A client that does not read its long page holds a permit that other sockets may be waiting for.
         let paging = idle_timeout(self.handler.sockets.are_long_pages_crowded());
         let over = |limit: Duration, since: u64| {
             u128::from(now.saturating_sub(since)) >= limit.as_millis()

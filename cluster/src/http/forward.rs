@@ -23,7 +23,7 @@ use super::problem::{self, Failure, seconds};
 use super::reply::{LEADER, Reply};
 use crate::env::Transport;
 
-/// How much longer than the leader's own deadline to wait for its answer.
+/// How long to keep waiting for the leader's answer after the leader's own deadline.
 const MARGIN: Duration = Duration::from_secs(1);
 /// The most unused connections to keep. Each request that is being forwarded has a connection too.
 const MAX_UNUSED: usize = 256;
@@ -83,7 +83,7 @@ impl Forwarder {
         let headers = request.headers_mut();
         headers.insert(HOST, host);
         headers.insert(FORWARDED, HeaderValue::from_static("1"));
-        // ⚠ The leader checks the client's own token again. Forwarding gives a request no right.
+        // ⚠ The leader checks the client's own token again. A forwarded request has no extra rights.
         for name in [
             "authorization",
             "content-type",
@@ -181,7 +181,7 @@ impl Forwarder {
                 }
                 let (since, link) = unused.links.pop_back()?;
                 if since.elapsed() > MAX_UNUSED_TIME {
-                    // The other connections are older.
+                    // The other connections have been unused for even longer, so close them too.
                     unused.links.clear();
                     return None;
                 }

@@ -1,4 +1,4 @@
-//! Who may use the server. With certificates, a client needs TLS and a token.
+//! Access control for the server. With certificates, a client needs TLS and a token.
 
 use std::io;
 use std::net::SocketAddr;
@@ -27,7 +27,7 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct Access {
     /// The web pages that may open a socket or change something, besides those at the server's own address.
     pub origins: Vec<Origin>,
-    /// With these, the server speaks only TLS and asks for a token.
+    /// If certificates are set, the server speaks only TLS and asks for a token.
     pub certs: Option<ReplicaCerts>,
 }
 
@@ -72,7 +72,7 @@ impl Guard {
         headers: &HeaderMap,
         local: SocketAddr,
     ) -> Result<(), Failure> {
-        // A check of reads would stop nobody: a page sends no origin when it reads from its own name.
+        // Checking reads would stop no attack: a browser sends no `Origin` when a page reads from its own host name.
         if matches!(route, Route::Write(_) | Route::Change(_) | Route::Socket) {
             origin::check(headers, local, &self.0.origins, self.certs())?;
         }
@@ -80,7 +80,7 @@ impl Guard {
             return Ok(());
         }
         let (needed, given) = match (route, headers.get(AUTHORIZATION)) {
-            // A browser cannot set this header on a socket. Its first frame has the token.
+            // A browser cannot set this header on a WebSocket, so the socket's first frame carries the token.
             (Route::Healthz | Route::Readyz, _) | (Route::Socket, None) => return Ok(()),
             (_, None) => {
                 return Err(no_token(

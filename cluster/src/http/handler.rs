@@ -42,7 +42,7 @@ pub(super) struct Handler {
     forwarder: Forwarder,
     bodies: RequestBodies,
     pages: Pages,
-    /// The cluster's id as a header. It changes with `recover`, which tells clients that their positions are void.
+    /// The cluster's id as a header. `recover` changes the id, which tells clients that their read positions are invalid.
     pub(super) cluster: Option<HeaderValue>,
 }
 
@@ -86,7 +86,7 @@ impl Handler {
         {
             reply.headers_mut().insert(LEADER, url);
         }
-        // Sends do without it, so that their answers stay short.
+        // Writes get no header with the cluster id, so that their answers stay short.
         if head.method.is_safe()
             && reply.status().as_u16() < 400
             && let Some(cluster) = &self.cluster
@@ -149,7 +149,7 @@ impl Handler {
             }
             Route::Status => self.status().await,
             Route::Digest => self.digest(parameters.index).await,
-            // The process can answer, and nothing else matters here.
+            // `/healthz` checks only that the process can answer.
             Route::Healthz => Ok(reply::ok()),
             Route::Readyz => match self.backend.ready() {
                 Ok(()) => Ok(reply::ok()),
@@ -202,7 +202,7 @@ impl Handler {
         }
     }
 
-    /// Changes the members, or lets the leader do it.
+    /// Changes the members, or passes the request to the leader.
     async fn change_members(
         &self,
         target: Target,
@@ -243,8 +243,8 @@ impl Handler {
         if headers.never_forward {
             return redirect(url, &head.uri);
         }
-        // ⚠ Only once. If no answer comes, the leader may have proposed the write all the same. Only the
-        // client can safely send it again, with its key.
+        // ⚠ Forward only once. If no answer comes, the leader may have proposed the write all the same. Only the client
+        // can safely send it again, with its key.
         self.forwarder.forward(url, head, bytes, deadline).await
     }
 }

@@ -7,8 +7,8 @@ use hyper::header::{CONTENT_TYPE, EXPECT, HOST, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 
 use super::api::{FORWARD_HEADER, FORWARDED_HEADER, IDEMPOTENCY_HEADER, TIMEOUT_HEADER};
-use super::number::bounded;
-use super::problem::{self, Failure, shown};
+use super::number::parse_bounded;
+use super::problem::{self, Failure, quote};
 use crate::chat::SessionKey;
 
 /// The values of the headers that matter to the chat.
@@ -45,7 +45,7 @@ impl RequestHeaders {
                     if value != "never" {
                         return Err(Failure::bad_request(format!(
                             "{FORWARD_HEADER} is {}: it takes `never` only",
-                            shown(&String::from_utf8_lossy(value.as_bytes()))
+                            quote(&String::from_utf8_lossy(value.as_bytes()))
                         )));
                     }
                     headers.never_forward = true;
@@ -78,7 +78,7 @@ impl RequestHeaders {
         } else {
             Err(Failure::new(
                 problem::UNSUPPORTED_MEDIA_TYPE,
-                format!("the content-type is {}", shown(text)),
+                format!("the content-type is {}", quote(text)),
             ))
         }
     }
@@ -100,8 +100,8 @@ pub(super) fn expects_continue(headers: &HeaderMap) -> bool {
     headers.contains_key(EXPECT)
 }
 
-/// Parses `<session_id>/<sequence>`. It may be in quotes, because the IETF's draft defines the key as a
-/// string of RFC 8941. `what` names it in the error.
+/// Parses `<session_id>/<sequence>`. It may be in quotes, because the IETF's draft defines the key as a string of RFC
+/// 8941. `what` names the key in an error.
 pub(super) fn session_key(what: &str, text: &str) -> Result<SessionKey, Failure> {
     let quoted = text.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
     quoted
@@ -109,14 +109,14 @@ pub(super) fn session_key(what: &str, text: &str) -> Result<SessionKey, Failure>
         .split_once('/')
         .and_then(|(session, sequence)| {
             Some(SessionKey {
-                session_id: bounded(session)?,
-                sequence: bounded(sequence)?,
+                session_id: parse_bounded(session)?,
+                sequence: parse_bounded(sequence)?,
             })
         })
         .ok_or_else(|| {
             Failure::bad_request(format!(
                 "{what} is {}: it must be <session_id>/<sequence>, whole numbers below 2^53",
-                shown(text)
+                quote(text)
             ))
         })
 }
@@ -125,13 +125,13 @@ fn milliseconds(value: &HeaderValue) -> Result<Duration, Failure> {
     value
         .to_str()
         .ok()
-        .and_then(bounded)
+        .and_then(parse_bounded)
         .filter(|ms| *ms > 0)
         .map(Duration::from_millis)
         .ok_or_else(|| {
             Failure::bad_request(format!(
                 "{TIMEOUT_HEADER} is {}: it must be a whole number of milliseconds from 1",
-                shown(&String::from_utf8_lossy(value.as_bytes()))
+                quote(&String::from_utf8_lossy(value.as_bytes()))
             ))
         })
 }

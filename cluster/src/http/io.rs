@@ -1,4 +1,4 @@
-//! A client's socket. It moves the connection's phase on when bytes were received or sent.
+//! A client's socket. It advances the connection's stage when bytes are received or sent.
 
 use std::io;
 use std::pin::Pin;
@@ -24,7 +24,7 @@ pub(super) struct ClientIo {
     /// The server's time, as of its last sweep.
     now_ms: Arc<AtomicU64>,
     handler: Arc<Handler>,
-    /// The rest of an answer that replaces one of hyper's.
+    /// The unsent bytes of a problem document that replaces an error response of hyper.
     replacement: Option<Bytes>,
 }
 
@@ -74,7 +74,7 @@ impl Write for ClientIo {
     ) -> Poll<io::Result<usize>> {
         let this = &mut *self;
         if this.replacement.is_none()
-            && let Some(failure) = unreadable(bytes)
+            && let Some(failure) = failure_for_bad_head(bytes)
         {
             this.replacement = Some(refusal(&failure, this.handler.leader_url()).into());
         }
@@ -105,7 +105,7 @@ impl Write for ClientIo {
 
 /// Recognises an answer with which hyper refuses a request's head, so that a problem document can replace
 /// it. hyper's answer has no body; all errors of this server have one.
-fn unreadable(bytes: &[u8]) -> Option<Failure> {
+fn failure_for_bad_head(bytes: &[u8]) -> Option<Failure> {
     let status = bytes.strip_prefix(b"HTTP/1.1 4")?;
     let text = std::str::from_utf8(status).ok()?;
     let (head, rest) = text.split_once("\r\n\r\n")?;

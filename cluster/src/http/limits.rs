@@ -32,10 +32,10 @@ pub struct HttpOptions {
     /// How long a connection may be idle when there are nearly `max_connections`. Only connections in use
     /// then stay open.
     pub crowded_idle_timeout: Duration,
-    /// The most open connections. Further ones get 503 and are closed. The process's limit of open files
-    /// can lower this bound. The default leaves room for ten thousand idle connections.
+    /// The most open connections. Further ones get 503 and are closed. The process's limit of open files can lower this
+    /// bound. The default allows for ten thousand idle connections.
     pub max_connections: usize,
-    /// How long a connection to the leader may take, when a request is forwarded.
+    /// How long connecting to the leader may take, when a request is forwarded.
     pub connect_timeout: Duration,
     /// How long stopping may take. This is a bit longer than `deadline`, so that open requests are
     /// answered.

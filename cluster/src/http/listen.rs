@@ -19,14 +19,14 @@ pub struct Listen {
     pub(crate) query: Query,
     /// Whether this is the first page of its subscription.
     pub(crate) is_first: bool,
-    /// Whether the socket has reserved room for the page. Such a read does not wait, so that the room is soon free again.
+    /// Whether the socket has reserved memory for the page. Such a read does not wait, so the memory is soon free again.
     pub(crate) is_reserved: bool,
-    /// The socket's room for pages.
+    /// The socket's memory budget for pages.
     budget: Budget,
 }
 
 impl Listen {
-    /// Asks for the first page of a subscription. There is always room for the page.
+    /// Asks for the first page of a subscription. No memory budget limits the page.
     pub fn first(query: Query) -> Self {
         Listen {
             is_first: true,
@@ -34,7 +34,7 @@ impl Listen {
         }
     }
 
-    /// Waits for the messages of `query`, as a subscription does after its first page. There is always room for the page.
+    /// Waits for the messages of `query`, as a subscription does after its first page. No memory budget limits the page.
     pub fn later(query: Query) -> Self {
         let budget = Budget::new(&Pool::new(usize::MAX, usize::MAX));
         Listen::new(query, false, false, budget)
@@ -49,14 +49,14 @@ impl Listen {
         }
     }
 
-    /// Makes the page with `make` if the socket has room for it. `next` is the query for the page after it.
+    /// Makes the page with `make` if the socket's budget allows it. `next` is the query for the page after it.
     pub(crate) fn deliver(
         &self,
         make: impl FnOnce() -> Result<ReadAnswer, Refusal>,
         applied_index: LogIndex,
         next: Query,
     ) -> Result<Delivery, Refusal> {
-        if !self.is_reserved && !self.budget.has_room() {
+        if !self.is_reserved && !self.budget.has_capacity() {
             let next = self.query.clone();
             return Ok(Delivery { page: None, next });
         }
@@ -75,7 +75,7 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// Returns the page, its applied index, and the query for the next page; none if there was no room for the page.
+    /// Returns the page, its applied index, and the query for the next page; none if the socket's budget was used up.
     pub fn into_parts(self) -> Option<(ReadAnswer, LogIndex, Query)> {
         let page = self.page?;
         Some((page.answer, page.applied_index, self.next))
@@ -92,9 +92,9 @@ pub(super) struct ChargedPage {
 
 impl ChargedPage {
     pub(super) fn new(answer: ReadAnswer, applied_index: LogIndex, budget: &Budget) -> Self {
-        /// What a page counts for besides the messages that it has in memory, in bytes.
+        /// The bytes charged for a page, in addition to the messages that it has in memory.
         const OVERHEAD_BYTES: usize = 512;
-        /// The same for a page from the log, which knows the place and the term of up to 1,000 messages.
+        /// The overhead of a page that is read from the log. It holds the position and the term of up to 1,000 messages.
         const STREAM_BYTES: usize = 32 << 10;
         let overhead = match answer {
             ReadAnswer::Ready(_) => OVERHEAD_BYTES,
@@ -133,15 +133,15 @@ pub enum ListenError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Behind {
-    /// It has just started, cannot reach its leader, or lacks the first entry of the leader's term.
+    /// The replica has just started, cannot reach its leader, or lacks the first entry of the leader's term.
     #[error("this replica has not caught up with its leader, or cannot reach it")]
     UnknownCommit,
-    /// It replays its log, catches up, or cannot store entries.
+    /// The replica replays its log, catches up, or cannot store entries.
     #[error("this replica has applied {applied} of at least {committed} committed entries")]
     Lacks {
         /// The last applied entry.
         applied: LogIndex,
-        /// The last entry that it must apply.
+        /// The last entry that the replica must apply.
         committed: LogIndex,
     },
 }

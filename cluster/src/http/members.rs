@@ -6,7 +6,7 @@ use super::action::{check_no_body, from_json, text};
 use super::api::{MemberWanted, NewLeader};
 use super::backend::{ChangeRefused, MemberChange};
 use super::number::ID_BOUND;
-use super::problem::{self, Failure, shown};
+use super::problem::{self, Failure, quote};
 use super::route::Target;
 use crate::raft::NodeId;
 
@@ -74,7 +74,7 @@ fn check_address(address: &str) -> Result<(), Failure> {
     } else {
         Err(Failure::bad_request(format!(
             "peer is {}: it must be a host and a port, such as 10.0.0.4:9351",
-            shown(address)
+            quote(address)
         )))
     }
 }

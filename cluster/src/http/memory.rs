@@ -30,7 +30,7 @@ impl Memory {
         }
     }
 
-    /// Takes `bytes`, but no more than there are in all.
+    /// Reserves `bytes`, capped at the size of the whole budget. Fails if too few bytes are free.
     pub(super) fn take(&self, bytes: usize) -> Result<Held, Refusal> {
         let bytes = u32::try_from(bytes.min(self.bytes)).unwrap_or(u32::MAX);
         Arc::clone(&self.free)

@@ -25,21 +25,21 @@ pub(super) struct Counters {
     pub(super) timed_out: AtomicU64,
     /// Open WebSockets.
     pub(super) sockets: AtomicU64,
-    /// Their subscriptions.
+    /// Subscriptions on all WebSockets.
     pub(super) subscriptions: AtomicU64,
 }
 
 /// Adds 1 to a gauge until it is dropped.
-pub(super) struct Counted<'a>(&'a AtomicU64);
+pub(super) struct GaugeGuard<'a>(&'a AtomicU64);
 
-impl<'a> Counted<'a> {
+impl<'a> GaugeGuard<'a> {
     pub(super) fn new(gauge: &'a AtomicU64) -> Self {
         gauge.fetch_add(1, Ordering::Relaxed);
-        Counted(gauge)
+        GaugeGuard(gauge)
     }
 }
 
-impl Drop for Counted<'_> {
+impl Drop for GaugeGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
@@ -106,8 +106,8 @@ fn write_metric(text: &mut String, name: &str, kind: &str, help: &str, value: im
     let _ = writeln!(text, "{name}{suffix} {value}");
 }
 
-/// Writes the processor time and memory of this process, or nothing on a system without `/proc`. Does not wait for a disk.
-/// The metrics have the names that Prometheus's client libraries use, if there is one.
+/// Writes the processor time and memory of this process, or nothing on a system without `/proc`. Does not wait for a
+/// disk. A metric has the name that Prometheus's client libraries give it, if they have that metric.
 fn write_process(text: &mut String) {
     let own = std::process::id();
     if let Ok(seconds) = cpu_seconds(own) {
@@ -145,7 +145,7 @@ pub(super) fn answer(
         text.push_str(END);
         "application/openmetrics-text; version=1.0.0; charset=utf-8"
     } else {
-        text = plain(&text);
+        text = to_prometheus_text(&text);
         "text/plain; version=0.0.4; charset=utf-8"
     };
     reply::with_body(
@@ -165,7 +165,7 @@ fn accepts_open_metrics(request: &HeaderMap) -> bool {
 
 /// Converts OpenMetrics to Prometheus's older text format. There the description of a counter has the
 /// same name as its samples, with `_total`, and units have no line.
-fn plain(open_metrics: &str) -> String {
+fn to_prometheus_text(open_metrics: &str) -> String {
     let mut text = String::with_capacity(open_metrics.len() + 1024);
     let mut help = None;
     for line in open_metrics.lines() {

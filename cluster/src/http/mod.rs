@@ -1,12 +1,12 @@
 //! The chat's HTTP interface, version 1.
 //!
-//! The way of a request:
+//! A request passes through these files:
 //!
 //! | file | subject |
 //! |---|---|
 //! | `handler` | handles a request: checks it, then passes it to the backend or forwards it |
 //! | `route` | what a method and path ask for |
-//! | `guard`, `origin` | who may ask for it: TLS, tokens and web pages |
+//! | `guard`, `origin` | access control: TLS, tokens and web pages |
 //! | `headers`, `parameters`, `body`, `action` | the parts of a request, parsed and checked |
 //! | `members` | changes of the cluster's members |
 //! | `backend`, `refusal` | the interface to the system behind the server, and why it refuses a request |
@@ -96,7 +96,7 @@ use handler::Handler;
 /// Serves `backend` to clients until `shutdown` completes and the open requests are answered.
 ///
 /// # Errors
-/// There are none today. If the process cannot accept a connection, the server tries again.
+/// This never fails today. If the process cannot accept a connection, the server tries again.
 pub fn serve<B: Backend>(
     listener: TcpListener,
     backend: Arc<B>,

@@ -32,9 +32,9 @@ const TERM: u64 = 1;
 const WINDOW: u64 = 1024;
 /// The length of messages in a room before the first one was sent, in bytes.
 const DEFAULT_TEXT_BYTES: usize = 128;
-/// The parts of a table. Each has its own lock, so that creating a room delays few readers.
+/// The number of shards in a table. Each has its own lock, so that creating a room delays few readers.
 const SHARDS: usize = 64;
-/// The text of every message, which uses a prefix of it.
+/// The text of every message is a prefix of these bytes.
 static TEXT: [u8; MAX_MESSAGE_BYTES] = [b'x'; MAX_MESSAGE_BYTES];
 
 /// The null system.
@@ -323,7 +323,7 @@ impl Backend for Null {
         sends: &[NewSend],
         deadline: Duration,
     ) -> Vec<Result<Outcome, Refusal>> {
-        // No write waits here, so they need not run at once.
+        // No write waits here, so the writes need not run concurrently.
         let mut results = Vec::with_capacity(sends.len());
         for send in sends {
             results.push(self.write(send.action(), send.key, deadline).await);

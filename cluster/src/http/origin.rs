@@ -1,7 +1,7 @@
 //! The web pages that may open a socket or change something.
 //!
-//! A browser lets any page open a WebSocket or send a POST to any address, and only tells the server the page's origin. So the
-//! server must refuse foreign pages, or each of them could write to a cluster on the reader's machine.
+//! A browser lets any page open a WebSocket or send a POST to any address, and only tells the server the page's origin.
+//! So the server must refuse foreign pages, or any page could write to a cluster on its visitor's machine.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -10,7 +10,7 @@ use std::str::FromStr;
 use hyper::Uri;
 use hyper::header::{HOST, HeaderMap, ORIGIN};
 
-use super::problem::{self, Failure, shown};
+use super::problem::{self, Failure, quote};
 use crate::tls::ReplicaCerts;
 
 /// The scheme, host and port of a web page, as `https://chat.example.org`.
@@ -36,7 +36,7 @@ impl FromStr for Origin {
         let (scheme, host) = uri.scheme_str().zip(uri.host()).ok_or(InvalidOrigin)?;
         let port = uri.port_u16();
         let shown_port = port.map(|port| format!(":{port}")).unwrap_or_default();
-        // The comparison refuses a user, a path, a query and a port that is too high.
+        // Comparing the text with this rebuilt origin refuses a user name, a path, a query and a port that is too high.
         let plain = format!("{scheme}://{host}{shown_port}");
         if text.strip_suffix('/').unwrap_or(&text) != plain || host.is_empty() || host.contains('*')
         {
@@ -71,8 +71,8 @@ pub(super) fn check(
 ) -> Result<(), Failure> {
     let is_accepted = |origin: Origin| {
         allowed.contains(&origin)
-            || is_at(&origin, local, certs.is_some())
-            || certs.is_some_and(|certs| is_certified(&origin, headers, certs))
+            || has_address(&origin, local, certs.is_some())
+            || certs.is_some_and(|certs| is_certified_host(&origin, headers, certs))
     };
     for value in headers.get_all(ORIGIN) {
         let text = String::from_utf8_lossy(value.as_bytes());
@@ -81,7 +81,7 @@ pub(super) fn check(
                 problem::FOREIGN_ORIGIN,
                 format!(
                     "the origin {} is neither this replica's address nor listed in --allow-origin",
-                    shown(&text)
+                    quote(&text)
                 ),
             ));
         }
@@ -90,7 +90,7 @@ pub(super) fn check(
 }
 
 /// Whether `origin` has the address `local`. Some libraries write `http` for a socket with TLS, too.
-fn is_at(origin: &Origin, local: SocketAddr, has_tls: bool) -> bool {
+fn has_address(origin: &Origin, local: SocketAddr, has_tls: bool) -> bool {
     let ip = local.ip().to_canonical();
     let is_own_host = match origin.host.as_str() {
         "localhost" => ip.is_loopback(),
@@ -105,7 +105,7 @@ fn is_at(origin: &Origin, local: SocketAddr, has_tls: bool) -> bool {
 }
 
 /// Whether the request goes to `origin` itself, by a name in the server's certificate.
-fn is_certified(origin: &Origin, headers: &HeaderMap, certs: &ReplicaCerts) -> bool {
+fn is_certified_host(origin: &Origin, headers: &HeaderMap, certs: &ReplicaCerts) -> bool {
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
     // Without a port, `http` means port 80, where another server may listen.
     let scheme = if origin.scheme == "http" && origin.port.is_some() {
@@ -132,13 +132,13 @@ mod tests {
             origin("http://chat.example"),
             origin("https://chat.example")
         );
-        assert!(is_at(
+        assert!(has_address(
             &origin("http://[::1]"),
             "[::1]:80".parse().unwrap(),
             false
         ));
         let mapped = "[::ffff:127.0.0.1]:8351".parse().unwrap();
-        assert!(is_at(&origin("http://127.0.0.1:8351"), mapped, false));
+        assert!(has_address(&origin("http://127.0.0.1:8351"), mapped, false));
     }
 
     #[test]

@@ -33,7 +33,7 @@ pub(super) struct BrokenOff(Refusal);
 pub(super) struct Outgoing {
     bytes: Bytes,
     next: Option<NextPiece>,
-    /// The share of the common memory that a long answer takes.
+    /// The share of the server's memory budget that a long answer takes.
     held: Option<Held>,
     /// Reports to the connection that the client reads the answer.
     progress: Option<Progress>,
@@ -59,7 +59,7 @@ impl Outgoing {
         self.bytes.split_to(self.bytes.len().min(FRAME_BYTES))
     }
 
-    /// Keeps a share of the common memory until the answer is sent.
+    /// Keeps a share of the server's memory budget until the answer is sent.
     pub(super) fn hold(&mut self, held: Held) {
         self.held = Some(held);
     }

@@ -27,13 +27,13 @@ const PIECE_BYTES: usize = 256 << 10;
 const MAX_PIECE_BYTES: usize = 1 << 20;
 /// The most bytes that all long answers over HTTP may take together. Further ones get 503. Sockets have bounds of their own.
 const MAX_HELD_BYTES: usize = 64 << 20;
-/// The least number of pieces that are made at once; on larger machines it is one for each processor.
-/// Further pieces wait: with twice as many, writes took twice as long beside three readers.
+/// The minimum for the number of threads that encode pieces; larger machines get one for each processor. Further pieces
+/// wait: with twice as many threads, writes took twice as long while three clients were reading.
 const MIN_THREADS: usize = 2;
 /// The length of a message in a page without its text, in bytes.
 const MESSAGE_OVERHEAD: usize = 96;
 
-/// What all long pages share.
+/// The memory budget and the threads that all long pages share.
 #[derive(Debug)]
 pub(super) struct Pages {
     memory: Memory,
@@ -69,7 +69,7 @@ impl Pages {
         Ok(reply::with_body(200, reply::JSON, Outgoing::long(piece)))
     }
 
-    /// Counts the memory of an answer over HTTP, unless it is short. The messages of its later pieces take `held_bytes`.
+    /// Reserves memory for an HTTP answer, unless it is short. The messages of its later pieces take `held_bytes`.
     pub(super) fn hold(&self, mut reply: Reply, held_bytes: usize) -> Result<Reply, Failure> {
         let body = reply.body_mut();
         if body.has_more_pieces() {
@@ -81,7 +81,7 @@ impl Pages {
     }
 }
 
-/// Answers with a short page. `cursor` is that of an inbox.
+/// Answers with a short page. Only a page of an inbox has a `cursor`.
 pub(super) fn short(
     messages: &[ChatMessage],
     cursor: Option<LogIndex>,

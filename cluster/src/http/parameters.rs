@@ -7,7 +7,7 @@ use super::action::check_name;
 use super::backend::Consistency;
 use super::limits::{DEFAULT_LIMIT, MAX_LIMIT};
 use super::number::id;
-use super::problem::{Failure, shown};
+use super::problem::{Failure, quote};
 use super::route::{Read, Route};
 use crate::chat::{Page, Query};
 
@@ -175,12 +175,12 @@ fn unknown(name: &str, allowed: &[Parameter]) -> Failure {
         let names: Vec<String> = allowed.iter().map(Parameter::to_string).collect();
         format!("{} are taken here", names.join(", "))
     };
-    Failure::bad_request(format!("unknown query parameter {}: {known}", shown(name)))
+    Failure::bad_request(format!("unknown query parameter {}: {known}", quote(name)))
 }
 
 /// Decodes percent-encoded text. A `+` is a space, as in forms.
 fn text(what: &str, encoded: &str) -> Result<String, Failure> {
-    let wrong = |why| Failure::bad_request(format!("{what} is {}: {why}", shown(encoded)));
+    let wrong = |why| Failure::bad_request(format!("{what} is {}: {why}", quote(encoded)));
     // `percent_decode_str` would accept a % without its two digits.
     let has_digits = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     if !encoded.split('%').skip(1).all(has_digits) {
@@ -194,7 +194,7 @@ fn consistency(text: &str) -> Result<Consistency, Failure> {
     text.parse().map_err(|_| {
         Failure::bad_request(format!(
             "consistency is {}: it must be linearizable, lease or local",
-            shown(text)
+            quote(text)
         ))
     })
 }

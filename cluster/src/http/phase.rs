@@ -20,7 +20,7 @@ pub(super) enum Stage {
     Streaming,
     /// Is a WebSocket without open requests and subscriptions.
     Resting,
-    /// Is a WebSocket whose client does not take a long page just now.
+    /// Is a WebSocket that waits for its client to read a long page.
     Paging,
     /// Is being closed, and accepts no further request.
     Closing,
@@ -46,7 +46,7 @@ impl Phase {
         Stage::from_repr(word & ((1 << Phase::STAGE_BITS) - 1)).unwrap_or(Stage::Closing)
     }
 
-    /// Enters `stage`, unless the phase has changed since it was `word`. Returns whether it has entered it.
+    /// Enters `stage` if the phase still has the value `word`. Returns whether it did.
     fn replace(&self, word: u64, stage: Stage, since_ms: u64) -> bool {
         let (next, order) = (Phase::word(stage, since_ms), Ordering::Relaxed);
         self.0.compare_exchange(word, next, order, order).is_ok()

@@ -184,11 +184,11 @@ pub(super) struct Failure {
     cursor: Option<LogIndex>,
 }
 
-/// What the server would accept, as a header of the answer says it.
+/// A header of an error response that tells the client what the server would accept.
 #[derive(Debug)]
 enum Acceptable {
     Methods(&'static str),
-    /// RFC 6455 requires it, in section 4.4.
+    /// The supported WebSocket version. RFC 6455 requires this header, in section 4.4.
     SocketVersion,
 }
 
@@ -210,7 +210,7 @@ impl Failure {
     pub(super) fn method_not_allowed(method: &hyper::Method, allow: &'static str) -> Self {
         let detail = format!(
             "{} is not supported here; these methods are: {allow}",
-            shown(method.as_str())
+            quote(method.as_str())
         );
         Failure {
             acceptable: Some(Acceptable::Methods(allow)),
@@ -339,8 +339,8 @@ impl From<ListenError> for Failure {
 }
 
 /// Quotes a client's text in an error: escaped, and cut if it is long.
-pub(super) fn shown(text: &str) -> String {
-    /// In characters.
+pub(super) fn quote(text: &str) -> String {
+    /// The longest quotation, in characters.
     const MAX_SHOWN: usize = 64;
     match text.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{:?}…", &text[..end]),

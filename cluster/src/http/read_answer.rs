@@ -39,7 +39,7 @@ pub enum ReadAnswer {
 }
 
 impl ReadAnswer {
-    /// The empty page that a read has `found` beyond the end of its room or inbox.
+    /// Makes the empty page for a read that begins after the last message of its room or inbox.
     pub(crate) fn beyond_end(found: &Found, beyond: BeyondEnd) -> Self {
         let cursor = match found {
             Found::Inbox { cursor, .. } => Some(*cursor),
@@ -51,10 +51,10 @@ impl ReadAnswer {
         })
     }
 
-    /// Checks that a subscription can begin where this read did.
+    /// Checks that a subscription can begin at the position of this read.
     ///
     /// # Errors
-    /// The read began beyond the end. A local read never says so.
+    /// The read began after the last message. A local read never reports this error.
     #[doc(hidden)]
     pub fn check_position(&self) -> Result<(), ListenError> {
         match self {
@@ -71,7 +71,7 @@ impl ReadAnswer {
         matches!(self, ReadAnswer::Page(page) if page.beyond_end.is_none())
     }
 
-    /// Gives the texts memory of their own. Until then each is a slice of a buffer with many commands, and keeps all of it.
+    /// Copies the texts into a new buffer. Until then, each text is a slice that keeps a buffer with many commands alive.
     pub(super) fn copy_texts(&mut self) {
         let ReadAnswer::Ready(Answer::Messages(messages) | Answer::Inbox { messages, .. }) = self
         else {
@@ -149,7 +149,7 @@ pub struct MessageStream {
 }
 
 impl MessageStream {
-    /// Makes a page of a room, or an inbox with its next cursor.
+    /// Makes a page. `cursor` is the next cursor of an inbox, and none for a room.
     pub fn new(
         messages: impl Iterator<Item = Result<ChatMessage, Refusal>> + Send + 'static,
         cursor: Option<LogIndex>,

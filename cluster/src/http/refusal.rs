@@ -11,7 +11,7 @@ pub enum Refusal {
     /// No leader is known. Nothing was proposed.
     #[error("no leader is known; an election may be under way")]
     NoLeader,
-    /// The named bound was reached. Nothing was proposed.
+    /// A limit was reached, and the text says which. Nothing was proposed.
     #[error("{0}")]
     Overloaded(&'static str),
     /// The log has no space. Nothing was proposed.

@@ -50,7 +50,7 @@ pub(super) fn ok() -> Reply {
     with_body(200, JSON, br#"{"status":"ok"}"#.to_vec())
 }
 
-/// An answer that has nothing to say but that it was done.
+/// An answer with status 204: success without a body.
 pub(super) fn no_content() -> Reply {
     let mut reply = Response::new(Outgoing::default());
     *reply.status_mut() = StatusCode::NO_CONTENT;

@@ -6,7 +6,7 @@
 use hyper::Method;
 
 use super::number::id;
-use super::problem::{self, Failure, shown};
+use super::problem::{self, Failure, quote};
 use crate::raft::NodeId;
 
 /// What the server does for a request.
@@ -50,7 +50,7 @@ pub(super) enum Read {
     },
 }
 
-/// A write to the chat. Its body has the rest.
+/// A write to the chat, with the arguments from its path. The request's body has the other arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Write {
     RegisterSession,
@@ -60,7 +60,7 @@ pub(super) enum Write {
     SendMessage { room_id: u64 },
 }
 
-/// A change of the cluster's members. Its body has the rest.
+/// A change of the cluster's members, as its path names it. The request's body has the other arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
     PutMember(NodeId),
@@ -68,7 +68,7 @@ pub(super) enum Target {
     Leader,
 }
 
-/// The methods that a path supports, with their routes. HEAD goes with GET.
+/// The methods that a path supports, with their routes. A path with GET also supports HEAD.
 enum Methods {
     Get(Route),
     Post(Write),
@@ -83,7 +83,7 @@ const MAX_SEGMENTS: usize = 5;
 
 impl Methods {
     fn of(path: &str) -> Result<Methods, Failure> {
-        let not_found = || Failure::new(problem::NOT_FOUND, format!("no path {}", shown(path)));
+        let not_found = || Failure::new(problem::NOT_FOUND, format!("no path {}", quote(path)));
         // One extra slot catches a path with too many segments, so that it matches no route.
         let mut segments = [""; MAX_SEGMENTS + 1];
         let mut count = 0;

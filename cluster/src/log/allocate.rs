@@ -18,7 +18,7 @@ type Prepared = Result<Option<Box<dyn DiskFile>>, LogError>;
 /// Allocates files for segments, one at a time.
 #[derive(Debug)]
 pub(super) struct Allocator {
-    maker: Maker,
+    maker: SpareFileMaker,
     /// Whether a thread may allocate the next file ahead of time.
     background: bool,
     /// The thread that allocates the next file, if one was started.
@@ -27,7 +27,7 @@ pub(super) struct Allocator {
 
 /// Makes the spare file. The background thread has a clone of it.
 #[derive(Clone, Debug)]
-struct Maker {
+struct SpareFileMaker {
     disk: Arc<dyn Disk>,
     /// The path of the spare file.
     path: PathBuf,
@@ -45,7 +45,7 @@ pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
     )
 }
 
-impl Maker {
+impl SpareFileMaker {
     /// Makes a new spare file of this length. Removes an old one first.
     fn make(&self, bytes: u64) -> Prepared {
         self.discard()?;
@@ -56,7 +56,7 @@ impl Maker {
             }
             Ok(file)
         });
-        self.unless_full(created)
+        self.none_if_disk_full(created)
     }
 
     /// Extends an allocated file to at least `bytes`.
@@ -70,12 +70,12 @@ impl Maker {
             }
             Ok(file)
         });
-        self.unless_full(extended)
+        self.none_if_disk_full(extended)
     }
 
     /// Turns the error of a full disk into `None`. In that case it removes the partial file to free its
     /// space.
-    fn unless_full(&self, made: io::Result<Box<dyn DiskFile>>) -> Prepared {
+    fn none_if_disk_full(&self, made: io::Result<Box<dyn DiskFile>>) -> Prepared {
         match made {
             Ok(file) => Ok(Some(file)),
             Err(error) if is_out_of_space(&error) => {
@@ -101,7 +101,7 @@ impl Allocator {
         background: bool,
     ) -> Self {
         Allocator {
-            maker: Maker {
+            maker: SpareFileMaker {
                 disk,
                 path: dir.join(SPARE),
                 segment_bytes,

@@ -1,11 +1,11 @@
-//! A file that keeps disk space back, so that retention can free a full disk.
+//! A file that reserves disk space, so that retention can free a full disk.
 //!
 //! Before a replica can remove a segment, it must store the command that drops the messages, a checkpoint, and the header of
 //! another segment. It removes the ballast to get space for these, and makes it again before its next usual segment.
 //!
-//! The ballast has two parts. Clients' entries may take the first one, because some are always on their way when the disk
-//! becomes full, and the command comes after them. A leader has no more entries open than fit (`node/consensus/admission.rs`).
-//! The second part is only for what frees the disk.
+//! The ballast has two parts. Clients' entries may use the first part, because some are always in flight when the disk
+//! fills, and the drop command follows them. A leader keeps its uncommitted entries within that part
+//! (`node/consensus/admission.rs`). The second part is only for writes that free the disk.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,21 +16,21 @@ use super::segment::MAX_SEGMENT_BYTES;
 use crate::env::{Disk, Space};
 
 const FILE: &str = "ballast";
-/// The assumed length of a checkpoint that is shorter or does not exist yet, in bytes. Its digests alone grow to this.
+/// The least space to reserve for a checkpoint, in bytes. A checkpoint's digests alone grow to this size.
 const LEAST_CHECKPOINT_BYTES: u64 = 1 << 20;
-/// The most space for entries that wait before the command that drops messages, in bytes. A leader has no more open.
+/// The most bytes for entries that precede the command that drops messages. A leader has no more bytes uncommitted.
 const MOST_ENTRY_BYTES: u64 = 16 << 20;
-/// Each of these two guesses takes at most this fraction of the disk.
-const GUESS_PART: u64 = 32;
-/// The whole ballast takes at most this fraction of the disk.
-const MOST_PART: u64 = 4;
+/// `LEAST_CHECKPOINT_BYTES` and `MOST_ENTRY_BYTES` are each capped at the disk's size divided by this number.
+const ESTIMATE_DIVISOR: u64 = 32;
+/// The whole ballast takes at most the disk's size divided by this number.
+const BALLAST_DIVISOR: u64 = 4;
 
 /// The space for entries on a disk, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FreeSpace {
-    /// What is free besides the whole ballast and one more segment; none if these two do not fit.
+    /// The bytes that stay free after the whole ballast and one more segment; none if these two do not fit.
     pub(crate) beside_ballast: Option<u64>,
-    /// The ballast's first part; its largest size if the disk's size is unknown.
+    /// The size of the ballast's part for clients' entries; the maximum if the disk's size is unknown.
     pub(crate) in_ballast: u64,
 }
 
@@ -60,7 +60,7 @@ impl Ballast {
         }
     }
 
-    /// Brings the ballast to its size, if that leaves space for one more segment. Returns whether it does.
+    /// Grows the ballast to its full size, if that leaves space for one more segment. Returns whether both fit.
     pub(super) fn fill(&self) -> bool {
         let Some(space) = self.disk.space(&self.directory) else {
             return true;
@@ -86,12 +86,12 @@ impl Ballast {
         }
     }
 
-    /// Whether entries may take so many bytes of the released ballast. ⚠ None may take the space of the checkpoint: without
-    /// it, nothing can be removed. Unless they `lead_to_space`, they get only the ballast's first part.
-    pub(super) fn can_spare(&self, bytes: u64, lead_to_space: bool) -> bool {
+    /// Whether entries may use `bytes` of the released ballast. ⚠ They never get the checkpoint's space: without a
+    /// checkpoint, no segment can be removed. Unless they `help_free_space`, they get only the ballast's first part.
+    pub(super) fn can_spare(&self, bytes: u64, help_free_space: bool) -> bool {
         self.disk.space(&self.directory).is_some_and(|space| {
             let mut kept = self.checkpoint_bytes(space);
-            if !lead_to_space {
+            if !help_free_space {
                 kept = kept.max(self.wanted_bytes(space) - entry_bytes(space));
             }
             space.free_bytes >= bytes + kept
@@ -104,13 +104,14 @@ impl Ballast {
     }
 
     fn wanted_bytes(&self, space: Space) -> u64 {
-        // The state grows until the ballast is needed.
-        (2 * self.checkpoint_bytes(space) + entry_bytes(space)).min(space.total_bytes / MOST_PART)
+        // Reserve twice the checkpoint's size, because the state may grow before the ballast is needed.
+        (2 * self.checkpoint_bytes(space) + entry_bytes(space))
+            .min(space.total_bytes / BALLAST_DIVISOR)
     }
 
     /// The space for a new checkpoint next to the old one.
     fn checkpoint_bytes(&self, space: Space) -> u64 {
-        let least = LEAST_CHECKPOINT_BYTES.min(space.total_bytes / GUESS_PART);
+        let least = LEAST_CHECKPOINT_BYTES.min(space.total_bytes / ESTIMATE_DIVISOR);
         self.length(checkpoint::FILE).max(least)
     }
 
@@ -123,5 +124,5 @@ impl Ballast {
 
 /// The length of the ballast's first part.
 fn entry_bytes(space: Space) -> u64 {
-    MOST_ENTRY_BYTES.min(space.total_bytes / GUESS_PART)
+    MOST_ENTRY_BYTES.min(space.total_bytes / ESTIMATE_DIVISOR)
 }

@@ -17,7 +17,7 @@ pub struct Check {
     /// The last segment to check.
     through: u64,
     recovery: Option<Recovery>,
-    /// What was read of the segment before the next one.
+    /// The summary of the segment that was checked last.
     read: Option<Sealed>,
 }
 
@@ -65,7 +65,7 @@ impl Check {
             .recovery
             .get_or_insert_with(|| Recovery::new(&segment, self.understands));
         recovery.begin(&segment)?;
-        // The header of this segment has shown that the one before is whole.
+        // The header of this segment has shown that the previous segment is complete.
         if let Some(read) = self.read.take()
             && let Some(sealed) = Sealed::read(disk, dir, read.id)
         {
@@ -76,12 +76,12 @@ impl Check {
             return self.is_understood(later).map(|()| false);
         }
         self.read = Some(recovery.read_sealed(&segment)?);
-        recovery.forget_places();
+        recovery.clear_index();
         self.next += 1;
         Ok(true)
     }
 
-    /// Goes on with the first segment of the log if the next one no longer belongs to it. Returns whether that was so.
+    /// Skips to the log's first segment if retention has removed the next segment to check. Returns whether it skipped.
     fn skip_removed(&mut self) -> bool {
         let oldest = self.reader.shared.index().oldest;
         let removed = self.next < oldest;
@@ -91,7 +91,7 @@ impl Check {
         removed
     }
 
-    /// Checks that the log no longer holds an entry of a later version: another one may have superseded it.
+    /// Fails if the log still holds the entry that a later version wrote. Another entry may have superseded it.
     fn is_understood(&self, later: Option<(u64, LogError)>) -> Result<(), LogError> {
         let Some((index, error)) = later else {
             return Ok(());

@@ -12,8 +12,8 @@
 //! hashes.
 //!
 //! A replica that lacks entries which the others have dropped gets a checkpoint from its leader, in pieces, and starts
-//! again. ⚠ Only the received file says that the log must begin anew then (`Log::begin_after`). So a crash between the
-//! two changes nothing.
+//! again. ⚠ The received file alone tells the replica to reset its log (`Log::begin_after`). So a crash between storing
+//! the file and resetting the log does no harm.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -65,7 +65,7 @@ pub enum CheckpointError {
     /// The file has changed since it was written.
     #[error("{0} is damaged")]
     Damaged(PathBuf),
-    /// Another version has written the file.
+    /// A later version has written the file.
     #[error("a later telegraft wrote {path} (checkpoint version {version}). {USE_LATER}")]
     Later {
         /// The file.
@@ -76,7 +76,7 @@ pub enum CheckpointError {
 }
 
 impl Checkpoint {
-    /// Reads the checkpoint of a data directory; none if there is none.
+    /// Reads the checkpoint of a data directory, if it has one.
     ///
     /// # Errors
     /// The file cannot be read, is damaged, or is of a later version.
@@ -230,8 +230,8 @@ impl NewCheckpoint {
         Ok(())
     }
 
-    /// Ends the state, and replaces the old checkpoint. ⚠ The log must hold the checkpoint's last entry by now, durably:
-    /// otherwise a crash could leave a state that the log does not reach.
+    /// Ends the state, and replaces the old checkpoint. ⚠ The log must hold the checkpoint's last entry by now,
+    /// durably: otherwise a crash could leave a checkpoint that is ahead of the log.
     ///
     /// # Errors
     /// The system reported an error. After a crash the directory has the old or the new checkpoint.
@@ -249,7 +249,7 @@ impl NewCheckpoint {
     /// Reads another replica's checkpoint once all its pieces are there.
     ///
     /// # Errors
-    /// It is damaged, or cannot be read.
+    /// The checkpoint is damaged, or cannot be read.
     pub fn verify(&self) -> Result<Checkpoint, CheckpointError> {
         let path = self.directory.join(self.name);
         let read = Checkpoint::read_file(self.disk.as_ref(), path.clone())?;
@@ -313,7 +313,7 @@ pub struct CheckpointFile {
 }
 
 impl CheckpointFile {
-    /// Opens the checkpoint of a data directory; none if there is none.
+    /// Opens the checkpoint of a data directory, if it has one.
     ///
     /// # Errors
     /// The file is damaged, or the system reported an error.

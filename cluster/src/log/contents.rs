@@ -14,16 +14,16 @@ pub(super) enum OrderError {
     EarlierTerm { index: LogIndex, term: Term },
 }
 
-/// What the records of one segment have made of the log's state.
+/// How the records of one segment have changed the log's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Changes {
     /// The lowest index of the segment's entries; none if it has no entries.
     pub(super) lowest: Option<LogIndex>,
     pub(super) hard_state: HardState,
     pub(super) last: (Term, LogIndex),
-    /// The runs from `lowest` on. The first one begins there.
+    /// The first index and the term of each run of entries with equal terms. The first run begins at `lowest`.
     pub(super) runs: Vec<(LogIndex, Term)>,
-    /// The members of entries from `lowest` on.
+    /// The membership changes in the entries from `lowest` on.
     pub(super) members: Vec<(LogIndex, Members)>,
 }
 
@@ -59,7 +59,7 @@ impl Contents {
     pub(super) fn restored(&self, tail: Vec<Entry>, restarted: bool) -> Restored {
         Restored {
             hard_state: self.hard_state,
-            configuration: self.in_force().configuration.clone(),
+            configuration: self.last_members().configuration.clone(),
             members: self.members.clone(),
             base: self.base,
             term_runs: self.runs.clone(),
@@ -89,7 +89,7 @@ impl Contents {
         }
     }
 
-    /// Makes the changes of a whole segment.
+    /// Applies the changes of a whole segment.
     pub(super) fn join(&mut self, changes: &Changes) {
         self.hard_state = changes.hard_state;
         if let Some(lowest) = changes.lowest {
@@ -110,7 +110,7 @@ impl Contents {
             .checked_sub(1)
             .map_or(self.base.1, |run| self.runs[run].1);
         self.base = (index, term);
-        // The run of the next entry begins with it now.
+        // The run that contains entry `index + 1` now begins at that entry.
         self.runs.drain(..next.saturating_sub(1));
         match self.runs.first_mut() {
             Some(first) if index < self.last.1 => first.0 = first.0.max(index + 1),
@@ -128,7 +128,7 @@ impl Contents {
         }
     }
 
-    /// Removes the runs and members that begin at `index` or later.
+    /// Removes the term runs and membership changes that begin at `index` or later.
     fn remove_from(&mut self, index: LogIndex) {
         let kept = self.runs.partition_point(|(first, _)| *first < index);
         self.runs.truncate(kept);
@@ -136,7 +136,7 @@ impl Contents {
     }
 
     /// The members in force after the last entry.
-    pub(super) fn in_force(&self) -> &Members {
+    pub(super) fn last_members(&self) -> &Members {
         let (_, newest) = self.members.last().expect("the first one stays");
         newest
     }

@@ -36,7 +36,7 @@ pub(super) fn header(
         first_index: last_index + 1,
         previous_term,
         hard_state: contents.hard_state,
-        members: contents.in_force().clone(),
+        members: contents.last_members().clone(),
     }
 }
 
@@ -80,7 +80,7 @@ pub(super) fn make_segment(
 ) -> Result<Option<Segment>, LogError> {
     let encoded = header.encode();
     let end = encoded.len() as u64;
-    // The reserve is a part of the whole, so this is a little more than needed.
+    // The reserve for votes is a fraction of the file's final length. Doubling the length overestimates it a little.
     let needed = end + bytes + reserve_bytes(2 * (end + bytes));
     let Some(file) = allocator.take(needed.max(options.segment_bytes))? else {
         return Ok(None);

@@ -105,7 +105,7 @@ pub(super) fn replace(
     disk.sync_dir(directory)
 }
 
-/// The field of a small file's JSON object that holds the checksum of the others.
+/// The field of a small file's JSON object that holds the checksum of the other fields.
 const CHECKSUM: &str = "crc32c";
 
 /// Encodes an object as JSON, with a checksum of its fields.

@@ -25,7 +25,7 @@ const NO_DATA: &str = "If this replica has run before, check the path and its vo
 
 /// The subdirectory with the log's segments.
 const LOG: &str = "log";
-/// A replica that goes on alone appends this and a random number to the id of its cluster.
+/// When a replica is recovered as the only member, it appends this text and a random number to its cluster id.
 const RECOVERED: &str = ".recovered-";
 
 /// The cluster and replica that a data directory belongs to (`identity.json`).
@@ -79,7 +79,7 @@ pub enum IdentityError {
     OtherCluster {
         /// The data directory.
         directory: PathBuf,
-        /// The cluster that it belongs to.
+        /// The cluster that the directory belongs to.
         found: String,
         /// The cluster of this process.
         expected: String,
@@ -89,12 +89,12 @@ pub enum IdentityError {
     OtherNode {
         /// The data directory.
         directory: PathBuf,
-        /// The replica that it belongs to.
+        /// The replica that the directory belongs to.
         found: NodeId,
         /// The id of this process.
         expected: NodeId,
     },
-    /// The replica has met peers, so it had a log. Without the log it has forgotten its votes.
+    /// The log is missing, but `peers.json` shows that the replica has run before. It has forgotten its votes.
     #[error("the log of data directory {0} is lost: replace this replica with a new one")]
     LogLost(PathBuf),
     /// The directory has an identity, but no log. Either the replica has never started, or its log is lost.
@@ -111,9 +111,9 @@ pub enum IdentityError {
     OtherDirectory {
         /// The peer.
         peer: NodeId,
-        /// The id of the directory that it had.
+        /// The id of the peer's earlier directory.
         known: String,
-        /// The id of the directory that it has now.
+        /// The id of the peer's current directory.
         presented: String,
     },
 }
@@ -136,7 +136,7 @@ pub struct DirectoryLock {
 }
 
 impl DirectoryLock {
-    /// Locks a data directory without creating a file. Returns none if it has no lock file: then no replica runs in it.
+    /// Locks a data directory without creating a file. Returns none if there is no lock file, so no replica is running.
     pub(crate) fn of_existing(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, IdentityError> {
         let names = disk.list(dir).map_err(IdentityError::io("list", dir))?;
         let has_file = names.iter().any(|name| name == LOCK);
@@ -145,7 +145,7 @@ impl DirectoryLock {
 }
 
 impl Identity {
-    /// The identity of the replica in a data directory, if there is one with a log.
+    /// Reads the identity from a data directory; none if the directory has no log or no identity.
     ///
     /// # Errors
     /// The files cannot be read.
@@ -156,8 +156,8 @@ impl Identity {
         load_file(disk, dir, IDENTITY)
     }
 
-    /// Returns this replica's identity after a recovery, in which it continues as the only member. ⚠ The new cluster id locks
-    /// out all old replicas, including those that this one has never heard of.
+    /// Returns the identity for a recovery, which makes this replica the only member of a new cluster. ⚠ The cluster id
+    /// changes, so all replicas of the old cluster are refused, even those that this replica does not know.
     pub(crate) fn recovered(&self, seed: u64) -> Identity {
         let number: u32 = StdRng::seed_from_u64(seed).random();
         Identity {
@@ -211,7 +211,7 @@ impl Identity {
                 node_id,
                 directory_id: random_id(seed),
             };
-            // ⚠ An earlier cluster's note would be wrong for the new one.
+            // ⚠ A `lease.json` left by an earlier cluster would be wrong for the new cluster.
             LeaseNote::remove(disk, dir).map_err(IdentityError::io("clear", dir))?;
             identity.store(disk, dir)?;
             return Ok((identity, lock));

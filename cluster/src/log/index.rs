@@ -1,8 +1,8 @@
 //! A sparse index of the log, in memory.
 //!
-//! It holds the place of one entry for every [`SPACING_BYTES`] of the log. A reader starts there and
-//! reads on to the wanted entry. The index takes 16 bytes for each 4 KiB of log, which is less than a
-//! byte for each message of 128 bytes. It finds only entries that are durable and not superseded.
+//! It holds the position of one entry for every [`SPACING_BYTES`] of the log. A reader starts there and reads on to the
+//! wanted entry. The index takes 16 bytes for each 4 KiB of log, which is less than a byte for each message of 128
+//! bytes. It finds only entries that are durable and not superseded.
 
 use crate::raft::LogIndex;
 
@@ -17,7 +17,7 @@ pub(super) struct SegmentId {
     pub(super) salt: u32,
 }
 
-/// The place of an entry in a segment.
+/// The position of an entry in a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Anchor {
     pub(super) index: LogIndex,
@@ -46,7 +46,7 @@ pub(super) struct ReadStart {
     /// The offset of the record of entry `index`.
     pub(super) offset: u64,
     pub(super) index: LogIndex,
-    /// The last entry that can be reached from this place.
+    /// The last entry that a sequential read from `offset` can reach.
     pub(super) until: LogIndex,
     /// The end of the segment's durable batches.
     pub(super) end: u64,
@@ -66,7 +66,7 @@ pub struct Beginning {
 /// The index of the whole log.
 #[derive(Debug)]
 pub(super) struct Index {
-    /// The first segment; 0 if it is still the one with which the log was opened.
+    /// The sequence number of the log's first segment; 0 if the first segment has not changed since the log was opened.
     pub(super) oldest: u64,
     base: LogIndex,
     last: LogIndex,
@@ -91,7 +91,7 @@ impl Index {
         }
     }
 
-    /// The place from which to read entry `index`; none if the log does not hold it.
+    /// Returns where to start reading for entry `index`; none if the log does not hold that entry.
     pub(super) fn find(&self, index: LogIndex) -> Option<ReadStart> {
         if index <= self.base || index > self.limit {
             return None;
@@ -124,7 +124,7 @@ impl Index {
         })
     }
 
-    /// The first of the newest entries that take at most `bytes` together.
+    /// The first index of a suffix of the log that takes at most `bytes`.
     pub(super) fn newest(&self, bytes: u64) -> Option<LogIndex> {
         let mut first = None;
         let mut later = 0;
@@ -145,7 +145,7 @@ impl Index {
         first
     }
 
-    /// The bytes of the segments that the log needs for entry `earlier`, and not if it begins with entry `later`.
+    /// The bytes of the segments that the log can remove if it begins with entry `later` instead of entry `earlier`.
     pub(super) fn bytes_between(&self, earlier: LogIndex, later: LogIndex) -> u64 {
         let position = |index| {
             let begins_before = |segment: &SegmentIndex| segment.anchors[0].index <= index;
@@ -161,7 +161,7 @@ impl Index {
     }
 
     /// Hides the entries after `index`, because they are about to be superseded.
-    pub(super) fn clip(&mut self, index: LogIndex) {
+    pub(super) fn hide_after(&mut self, index: LogIndex) {
         if index < self.limit {
             self.limit = index;
             self.epoch += 1;
@@ -201,8 +201,8 @@ impl Index {
 
     /// The newest segment with which the log can begin so that it still has entry `first`.
     ///
-    /// ⚠ Its first entry must be the one that its header announces: otherwise the segment would supersede entries that
-    /// the log no longer has.
+    /// ⚠ The segment's first entry must be the one that its header announces: otherwise the segment would supersede
+    /// entries that the log no longer has.
     pub(super) fn beginning(&self, first: LogIndex) -> Option<Beginning> {
         let until = self
             .segments
@@ -276,7 +276,7 @@ struct Staged {
     supersedes: bool,
 }
 
-/// Collects the places of a batch's entries until the batch is durable.
+/// Collects the positions of a batch's entries until the batch is durable.
 #[derive(Debug)]
 pub(super) struct Stage {
     segment: SegmentId,

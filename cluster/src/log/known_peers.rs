@@ -67,8 +67,8 @@ impl KnownPeers {
         &self.directories
     }
 
-    /// Records what another replica knows, durably. Returns whether this replica has known another directory of a peer until
-    /// now.
+    /// Durably records the directory ids that another replica reports. Returns whether one of them replaced a different
+    /// id for the same peer.
     ///
     /// # Errors
     /// An error of the system.

@@ -1,4 +1,4 @@
-//! A small file that lets a restarted replica keep a shorter promise than the longest one.
+//! `lease.json` tells a restarted replica how long to refuse votes. Without it, the replica waits the longest time.
 
 use std::io;
 use std::path::Path;
@@ -12,13 +12,13 @@ use crate::raft::Term;
 
 const FILE: &str = "lease.json";
 
-/// The lease of this term's leader relies on a promise of this length.
+/// Records that the lease of the leader of `term` relies on followers refusing votes for the time `promise`.
 ///
-/// ⚠ A term has one leader, and what it needs never changes. So the note stays true, whichever version runs in the directory
-/// later. Without the note, a replica only waits longer. So the file needs no sync, and may be old, damaged or missing.
+/// ⚠ A term has one leader, and the promise that it needs never changes. So the note stays true, whichever version runs in the
+/// directory later. Without the note, a replica only waits longer. So the file needs no sync, and may be old, damaged or missing.
 ///
-/// ⚠ An older copy of the directory has forgotten later leaders, which may need the longest promise. So it must not start
-/// within 600 ms of the original's end.
+/// ⚠ An older copy of the directory has forgotten later leaders, which may need the longest promise. So a replica must
+/// not start from the copy within 600 ms after the original has stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LeaseNote {
     pub(crate) term: Term,
@@ -26,7 +26,7 @@ pub(crate) struct LeaseNote {
 }
 
 impl LeaseNote {
-    /// Reads the note; none unless the file is whole.
+    /// Reads the note; none if the file is missing or damaged.
     pub(crate) fn load(disk: &dyn Disk, dir: &Path) -> Option<Self> {
         let bytes = files::read_whole(disk, &dir.join(FILE)).ok()??;
         files::decode_fields(&bytes).ok()

@@ -108,10 +108,10 @@ use crate::raft::{LogIndex, Restored};
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum Durability {
-    /// Yes: it calls fdatasync before it acknowledges the write.
+    /// The log calls fdatasync before it acknowledges a write.
     #[default]
     Fsync,
-    /// No: acknowledged writes survive a killed process, but not a power cut.
+    /// The log does not sync. Acknowledged writes survive a killed process, but not a power cut.
     None,
 }
 
@@ -129,9 +129,9 @@ pub struct LogOptions {
     /// Checks whether the state machine understands a command. The log refuses other commands: a
     /// replica that skipped one would silently differ from the others.
     pub understands: fn(&[u8]) -> Result<(), DecodeError>,
-    /// Whether background threads allocate the next segment and write zeros ahead of time. Otherwise the
-    /// appending thread allocates a segment when the current one is full. The simulator needs that to repeat
-    /// runs.
+    /// Whether background threads allocate the next segment and write zeros ahead of time. Otherwise the appending
+    /// thread allocates a segment when the current one is full. The simulator turns the threads off, so that its runs
+    /// are repeatable.
     pub background_allocation: bool,
 }
 

@@ -10,7 +10,7 @@ use super::identity::{IdentityError, load_file, store_file};
 use crate::env::Disk;
 use crate::raft::{LogIndex, Term};
 
-/// The content of such a file. Most data directories have none.
+/// A file that records what a peer has reported about this data directory. Most data directories have no such file.
 pub(crate) trait Notice: Serialize + DeserializeOwned {
     /// The name of the file.
     const FILE: &str;
@@ -44,7 +44,7 @@ impl Notice for StaleCopy {
     const FILE: &str = "refill.json";
 }
 
-/// The directory is not the one with which the replica belongs to its cluster, so the replica must not start.
+/// The cluster knows this replica with another data directory, so the replica must not start.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Lost {
     /// What happened and what to do, for the operator.

@@ -14,8 +14,8 @@ use crate::raft::{Entry, LogIndex, Term};
 /// The most segment files that stay open between reads, so that a long log does not use up the file
 /// descriptors.
 const OPEN_FILES: usize = 32;
-/// The fewest bytes to read at once. An entry begins less than [`SPACING_BYTES`] after the place that the
-/// index returns for it, so one read usually covers a whole entry.
+/// The fewest bytes to read at once. An entry begins less than [`SPACING_BYTES`] after the position that the index
+/// returns for it, so one read usually covers a whole entry.
 const MIN_READ_BYTES: usize = 2 * SPACING_BYTES as usize;
 /// The most bytes to read at once, unless a single entry is larger.
 const MAX_READ_BYTES: usize = 1 << 20;
@@ -97,7 +97,7 @@ impl LogReader {
         last: LogIndex,
         max_bytes: usize,
     ) -> Result<Vec<Entry>, LogError> {
-        let mut walk = Walk {
+        let mut walk = RangeRead {
             next: first,
             last,
             bytes_left: max_bytes,
@@ -155,7 +155,7 @@ impl LogReader {
         }
     }
 
-    /// The newest place where the log can begin so that it still has entry `first`; none if it has no such entry.
+    /// The newest segment with which the log can begin and still hold entry `first`; none if the log lacks that entry.
     pub fn beginning(&self, first: LogIndex) -> Option<Beginning> {
         self.shared.index().beginning(first)
     }
@@ -165,14 +165,14 @@ impl LogReader {
         self.shared.index().bytes_between(earlier, later)
     }
 
-    /// The first of the newest entries that take at most `bytes` in the log together.
+    /// The first index of a suffix of the log that takes at most `bytes`.
     pub fn newest(&self, bytes: u64) -> Option<LogIndex> {
         self.shared.index().newest(bytes)
     }
 }
 
 /// A read in progress.
-struct Walk {
+struct RangeRead {
     /// The next entry to return.
     next: LogIndex,
     last: LogIndex,
@@ -182,9 +182,9 @@ struct Walk {
     full: bool,
 }
 
-impl Walk {
-    /// Reads the entries that can be reached from a place in a segment, until `last` is read or no more
-    /// fit. Skips the entries between the place and the first wanted one.
+impl RangeRead {
+    /// Reads a segment's entries from `start` on, until `last` is read or no more fit. Skips the entries between
+    /// `start` and the first wanted one.
     fn read_segment(
         &mut self,
         file: &dyn DiskFile,

@@ -43,9 +43,9 @@ pub(super) struct Found {
 /// What recovery may do to the files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Access {
-    /// It only reads them. Nothing may be appended afterwards.
+    /// Recovery only reads the files. Nothing may be appended afterwards.
     Read,
-    /// It removes a torn batch, and makes the rest durable.
+    /// Recovery removes a torn batch, and makes the rest durable.
     Repair,
 }
 
@@ -95,7 +95,7 @@ pub(super) fn recover(
                 // Recovery has written nothing so far, so the files stay as the later version left them.
                 return Err(error);
             }
-            let torn = settle_end(&segment, &end, recovery.next_batch, durability, access)?;
+            let torn = repair_tail(&segment, &end, recovery.next_batch, durability, access)?;
             if access == Access::Repair {
                 // After a power cut, a log without syncs may have lost the segment after this one.
                 let index_file = sealed::path(dir, newest);
@@ -213,8 +213,8 @@ impl SegmentFile {
 
     /// Searches the bytes after the last whole batch. It looks at each offset, because a length in a
     /// torn batch cannot be trusted.
-    fn look_at_rest(&self, from: u64, next_batch: u64) -> Result<Rest, LogError> {
-        let mut rest = Rest {
+    fn scan_tail(&self, from: u64, next_batch: u64) -> Result<Tail, LogError> {
+        let mut rest = Tail {
             nonzero_end: from,
             later_batch: None,
         };
@@ -245,7 +245,7 @@ impl SegmentFile {
 }
 
 /// What is in a segment after its last whole batch.
-struct Rest {
+struct Tail {
     /// The offset after the last byte that is not zero.
     nonzero_end: u64,
     /// The number of a batch that was written after the missing one.
@@ -270,7 +270,7 @@ pub(super) struct Recovery {
     earlier: Option<(PathBuf, u64)>,
     /// See [`LogOptions::understands`].
     understands: fn(&[u8]) -> Result<(), DecodeError>,
-    /// The first entry of a later version that no other entry has superseded.
+    /// The first entry with a command from a later Telegraft version, unless another entry has superseded it.
     pub(super) later: Option<(LogIndex, LogError)>,
 }
 
@@ -304,7 +304,7 @@ impl Recovery {
     /// Reads a sealed segment.
     pub(super) fn read_sealed(&mut self, segment: &SegmentFile) -> Result<Sealed, LogError> {
         let end = self.read_batches(segment)?;
-        let rest = segment.look_at_rest(end.offset, self.next_batch)?;
+        let rest = segment.scan_tail(end.offset, self.next_batch)?;
         if rest.nonzero_end > end.offset {
             let what = "a bad batch with whole ones after it, in the next segment".to_owned();
             return Err(segment.corrupt(end.offset, what));
@@ -320,8 +320,8 @@ impl Recovery {
         })
     }
 
-    /// Forgets where entries are. Only a log that is opened needs this.
-    pub(super) fn forget_places(&mut self) {
+    /// Clears the index of entry positions. Opening a log needs the positions, but checking it does not.
+    pub(super) fn clear_index(&mut self) {
         let (_, last) = self.contents.last;
         self.index = Index::new(last);
     }
@@ -363,7 +363,7 @@ impl Recovery {
             && header.first_index == last_index + 1
             && header.previous_term == last_term
             && header.hard_state == self.contents.hard_state
-            && header.members == *self.contents.in_force();
+            && header.members == *self.contents.last_members();
         if continues {
             Ok(())
         } else {
@@ -465,14 +465,14 @@ impl Recovery {
 
 /// Makes the last whole batch of the last segment durable, and overwrites everything after it with
 /// zeros. Returns whether there was a torn batch.
-fn settle_end(
+fn repair_tail(
     segment: &SegmentFile,
     end: &End,
     next_batch: u64,
     durability: Durability,
     access: Access,
 ) -> Result<bool, LogError> {
-    let rest = segment.look_at_rest(end.offset, next_batch)?;
+    let rest = segment.scan_tail(end.offset, next_batch)?;
     if let Some(later) = rest.later_batch {
         let what = format!("batch {next_batch} is bad, and batch {later} was written after it");
         return Err(segment.corrupt(end.offset, what));

@@ -1,8 +1,8 @@
 //! Small files that spare recovery from reading sealed segments.
 //!
 //! A segment is sealed when the next one begins, and does not change any more. The log then writes a file with the
-//! segment's sparse index and with what its records have made of the log's state. The log can do without it:
-//! if it is missing or damaged, recovery reads the segment and writes the file again.
+//! segment's sparse index and with the changes that its records made to the log's state. The file is optional: if it is
+//! missing or damaged, recovery reads the segment and writes the file again.
 //!
 //! ```text
 //! 0000000001.index  │ magic 8 │ crc 4 │ version 4 │ salt 4 │ sequence 8 │ next batch 8 │ end 8 │ term 8 │ vote 8
@@ -62,7 +62,7 @@ impl Sealed {
         (sealed.id == id).then_some(sealed)
     }
 
-    /// Writes the file. Errors do no harm, because recovery can do without it.
+    /// Writes the file. Errors do no harm, because recovery can read the segment instead.
     fn write(&self, disk: &dyn Disk, dir: &Path, sync: bool) {
         let path = path(dir, self.id.sequence);
         let written = remove_if_there(disk, &path).and_then(|()| {

@@ -11,8 +11,8 @@ pub(super) const MAX_BATCH_BYTES: usize = 4 << 20;
 /// The end of a segment that is reserved for terms and votes, in bytes. It has space for 1,200 of them.
 /// Elections are rare while the disk is full, because the leader goes on leading.
 pub(super) const RESERVE_BYTES: u64 = 64 << 10;
-/// Small segments, as tests use them, reserve this fraction of their length.
-const RESERVE_PART: u64 = 8;
+/// The reserve is at most a segment's length divided by this number. This matters for the small segments of tests.
+const RESERVE_DIVISOR: u64 = 8;
 /// The longest header that a reader accepts, in bytes. A configuration of a thousand members fits.
 const MAX_HEADER_BYTES: u32 = 1 << 20;
 /// A header's length is a multiple of this, in bytes.
@@ -44,7 +44,7 @@ pub(super) fn entry_record_bytes(entry: &Entry) -> usize {
 
 /// How many bytes of a segment are reserved for terms and votes.
 pub(super) fn reserve_bytes(segment_bytes: u64) -> u64 {
-    RESERVE_BYTES.min(segment_bytes / RESERVE_PART)
+    RESERVE_BYTES.min(segment_bytes / RESERVE_DIVISOR)
 }
 
 /// The name of a segment's file.
@@ -64,24 +64,24 @@ fn checksum(salt: u32, parts: &[&[u8]]) -> u32 {
         .fold(salt, |crc, part| crc32c::crc32c_append(crc, part))
 }
 
-/// What a segment opens with: all that recovery would otherwise need the segments before for.
+/// A segment's header. It repeats the log's state, so that recovery does not need the earlier segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    /// Starts the checksums of this segment.
+    /// The initial value of the checksums of this segment's batches and records.
     pub(super) salt: u32,
-    /// 1, 2, 3…: its place among the segments.
+    /// The segment's number, counted from 1.
     pub(super) sequence: u64,
-    /// The oldest segment that belongs to the log: from it on, none may be missing.
+    /// The number of the log's oldest segment. Neither it nor any later segment may be missing.
     pub(super) oldest: u64,
-    /// The number of the batch that comes next.
+    /// The number of this segment's first batch.
     pub(super) first_batch: u64,
-    /// The index of the entry that comes next, unless it supersedes.
+    /// The index of this segment's first entry, unless that entry supersedes earlier ones.
     pub(super) first_index: LogIndex,
     /// The term of the last entry before this segment.
     pub(super) previous_term: Term,
-    /// The term and vote so far.
+    /// The term and vote at the start of this segment.
     pub(super) hard_state: HardState,
-    /// The members in force so far.
+    /// The members at the start of this segment.
     pub(super) members: Members,
 }
 
@@ -90,7 +90,7 @@ impl Header {
         let mut out = Vec::with_capacity(HEADER_UNIT);
         out.extend_from_slice(SEGMENT_MAGIC);
         out.resize(HEADER_BODY, 0);
-        // Versions that know no changes of members must not read a segment that begins within one.
+        // Versions without joint consensus must refuse a segment that begins in a joint configuration.
         let version = if self.members.is_joint() { VERSION } else { 1 };
         codec::put_u32(&mut out, version);
         codec::put_u32(&mut out, self.salt);
@@ -139,7 +139,7 @@ impl Header {
         Ok(Bytes::copy_from_slice(body))
     }
 
-    /// Decodes the bytes that [`verify`](Self::verify) has returned. Every version begins with its number.
+    /// Decodes the bytes that [`verify`](Self::verify) has returned. Every format begins with its version number.
     pub(super) fn decode(body: Bytes) -> Result<Self, DecodeError> {
         let reader = &mut Reader::new(body);
         let version = reader.u32("log version")?;
@@ -299,7 +299,7 @@ impl RecordHeader {
     pub(super) const BYTES: usize = RECORD_HEADER_BYTES;
 
     /// # Panics
-    /// With less than [`Self::BYTES`].
+    /// If `bytes` is shorter than [`Self::BYTES`].
     pub(super) fn parse(bytes: &[u8]) -> Self {
         RecordHeader {
             length: u32_at(bytes, 0) as usize,

@@ -23,12 +23,12 @@ use super::{Durability, LogError, LogOptions, LogReader};
 use crate::env::{Disk, DiskFile};
 use crate::raft::{Append, Completion, Entry, HardState, LogIndex, Payload, Term};
 
-/// The log prepares the next segment once 1 / `AHEAD_PART` of the current one is used.
-const AHEAD_PART: u64 = 2;
-/// The log writes zeros ahead of its end once it has written this much since it was opened.
+/// The log prepares the next segment once 1 / `AHEAD_DIVISOR` of the current one is used.
+const AHEAD_DIVISOR: u64 = 2;
+/// The log starts to write zeros ahead of its end once it has appended this many bytes since it was opened.
 const BUSY_BYTES: u64 = 64 << 10;
-/// The log writes no zeros while it writes more than this at a time. The zeros would then cost the disk more time than
-/// they save.
+/// The log writes no zeros after an append of more than this many bytes. The zeros would then cost the disk more time
+/// than they save.
 const SMALL_BYTES: u64 = 64 << 10;
 
 /// Tells whether a command drops old messages.
@@ -44,7 +44,7 @@ pub(super) struct Segment {
     length: u64,
     /// The offset of the next batch.
     end: u64,
-    /// How many bytes after `end` may hold parts of a batch that found no space.
+    /// How many bytes after `end` may hold parts of a batch whose write failed on a full disk.
     unfinished: u64,
 }
 
@@ -89,7 +89,7 @@ pub struct Written {
     pub syncs: u64,
 }
 
-/// Appends to the log. Its calls block, so one thread of its own owns it.
+/// Appends to the log. Its calls block, so a dedicated thread owns it.
 #[derive(Debug)]
 pub struct Log {
     disk: Arc<dyn Disk>,
@@ -224,7 +224,7 @@ impl Log {
         }
         if let Some(first) = entries.first() {
             if first.index <= self.contents.last.1 {
-                self.shared.index_mut().clip(first.index - 1);
+                self.shared.index_mut().hide_after(first.index - 1);
             }
             self.waiting.push_back(Waiting {
                 batch,
@@ -278,7 +278,7 @@ impl Log {
         if self.written.bytes - before <= SMALL_BYTES {
             self.zero_ahead();
         }
-        if self.segment.end > self.segment.length / AHEAD_PART {
+        if self.segment.end > self.segment.length / AHEAD_DIVISOR {
             let has_space = || self.ballast.as_ref().is_none_or(Ballast::fill);
             self.allocator.prepare_ahead(has_space);
         }
@@ -291,7 +291,7 @@ impl Log {
         (self.segment.length - self.segment.end).saturating_sub(reserve)
     }
 
-    /// Lets a thread write zeros before the end of the log, if there are few. An idle log needs none.
+    /// Lets a thread write more zeros ahead of the log's end, if few are left. An idle log needs none.
     fn zero_ahead(&mut self) {
         if self.written.bytes >= BUSY_BYTES {
             let segment = &self.segment;
@@ -326,8 +326,8 @@ impl Log {
         usize::try_from(space).unwrap_or(usize::MAX)
     }
 
-    /// Writes and syncs one batch with the waiting term and vote and the given number of waiting
-    /// entries. Returns false if the disk has no space. All of them still wait then.
+    /// Writes and syncs one batch with the waiting term and vote and the given number of waiting entries. Returns false
+    /// if the disk is full; the term, the vote and the entries then keep waiting.
     fn write_batch(&mut self, entries: usize) -> Result<bool, LogError> {
         self.buffer.begin(self.segment.id.salt);
         if let Some((_, hard_state)) = self.waiting_hard_state {
@@ -377,15 +377,14 @@ impl Log {
         // Entries that still wait supersede earlier ones too.
         for waiting in &self.waiting {
             if let Some(first) = waiting.entries.as_slice().first() {
-                index.clip(first.index - 1);
+                index.hide_after(first.index - 1);
             }
         }
         Ok(true)
     }
 
-    /// Overwrites with zeros what a batch that found no space has left after the last whole batch.
-    /// Recovery would take it for corruption if another segment followed. Returns false if there is no
-    /// space for the zeros either.
+    /// Zeroes the bytes that a failed write on a full disk has left after the last whole batch. Recovery would take
+    /// them for corruption if another segment followed. Returns false if there is no space for the zeros either.
     fn clear_unfinished(&mut self) -> Result<bool, LogError> {
         let Segment {
             file,

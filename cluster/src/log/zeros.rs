@@ -56,8 +56,8 @@ impl Zeros {
         }
     }
 
-    /// Fills more of the segment at `path` if the log has come close. `log_end` is the end of the log, and entries
-    /// end before `limit`.
+    /// Zeroes more of the segment at `path` if few zeros are left ahead of the log. `log_end` is the end of the log,
+    /// and entries end before `limit`.
     pub(super) fn keep_ahead(&mut self, path: &Path, log_end: u64, limit: u64) {
         if !self.enabled || self.end >= limit || self.end > log_end + MIN_AHEAD {
             return;
@@ -109,8 +109,8 @@ impl Drop for Zeros {
 
 /// Writes and syncs zeros from `start` to `end`.
 ///
-/// ⚠ This opens the file again. Linux reports a failed write once to each open file, so that a sync here must not use
-/// the log's own.
+/// ⚠ This opens the file again. Linux reports a failed write once to each open file, so a sync on the log's own
+/// descriptor could hide an error from the log.
 fn fill(disk: &dyn Disk, path: &Path, start: u64, end: u64) -> io::Result<()> {
     let file = disk.open(path)?;
     let zeros = vec![0; PIECE];

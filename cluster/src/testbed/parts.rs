@@ -47,7 +47,7 @@ impl ConsensusMailbox {
             inputs: Vec::new(),
         }
     }
-    /// Puts a client's request into the mailbox. Returns whether there was room for it.
+    /// Puts a client's request into the mailbox. Returns false if the mailbox is full.
     pub fn put(&self, reply: oneshot::Sender<Status>) -> bool {
         let input = Input::Client(ClientInput::Status(reply));
         self.lanes.ask(input).is_ok()

@@ -21,7 +21,7 @@ impl Timer {
     /// Creates a timer on the current runtime.
     ///
     /// # Errors
-    /// When the kernel gives none.
+    /// If the kernel cannot create a timer.
     pub fn new() -> io::Result<Self> {
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
         let timer = timerfd_create(TimerfdClockId::Monotonic, flags)?;

@@ -1,4 +1,4 @@
-//! The side of Telegraft's own clients.
+//! TLS and tokens for Telegraft's own clients.
 
 use std::io;
 use std::path::Path;
@@ -16,10 +16,10 @@ use super::token::{Right, Token};
 use super::{HANDSHAKE_TIMEOUT, REREAD_INTERVAL, explained, provider, replica_name};
 use crate::env::Stream;
 
-/// A process talks to one cluster at a time.
+/// The certificates for all clients of this process. One set is enough: a process talks to one cluster at a time.
 static OF_PROCESS: Mutex<Option<ClientCerts>> = Mutex::new(None);
 
-/// The authority that a client trusts, and its token. New connections follow renewed files.
+/// The authority that a client trusts, and its token. New connections use the renewed files.
 #[derive(Clone, Debug)]
 pub struct ClientCerts(Arc<Mutex<Loaded>>);
 
@@ -75,7 +75,7 @@ impl ClientCerts {
         loaded
     }
 
-    /// From now on, all clients of this process use these for `https://` addresses. No other address gets the token.
+    /// From now on, all clients of this process use these certificates for `https://` addresses. No other address gets the token.
     pub fn use_in_process(self) {
         *OF_PROCESS.lock().unwrap_or_else(PoisonError::into_inner) = Some(self);
     }

@@ -16,7 +16,8 @@ const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// The bytes of some files of a directory.
 ///
-/// A renewal shows as other bytes. Times and inodes would miss it, because Kubernetes swaps a link further up the path.
+/// Comparing bytes detects a renewal. Times and inodes would miss it, because Kubernetes swaps a link further up the
+/// path.
 #[derive(PartialEq, Eq)]
 pub(super) struct Contents {
     directory: PathBuf,
@@ -69,7 +70,7 @@ impl Contents {
         &self,
         name: &str,
     ) -> Result<Vec<CertificateDer<'static>>, CertsError> {
-        let text = separated(self.bytes(name));
+        let text = separate_pem_sections(self.bytes(name));
         let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
         let found = found.ok().filter(|found| !found.is_empty());
         found.ok_or_else(|| self.invalid(name, "it has no whole certificate in the PEM format"))
@@ -86,13 +87,13 @@ impl Contents {
 
     pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, CertsError> {
         let why = "it has no private key in the PEM format, or the key has a password";
-        let text = separated(self.bytes(KEY));
+        let text = separate_pem_sections(self.bytes(KEY));
         PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| self.invalid(KEY, why))
     }
 }
 
-/// Repairs the seams of appended PEM files: a missing line break, or a byte order mark. The parser would skip the next section.
-fn separated(pem: &[u8]) -> String {
+/// Adds missing line breaks between concatenated PEM files, and removes byte order marks. The parser would skip a section.
+fn separate_pem_sections(pem: &[u8]) -> String {
     let text = String::from_utf8_lossy(pem).replace('\u{feff}', "");
     let lines = text.split_inclusive(['\n', '\r']).map(|line| {
         if line.starts_with("-----END ") {

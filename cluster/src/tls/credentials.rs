@@ -16,13 +16,13 @@ use super::files::{CA, CERTIFICATE, CertsError, KEY};
 use super::token::{Right, Token};
 use super::{GROUPS, provider, provider_with, replica_name};
 
-/// What a replica shows, whom it trusts, and the tokens that it accepts.
+/// A replica's certificate, the authorities that it trusts, and the tokens that it accepts.
 #[derive(Debug)]
 pub(super) struct Credentials {
     pub(super) contents: Contents,
     pub(super) certificate: CertificateDer<'static>,
     pub(super) expiry: Expiry,
-    /// The first one lacks P-384, which rustls would prefer to the cheaper groups. The second is for clients that have no other.
+    /// The first configuration lacks P-384, which rustls would prefer to cheaper groups. The second is for P-384-only clients.
     pub(super) for_clients: [Arc<ServerConfig>; 2],
     pub(super) for_peers: Arc<ServerConfig>,
     pub(super) to_peers: Arc<ClientConfig>,
@@ -91,7 +91,7 @@ impl Credentials {
         let mut for_peers = for_peers
             .with_single_cert(chain.clone(), key.clone_key())
             .map_err(wrong_key)?;
-        // Links are few and last long, so each checks the certificates anew.
+        // No session resumption: links between peers are few and last long, so each one verifies the certificates anew.
         for_peers.send_tls13_tickets = 0;
         let to_peers =
             ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();

@@ -8,7 +8,7 @@ use yasna::tags::TAG_UTCTIME;
 
 use super::{DAY, provider};
 
-/// The earliest that a replica warns before an expiry.
+/// A replica warns at most this long before a certificate expires.
 const LONGEST_NOTICE: Duration = DAY.saturating_mul(30);
 /// The last second of the year 9999. No later date can be printed.
 const LAST_SECOND: i64 = 253_402_300_799;
@@ -21,12 +21,12 @@ pub(super) struct Expiry {
     /// The certificate that expires, as the subject of a sentence.
     subject: &'static str,
     pub(super) time: SystemTime,
-    /// How long before that time the replica warns.
+    /// How long before the expiry the replica begins to warn.
     notice: Duration,
 }
 
 impl Expiry {
-    /// Finds the first expiry on the path from `own` to an authority. Certificates beside this path do not count.
+    /// Finds the first expiry on the path from `own` to an authority. Certificates outside this path are ignored.
     pub(super) fn of(
         own: &CertificateDer,
         issuers: &[CertificateDer],
@@ -72,7 +72,7 @@ impl Expiry {
         }
     }
 
-    /// Says that the expiry is near or past. The text changes only when it passes.
+    /// Returns a warning if the expiry is near or past. The text changes only at the moment of the expiry.
     pub(super) fn warning(&self, now: SystemTime) -> Option<String> {
         let (subject, date) = (self.subject, httpdate::fmt_http_date(self.time));
         match self.time.duration_since(now) {

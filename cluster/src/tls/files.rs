@@ -21,7 +21,7 @@ pub(super) const CA: &str = "ca.pem";
 pub(super) const CERTIFICATE: &str = "replica.pem";
 pub(super) const KEY: &str = "replica.key";
 
-/// A new certificate holds from so long ago, because the clocks of other machines may be behind.
+/// A new certificate's validity starts this far in the past, because the clocks of other machines may be behind.
 const BACKDATED: Duration = DAY.saturating_mul(7);
 
 /// Why certificates cannot be made or used. No message quotes a secret.
@@ -68,12 +68,12 @@ pub enum CertsError {
     /// The system has no random numbers.
     #[error("the system gives no random numbers: {0}")]
     Random(#[from] SysError),
-    /// The thread that follows the files cannot start.
+    /// The thread that watches the files cannot start.
     #[error("cannot start a thread that reads renewed certificates: {0}")]
     Thread(io::Error),
 }
 
-/// The content of a new directory of certificates. The key of its authority is not kept, so nobody can sign another one.
+/// The content of a new directory of certificates. The key of its authority is not kept, so nobody can sign more certificates.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct CertFiles {
     ca: String,
@@ -90,13 +90,14 @@ impl std::fmt::Debug for CertFiles {
 }
 
 impl CertFiles {
-    /// For how many days a new certificate holds, unless the user says otherwise.
+    /// For how many days a new certificate is valid, unless the user says otherwise.
     ///
     /// Apple's systems refuse one whose dates are more than 825 days apart (<https://support.apple.com/103769>). The week by
     /// which it is backdated counts, too.
     pub const DEFAULT_DAYS: u16 = 800;
 
-    /// Makes an authority, two tokens, and a certificate for the replicas. That covers `hosts` and the loopback addresses.
+    /// Makes an authority, two tokens, and a certificate for the replicas that covers `hosts` and the loopback
+    /// addresses.
     ///
     /// # Errors
     /// A host has no valid name, or the system has no random numbers.
@@ -104,7 +105,7 @@ impl CertFiles {
         Self::generate_for_days(hosts, Self::DEFAULT_DAYS)
     }
 
-    /// Like [`generate`](Self::generate), and the certificate holds for so many `days`.
+    /// Like [`generate`](Self::generate), but the certificate is valid for `days` days.
     ///
     /// # Errors
     /// As for [`generate`](Self::generate).
@@ -138,7 +139,7 @@ impl CertFiles {
             (params.not_before, params.not_after) = (now - BACKDATED, now + DAY * u32::from(days));
             Ok::<_, rcgen::Error>(params)
         };
-        // With equal names, a foreign authority would look like a broken signature.
+        // The name is random: a certificate from another authority of the same name would seem to have a broken signature.
         let mut authority = params(Vec::new(), &format!("Telegraft CA {}", &secret()?[..8]))?;
         authority.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         authority.key_usages = vec![KeyUsagePurpose::KeyCertSign];
@@ -196,7 +197,7 @@ impl CertFiles {
                 file.write_all(text.as_bytes())
                     .and_then(|()| file.sync_all())
             }) {
-                // A part of the files is of no use, and would be in the way of the next try.
+                // Remove the files written so far: an incomplete set is useless, and would block the next attempt.
                 paths[..ours]
                     .iter()
                     .for_each(|path| drop(fs::remove_file(path)));

@@ -6,7 +6,7 @@
 //! | `contents` | reads them |
 //! | `credentials` | checks one version of a replica's files |
 //! | `expiry` | when its certificate expires, and when to warn |
-//! | `renewal` | follows the files while the replica runs |
+//! | `renewal` | reloads changed files while the replica runs |
 //! | `token` | the secrets that clients send |
 //! | `replica` | a replica's side: its port for clients, and both ends of its links |
 //! | `client` | the side of Telegraft's own clients |
@@ -49,7 +49,7 @@ fn replica_name() -> ServerName<'static> {
     ServerName::try_from(REPLICA_NAME).expect("it is a valid name")
 }
 
-/// The groups for the key exchange. A client offers a key of the first one. P-384 takes several times as long as the others.
+/// The groups for the key exchange. A client sends a key share for the first. P-384 takes several times as long as the others.
 static GROUPS: [&dyn SupportedKxGroup; 3] = [X25519, SECP256R1, SECP384R1];
 
 fn provider() -> Arc<CryptoProvider> {

@@ -8,24 +8,24 @@ use super::credentials::Credentials;
 use super::files::CertsError;
 use super::{DAY, REREAD_INTERVAL};
 
-/// Changed files count only if they are the same after this time. Half a list of authorities would pass all checks.
+/// Changed files are used only if they stay the same for this time. A half-written `ca.pem` could pass all checks.
 const SETTLE_TIME: Duration = Duration::from_millis(100);
 
 /// The last good credentials of a directory.
 #[derive(Debug)]
-pub(super) struct Renewed(RwLock<State>);
+pub(super) struct LiveCredentials(RwLock<State>);
 
 #[derive(Clone, Debug)]
 struct State {
     credentials: Arc<Credentials>,
-    /// Why the files are not used, if they have changed since.
+    /// Why the current files are refused, if they have changed since `credentials` was loaded.
     refusal: Option<Arc<CertsError>>,
 }
 
-impl Renewed {
-    /// Starts a thread that follows the files until the result is dropped. A disk that hangs delays only this thread.
+impl LiveCredentials {
+    /// Starts a thread that watches the files until the result is dropped. A disk that hangs delays only this thread.
     pub(super) fn start(first: Credentials) -> Result<Arc<Self>, CertsError> {
-        let renewed = Arc::new(Renewed(RwLock::new(State {
+        let renewed = Arc::new(LiveCredentials(RwLock::new(State {
             credentials: Arc::new(first),
             refusal: None,
         })));
@@ -47,7 +47,7 @@ impl Renewed {
         self.state().credentials
     }
 
-    /// Says that the certificate expires, or that changed files are not used.
+    /// Returns a warning if the certificate expires soon or has expired, or if changed files were refused.
     pub(super) fn warning(&self) -> Option<String> {
         let state = self.state();
         let expiry = state.credentials.expiry.warning(SystemTime::now());
@@ -60,7 +60,7 @@ impl Renewed {
 
     fn renew(&self) {
         let old = self.credentials();
-        let (credentials, refusal) = match successor(&old) {
+        let (credentials, refusal) = match reload_if_changed(&old) {
             Ok(None) => (old, None),
             Ok(Some(new)) => (Arc::new(new), None),
             Err(why) => (old, Some(Arc::new(why))),
@@ -83,7 +83,7 @@ impl Renewed {
 }
 
 /// Returns new credentials if the files have changed, and nobody is writing them.
-fn successor(old: &Credentials) -> Result<Option<Credentials>, CertsError> {
+fn reload_if_changed(old: &Credentials) -> Result<Option<Credentials>, CertsError> {
     let contents = old.contents.read_again()?;
     if contents == old.contents {
         return Ok(None);
@@ -93,7 +93,7 @@ fn successor(old: &Credentials) -> Result<Option<Credentials>, CertsError> {
     is_settled.then(|| Credentials::new(contents)).transpose()
 }
 
-fn follow(renewed: &Weak<Renewed>, mut log: WarningLog) {
+fn follow(renewed: &Weak<LiveCredentials>, mut log: WarningLog) {
     loop {
         thread::sleep(REREAD_INTERVAL);
         let Some(renewed) = renewed.upgrade() else {

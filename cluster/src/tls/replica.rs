@@ -1,4 +1,4 @@
-//! A replica's side: its port for clients, and both ends of its links.
+//! TLS for a replica: its port for clients, and both ends of its links.
 
 use std::io;
 use std::path::Path;
@@ -16,7 +16,7 @@ use tokio_rustls::LazyConfigAcceptor;
 
 use super::credentials::{Credentials, check_name};
 use super::files::CertsError;
-use super::renewal::Renewed;
+use super::renewal::LiveCredentials;
 use super::token::Right;
 use super::{HANDSHAKE_TIMEOUT, client, explained, replica_name};
 use crate::env::{BoxFuture, Listener, Stream, Transport};
@@ -33,9 +33,9 @@ static HANDSHAKES: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
 
 /// The certificate of a replica, the authority that it trusts, and the tokens that it accepts.
 ///
-/// They follow their files. Each handshake takes the newest good version, and open connections stay as they are.
+/// They are reloaded when their files change. Each handshake takes the newest good version, and open connections stay as they are.
 #[derive(Clone, Debug)]
-pub struct ReplicaCerts(Arc<Renewed>);
+pub struct ReplicaCerts(Arc<LiveCredentials>);
 
 impl ReplicaCerts {
     /// Reads all files of a directory, and checks the certificate as the peers will.
@@ -43,16 +43,16 @@ impl ReplicaCerts {
     /// # Errors
     /// A file cannot be read, or has the wrong content.
     pub fn load(directory: &Path) -> Result<Self, CertsError> {
-        Renewed::start(Credentials::load(directory)?).map(ReplicaCerts)
+        LiveCredentials::start(Credentials::load(directory)?).map(ReplicaCerts)
     }
 
-    /// When the certificate expires, or one that has signed it, in seconds since 1970.
+    /// The earliest expiry in the certificate's chain, in seconds since 1970.
     pub(crate) fn expiry_unix_s(&self) -> u64 {
         let since = self.0.credentials().expiry.time.duration_since(UNIX_EPOCH);
         since.unwrap_or_default().as_secs()
     }
 
-    /// Says that the certificate expires, or that changed files are not used.
+    /// Returns a warning if the certificate expires soon or has expired, or if changed files were refused.
     pub(crate) fn warning(&self) -> Option<String> {
         self.0.warning()
     }
@@ -84,7 +84,7 @@ impl ReplicaCerts {
         &self,
         stream: Box<dyn Stream>,
     ) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> {
-        apart(accept(self.0.credentials().for_clients.clone(), stream))
+        on_handshake_thread(accept(self.0.credentials().for_clients.clone(), stream))
     }
 
     /// Returns a transport that encrypts the connections of `plain`.
@@ -93,7 +93,7 @@ impl ReplicaCerts {
         Arc::new(TlsTransport { plain, certs })
     }
 
-    /// Returns a listener that takes only replicas of those that `plain` accepts.
+    /// Wraps `plain` in a listener whose TLS handshake admits only peers with a replica's certificate.
     pub(crate) fn listener(&self, plain: Box<dyn Listener>) -> Box<dyn Listener> {
         let certs = Arc::clone(&self.0);
         Box::new(TlsListener { plain, certs })
@@ -101,7 +101,7 @@ impl ReplicaCerts {
 }
 
 /// Runs a handshake on the thread for handshakes. Dropping the future ends it.
-fn apart(
+fn on_handshake_thread(
     handshake: impl Future<Output = io::Result<Box<dyn Stream>>> + Send + 'static,
 ) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> {
     Box::pin(async move {
@@ -127,7 +127,7 @@ async fn accept(
         begun.into_stream(if fits { usual } else { other }).await
     });
     let stream = accepting.await?.map_err(explained)?;
-    // ⚠ rustls checks no name of a client. The user's own authority may have signed certificates for other purposes.
+    // ⚠ rustls does not check a client's name. The user's own authority may have signed certificates for other purposes.
     if let Some([own, ..]) = stream.get_ref().1.peer_certificates() {
         check_name(own, &replica_name()).map_err(|error| explained(io::Error::other(error)))?;
     }
@@ -137,7 +137,7 @@ async fn accept(
 #[derive(Debug)]
 struct TlsTransport {
     plain: Arc<dyn Transport>,
-    certs: Arc<Renewed>,
+    certs: Arc<LiveCredentials>,
 }
 
 impl Transport for TlsTransport {
@@ -145,7 +145,7 @@ impl Transport for TlsTransport {
         Box::pin(async move {
             let stream = self.plain.connect(address).await?;
             let config = Arc::clone(&self.certs.credentials().to_peers);
-            apart(client::connect(config, stream)).await
+            on_handshake_thread(client::connect(config, stream)).await
         })
     }
 
@@ -157,7 +157,7 @@ impl Transport for TlsTransport {
 #[derive(Debug)]
 struct TlsListener {
     plain: Box<dyn Listener>,
-    certs: Arc<Renewed>,
+    certs: Arc<LiveCredentials>,
 }
 
 impl Listener for TlsListener {
@@ -167,6 +167,6 @@ impl Listener for TlsListener {
 
     fn secure(&self, stream: Box<dyn Stream>) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> {
         let config = Arc::clone(&self.certs.credentials().for_peers);
-        apart(accept([Arc::clone(&config), config], stream))
+        on_handshake_thread(accept([Arc::clone(&config), config], stream))
     }
 }

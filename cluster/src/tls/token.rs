@@ -49,7 +49,7 @@ impl Token {
         Err(contents.invalid(right.file(), why))
     }
 
-    /// Compares in a time that depends only on the lengths.
+    /// Whether `given` is this token. The time of the comparison depends only on the lengths.
     pub(super) fn is(&self, given: &[u8]) -> bool {
         self.0.ct_eq(given).into()
     }

@@ -1,12 +1,12 @@
 //! Clusters of complete nodes in one thread, with a virtual clock, network and disk.
 
 mod details;
+mod disk_space;
 mod distance;
+mod member_status;
 mod operation;
 mod readiness;
-mod room;
 mod slow_reads;
-mod standing;
 mod timeouts;
 
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! The agent on a host. It starts, signals and measures replicas for the user's command.
 //!
-//! ⚠ It outlives no command: when its input ends or stays silent, it kills its replicas and removes its directory.
+//! ⚠ The agent never outlives the command: when its input ends or stays silent, it kills its replicas and removes its directory.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader};
@@ -23,10 +23,10 @@ use tokio::task::JoinSet;
 
 use super::channel::Channel;
 use super::part::Part;
-use super::protocol::{Described, Preparation, Request, Reservation, Reserved, json};
+use super::protocol::{HostDescription, Preparation, Request, Reservation, Reserved, json};
 use super::survey::{reach, resolve};
 use super::workspace::Workspace;
-use super::{HostIndex, Hosts, Way, blocking, echo, lock};
+use super::{HostIndex, Hosts, Routing, blocking, echo, lock};
 use crate::launch::machine::Reading;
 use crate::launch::{Launcher as _, Used};
 
@@ -53,7 +53,7 @@ struct Agent {
     /// This host's part of the current cluster. The outer option is none once the agent has cleaned up, and the inner one
     /// between two runs.
     part: Mutex<Option<Option<Part>>>,
-    /// This has its own lock, because a proxy must not wait for `part` while a replica stops.
+    /// Finds the replica that dialed a proxy. It has its own lock, because a proxy must not wait for `part` while a replica stops.
     dialers: Mutex<Option<FindDialer>>,
 }
 
@@ -69,8 +69,8 @@ struct Role {
     certs: Option<PathBuf>,
 }
 
-/// Serves the command on standard input and output, until it is gone or `interrupt` completes. The agent's files are below
-/// `directory`.
+/// Serves the user's command on standard input and output, until the command is gone or `interrupt` completes. The
+/// agent's files are below `directory`.
 pub(crate) async fn serve(
     directory: &Path,
     (binary, build): (PathBuf, BuildInfo),
@@ -127,8 +127,8 @@ impl Agent {
                 Ok(json(found))
             }
             Request::Reserve(reservation) => self.reserve(*reservation).map(json),
-            Request::Steer(step) => self
-                .with_part(|part| part.steer(step, &self.runtime))?
+            Request::Control(step) => self
+                .with_part(|part| part.control(step, &self.runtime))?
                 .map_err(text),
             Request::FindDialer { source, proxy } => {
                 let (find, role) = (lock(&self.dialers).clone(), self.role()?);
@@ -137,12 +137,12 @@ impl Agent {
                 Ok(json(find.and_then(|find| find(source, proxy))))
             }
             Request::Measure(from, to) => self.measure(from, to).map(json),
-            Request::Dissolve { cleanly, keep_data } => {
+            Request::TearDown { cleanly, keep_data } => {
                 // The lock is held until the replicas are gone, so that cleaning up waits for that.
                 let mut slot = lock(&self.part);
                 let part = slot.as_mut().and_then(Option::take);
                 part.map_or(Ok(()), |part| {
-                    part.dissolve(cleanly, keep_data, &self.runtime)
+                    part.tear_down(cleanly, keep_data, &self.runtime)
                 })
                 .map(json)
             }
@@ -177,7 +177,7 @@ impl Agent {
             .ok_or_else(|| text("it runs no cluster"))
     }
 
-    fn prepare(&self, preparation: Preparation) -> Result<Described, String> {
+    fn prepare(&self, preparation: Preparation) -> Result<HostDescription, String> {
         let directory = self.workspace.path();
         let is_generator = preparation.roster.generator == Some(preparation.own);
         let space = rustix::fs::statvfs(directory).map_err(text)?;
@@ -208,9 +208,9 @@ impl Agent {
                 .use_in_process();
             Ok::<_, String>(certs)
         });
-        let way = Way::Relayed(Arc::clone(&self.command));
+        let routing = Routing::Relayed(Arc::clone(&self.command));
         let role = Role {
-            hosts: Arc::new(Hosts::new(preparation.roster, way, self.stop.clone())),
+            hosts: Arc::new(Hosts::new(preparation.roster, routing, self.stop.clone())),
             own: preparation.own,
             address,
             public_address: preparation.public_address,
@@ -220,7 +220,7 @@ impl Agent {
         self.role
             .set(role)
             .map_err(|_| "the agent is prepared already")?;
-        Ok(Described {
+        Ok(HostDescription {
             address: preparation.public_address.or(address),
             environment,
         })

@@ -25,7 +25,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 const QUEUE: usize = 64;
 /// The longest message, in bytes. The verdict of a stress run with many violations fits.
 const MAX_LINE_BYTES: u64 = 64 << 20;
-/// The stack of a thread that answers. It may run a whole job, as a main thread does.
+/// The stack size of a thread that answers a request. The thread may run a whole job, as a main thread does.
 const STACK_BYTES: usize = 8 << 20;
 
 type Reply = Result<Value, String>;
@@ -206,7 +206,7 @@ fn read(mut input: impl BufRead, received: &SyncSender<io::Result<Message>>) {
             .read_until(b'\n', &mut line)
         {
             Ok(length) if !line.ends_with(b"\n") && (length as u64) < MAX_LINE_BYTES => return,
-            // The parser's own text could quote a secret.
+            // Hide the parser's error message, which could quote a secret.
             Ok(_) => serde_json::from_slice(&line)
                 .map_err(|_| io::Error::other("a line is not a valid message")),
             Err(error) => Err(error),

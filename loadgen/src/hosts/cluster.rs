@@ -15,7 +15,7 @@ use telegraft_generator::driver;
 use tokio::time::{Instant, sleep};
 
 use super::protocol::{PartState, Request, Reservation, Reserved, Step};
-use super::{HostError, HostIndex, Hosts, at_once, blocking};
+use super::{HostError, HostIndex, Hosts, blocking, in_parallel};
 use crate::launch::{Launcher, Launching, Spec, Used, delay_links, together};
 
 /// How often to ask whether a new cluster serves.
@@ -45,7 +45,7 @@ pub(crate) async fn start(
         kept: String::new(),
         keeps_data: false,
         cpu_s: 0.0,
-        is_dissolved: false,
+        is_torn_down: false,
     };
     let mut cluster = blocking(move || cluster.start(cluster_id).map(|()| cluster)).await?;
     cluster.wait_until_ready().await?;
@@ -69,7 +69,7 @@ struct OnHosts {
     keeps_data: bool,
     /// The replicas' processor time at the last successful poll, in seconds.
     cpu_s: f64,
-    is_dissolved: bool,
+    is_torn_down: bool,
 }
 
 impl OnHosts {
@@ -79,7 +79,7 @@ impl OnHosts {
             cluster_id,
             placement: self.placement.clone(),
         });
-        for reserved in at_once(&self.serving, |host| {
+        for reserved in in_parallel(&self.serving, |host| {
             let asked = Instant::now();
             let request = Request::Reserve(reservation.clone());
             let reserved: Reserved = self.hosts.ask(*host, request)?;
@@ -95,7 +95,7 @@ impl OnHosts {
         let (first, others) = self.serving.split_at(1);
         for hosts in [others, first] {
             self.hosts.ask_all::<()>(hosts, |_| {
-                Request::Steer(Step::Start(self.replicas.clone()))
+                Request::Control(Step::Start(self.replicas.clone()))
             })?;
         }
         Ok(())
@@ -129,7 +129,7 @@ impl OnHosts {
             let Some(why) = why else {
                 return Ok(());
             };
-            if let Some((_, end)) = self.ended_in(self.look()?).into_iter().next() {
+            if let Some((_, end)) = self.ended_in(self.part_states()?).into_iter().next() {
                 return Err(LocalError::NotServing(end));
             }
             if Instant::now() >= deadline {
@@ -148,16 +148,16 @@ impl OnHosts {
             .ok_or(LocalError::UnknownReplica(id))
     }
 
-    fn steer(&self, id: NodeId, step: fn(NodeId) -> Step) -> Launching<'static> {
+    fn control(&self, id: NodeId, step: fn(NodeId) -> Step) -> Launching<'static> {
         let (hosts, host) = (Arc::clone(&self.hosts), self.host_of(id));
         Box::pin(blocking(move || {
-            Ok(hosts.ask(host?, Request::Steer(step(id)))?)
+            Ok(hosts.ask(host?, Request::Control(step(id)))?)
         }))
     }
 
-    fn look(&self) -> Result<Vec<PartState>, HostError> {
+    fn part_states(&self) -> Result<Vec<PartState>, HostError> {
         self.hosts
-            .ask_all(&self.serving, |_| Request::Steer(Step::Look))
+            .ask_all(&self.serving, |_| Request::Control(Step::ReportState))
     }
 
     fn ended_in(&self, states: Vec<PartState>) -> Vec<(NodeId, String)> {
@@ -170,13 +170,13 @@ impl OnHosts {
         ended
     }
 
-    fn dissolve(&mut self, cleanly: bool) -> Result<(), LocalError> {
-        if std::mem::replace(&mut self.is_dissolved, true) {
+    fn tear_down(&mut self, cleanly: bool) -> Result<(), LocalError> {
+        if std::mem::replace(&mut self.is_torn_down, true) {
             return Ok(());
         }
         let keep_data = |host| self.keeps_data && self.placement.contains(&host);
         self.hosts
-            .ask_all::<()>(&self.serving, |host| Request::Dissolve {
+            .ask_all::<()>(&self.serving, |host| Request::TearDown {
                 cleanly,
                 keep_data: keep_data(host),
             })?;
@@ -184,8 +184,8 @@ impl OnHosts {
     }
 }
 
-/// Sends each host one step with all its items, so that a fault on far hosts begins within one round trip.
-fn steer_at_once<T: Clone + Sync>(
+/// Sends each host one step with all its items, in parallel, so that a fault on far hosts begins within one round trip.
+fn control_all<T: Clone + Sync>(
     hosts: &Hosts,
     placed: Vec<(HostIndex, T)>,
     step: fn(Vec<T>) -> Step,
@@ -195,14 +195,16 @@ fn steer_at_once<T: Clone + Sync>(
         by_host.entry(host).or_default().push(item);
     }
     let asked: Vec<_> = by_host.keys().copied().collect();
-    hosts.ask_all::<()>(&asked, |host| Request::Steer(step(by_host[&host].clone())))?;
+    hosts.ask_all::<()>(&asked, |host| {
+        Request::Control(step(by_host[&host].clone()))
+    })?;
     Ok(())
 }
 
 impl Drop for OnHosts {
     fn drop(&mut self) {
         // An agent that cannot be reached ends its replicas by itself.
-        drop(self.dissolve(false));
+        drop(self.tear_down(false));
     }
 }
 
@@ -245,7 +247,7 @@ impl Launcher for OnHosts {
     }
 
     fn kill(&mut self, id: NodeId) -> Launching<'_> {
-        self.steer(id, |id| Step::Kill(vec![id]))
+        self.control(id, |id| Step::Kill(vec![id]))
     }
 
     fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
@@ -254,30 +256,30 @@ impl Launcher for OnHosts {
             .iter()
             .map(|id| self.host_of(*id).map(|host| (host, *id)));
         let placed: Result<Vec<_>, _> = placed.collect();
-        Box::pin(blocking(move || steer_at_once(&hosts, placed?, Step::Kill)))
+        Box::pin(blocking(move || control_all(&hosts, placed?, Step::Kill)))
     }
 
     fn terminate(&mut self, id: NodeId) -> Launching<'_> {
-        self.steer(id, Step::Terminate)
+        self.control(id, Step::Terminate)
     }
 
     fn restart(&mut self, id: NodeId) -> Launching<'_> {
-        self.steer(id, Step::Restart)
+        self.control(id, Step::Restart)
     }
 
     fn pause(&mut self, id: NodeId) -> Launching<'_> {
-        self.steer(id, Step::Pause)
+        self.control(id, Step::Pause)
     }
 
     fn resume(&mut self, id: NodeId) -> Launching<'_> {
-        self.steer(id, Step::Resume)
+        self.control(id, Step::Resume)
     }
 
     fn add(&mut self) -> Result<Replica, LocalError> {
         let host = self.serving[self.placement.len() % self.serving.len()];
         let replica: Replica = self
             .hosts
-            .ask(host, Request::Steer(Step::Add(self.replicas.clone())))?;
+            .ask(host, Request::Control(Step::Add(self.replicas.clone())))?;
         self.placement.push(host);
         self.replicas.push(replica.clone());
         Ok(replica)
@@ -294,11 +296,11 @@ impl Launcher for OnHosts {
             let link = (from, to, together(self.spec.delay, fault));
             placed.extend([(self.host_of(from)?, link), (self.host_of(to)?, link)]);
         }
-        steer_at_once(&self.hosts, placed, Step::SetLinks)
+        control_all(&self.hosts, placed, Step::SetLinks)
     }
 
     fn link_counts(&self) -> Result<LinkCounts, LocalError> {
-        Ok(self.look()?.iter().map(|state| state.links).sum())
+        Ok(self.part_states()?.iter().map(|state| state.links).sum())
     }
 
     fn counts_cuts(&self) -> bool {
@@ -306,7 +308,7 @@ impl Launcher for OnHosts {
     }
 
     fn carried_bytes(&self) -> u64 {
-        let states = self.look().unwrap_or_default();
+        let states = self.part_states().unwrap_or_default();
         states.iter().map(|state| state.carried_bytes).sum()
     }
 
@@ -317,11 +319,11 @@ impl Launcher for OnHosts {
     }
 
     fn ended(&self) -> Vec<(NodeId, String)> {
-        self.ended_in(self.look().unwrap_or_default())
+        self.ended_in(self.part_states().unwrap_or_default())
     }
 
     fn cpu_s(&mut self) -> f64 {
-        if let Ok(states) = self.look() {
+        if let Ok(states) = self.part_states() {
             self.cpu_s = states.iter().map(|state| state.cpu_s).sum();
         }
         self.cpu_s
@@ -329,7 +331,7 @@ impl Launcher for OnHosts {
 
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
         // ⚠ If a host was lost, the run is spoiled, and no data may be left on the hosts.
-        self.look().map_err(io::Error::other)?;
+        self.part_states().map_err(io::Error::other)?;
         self.keeps_data = true;
         let names = self.hosts();
         let names = &names[..names.len().min(self.serving.len())];
@@ -337,10 +339,10 @@ impl Launcher for OnHosts {
     }
 
     fn stop(mut self: Box<Self>) -> Launching<'static> {
-        Box::pin(blocking(move || self.dissolve(true)))
+        Box::pin(blocking(move || self.tear_down(true)))
     }
 
     fn kill_all(mut self: Box<Self>) -> Launching<'static> {
-        Box::pin(blocking(move || self.dissolve(false)))
+        Box::pin(blocking(move || self.tear_down(false)))
     }
 }

@@ -23,7 +23,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::channel::{Channel, Message};
 use super::protocol::Request;
-use super::{HostError, HostIndex, Hosts, Roster, Way, at_once, lock};
+use super::{HostError, HostIndex, Hosts, Roster, Routing, in_parallel, lock};
 
 const SCRIPT: &str = include_str!("connect.sh");
 /// The prefix of the lines that the login script prints.
@@ -61,12 +61,12 @@ struct Stderr {
 struct Program {
     bytes: Vec<u8>,
     hash: u128,
-    /// The oldest GNU C library that it runs with; none if it is linked statically.
+    /// The oldest GNU C library that the program runs with; none if it is linked statically.
     glibc: Option<[u32; 2]>,
 }
 
 impl Hosts {
-    /// Returns the hosts of the list. None has an agent yet.
+    /// Creates the hosts of the list, without starting their agents.
     pub(crate) fn of(list: &HostList, stop: Stop) -> Arc<Hosts> {
         let roster = Roster {
             names: list.hosts.iter().map(|host| host.name.clone()).collect(),
@@ -81,8 +81,8 @@ impl Hosts {
                 stderr: Arc::default(),
             }
         };
-        let way = Way::Direct(list.hosts.iter().map(login).collect());
-        Arc::new(Hosts::new(roster, way, stop))
+        let routing = Routing::Direct(list.hosts.iter().map(login).collect());
+        Arc::new(Hosts::new(roster, routing, stop))
     }
 
     /// Starts `program` as the agent on all hosts.
@@ -97,7 +97,7 @@ impl Hosts {
             bytes: program,
         };
         let hosts: Vec<HostIndex> = (0..list.hosts.len()).collect();
-        let connected = at_once(&hosts, |host| {
+        let connected = in_parallel(&hosts, |host| {
             self.start_agent(*host, list, &program)
                 .map_err(|why| self.failed(*host, why))
         });
@@ -110,7 +110,7 @@ impl Hosts {
         list: &HostList,
         program: &Program,
     ) -> Result<(), String> {
-        let Way::Direct(logins) = &self.way else {
+        let Routing::Direct(logins) = &self.routing else {
             unreachable!("only the user's command starts agents");
         };
         let (login, name) = (&logins[host], &self.roster.names[host]);
@@ -122,7 +122,7 @@ impl Hosts {
             output.write_all(script(&list.data_dir, program).as_bytes())?;
             told(&mut input)
         });
-        let system = system.map_err(|why| no_login(&list.launcher[0], name, &why))?;
+        let system = system.map_err(|why| login_error(&list.launcher[0], name, &why))?;
         check_system(&system, program.glibc)?;
         let told = login.within(copy_timeout, || {
             output.write_all(b"go\n")?;
@@ -174,7 +174,7 @@ impl Login {
         if Path::new(&launcher[0]).ends_with("ssh") {
             keep_questions_off_the_terminal(&mut command);
         }
-        // In a group of its own, it gets no Ctrl-C from the terminal. The agent must stay until the run has ended.
+        // In its own process group, the launcher gets no Ctrl-C from the terminal. The agent must stay until the run has ended.
         command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -216,7 +216,7 @@ impl Login {
         });
         result.map_err(|_| {
             self.end_process(EXIT_TIMEOUT);
-            // The thread that reads the standard error ends with it.
+            // Wait for the thread that reads the launcher's standard error. It ends when the launcher does.
             let deadline = Instant::now() + EXIT_TIMEOUT;
             while Arc::strong_count(&self.stderr) > 1 && Instant::now() < deadline {
                 thread::sleep(EXIT_POLL);
@@ -315,7 +315,7 @@ fn told(input: &mut impl BufRead) -> io::Result<String> {
     }
 }
 
-fn no_login(launcher: &str, host: &str, why: &str) -> String {
+fn login_error(launcher: &str, host: &str, why: &str) -> String {
     let advice = if why.contains("Host key verification failed") {
         format!(" Check its key with `ssh {host}` first.")
     } else if why.contains("Permission denied") && launcher.ends_with("ssh") {

@@ -1,4 +1,4 @@
-//! Echoes on the ports that replicas will use. They show that no firewall is in the way, and how long a round trip takes.
+//! Echo servers on the ports that replicas will use. They show that no firewall is in the way, and how long a round trip takes.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -20,7 +20,7 @@ pub(super) async fn serve(listener: TcpListener) {
         let _ = stream.set_nodelay(true);
         let (input, mut output) = stream.split();
         let mut input = input.take((ROUND_TRIPS.0 * WORD.len()) as u64);
-        // The other end reports a failure.
+        // Ignore errors, because the measuring end reports them.
         let _ = timeout(TIMEOUT, copy(&mut input, &mut output)).await;
     }
 }

@@ -1,7 +1,7 @@
 //! Clusters on other machines.
 //!
-//! The user's command starts one agent on each host, and talks to it over the agent's standard input and output. Agents do not
-//! know each other. If one needs another, the command passes the request on.
+//! The user's command starts one agent on each host, and talks to it over the agent's standard input and output. Agents
+//! have no connections to each other, so the command relays requests between them.
 //!
 //! | file | subject |
 //! |---|---|
@@ -84,7 +84,7 @@ impl Roster {
 #[derive(Debug)]
 pub(crate) struct Hosts {
     pub(crate) roster: Roster,
-    way: Way,
+    routing: Routing,
     /// Ends the job when a host is lost.
     stop: Stop,
     lost: OnceLock<HostError>,
@@ -94,7 +94,7 @@ pub(crate) struct Hosts {
 
 /// How requests reach the agents.
 #[derive(Debug)]
-enum Way {
+enum Routing {
     /// This process is the user's command, which has a login on each host.
     Direct(Vec<Login>),
     /// This process is an agent, so the user's command relays its requests.
@@ -102,10 +102,10 @@ enum Way {
 }
 
 impl Hosts {
-    fn new(roster: Roster, way: Way, stop: Stop) -> Self {
+    fn new(roster: Roster, routing: Routing, stop: Stop) -> Self {
         Hosts {
             roster,
-            way,
+            routing,
             stop,
             lost: OnceLock::new(),
             inbox: Mutex::default(),
@@ -130,9 +130,9 @@ impl Hosts {
             ChannelError::Refused(why) => self.failed(host, why),
             ChannelError::Ended(why) => self.loss(host, why),
         };
-        match &self.way {
-            Way::Direct(logins) => logins[host].channel.ask(request).map_err(named),
-            Way::Relayed(command) => {
+        match &self.routing {
+            Routing::Direct(logins) => logins[host].channel.ask(request).map_err(named),
+            Routing::Relayed(command) => {
                 let relayed = command
                     .ask(Request::Relay(host, Box::new(request)))
                     .map_err(named)?;
@@ -147,7 +147,7 @@ impl Hosts {
         hosts: &[HostIndex],
         request: impl Fn(HostIndex) -> Request + Sync,
     ) -> Vec<Result<T, HostError>> {
-        at_once(hosts, |host| self.ask(*host, request(*host)))
+        in_parallel(hosts, |host| self.ask(*host, request(*host)))
     }
 
     /// Like [`ask_each`](Self::ask_each), and fails if one of them fails.
@@ -159,7 +159,7 @@ impl Hosts {
         self.ask_each(hosts, request).into_iter().collect()
     }
 
-    /// Carries out a request of an agent to the user's command.
+    /// Carries out a request that an agent has sent to the user's command.
     fn answer(&self, request: Request) -> Result<Value, String> {
         match request {
             Request::Relay(host, request) if host < self.roster.names.len() => {
@@ -188,8 +188,8 @@ impl Hosts {
 
     /// Lets all agents clean up and end, if this is the user's command.
     pub(crate) fn close(&self) {
-        if let Way::Direct(logins) = &self.way {
-            at_once(logins, Login::close);
+        if let Routing::Direct(logins) = &self.routing {
+            in_parallel(logins, Login::close);
         }
     }
 
@@ -207,7 +207,7 @@ impl Hosts {
 }
 
 /// Runs `work` for all items, each on a thread of its own.
-fn at_once<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     thread::scope(|scope| {
         let threads: Vec<_> = items
             .iter()

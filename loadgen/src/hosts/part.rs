@@ -52,7 +52,7 @@ impl Part {
         })
     }
 
-    pub(super) fn steer(&mut self, step: Step, runtime: &Handle) -> Result<Value, LocalError> {
+    pub(super) fn control(&mut self, step: Step, runtime: &Handle) -> Result<Value, LocalError> {
         let local = &mut self.local;
         let done = match step {
             Step::Start(all) => {
@@ -72,7 +72,7 @@ impl Part {
             Step::Pause(id) => runtime.block_on(local.pause(id)),
             Step::Resume(id) => runtime.block_on(local.resume(id)),
             Step::SetLinks(links) => local.set_links(&links),
-            Step::Look => {
+            Step::ReportState => {
                 // The data of a replica that has ended will be moved, so the message must name the new path of its log.
                 let [now, later] =
                     [&self.data_dir, &self.kept].map(|path| path.display().to_string());
@@ -91,7 +91,7 @@ impl Part {
     }
 
     /// Ends the replicas, and removes their data or keeps it.
-    pub(super) fn dissolve(
+    pub(super) fn tear_down(
         self,
         cleanly: bool,
         keep_data: bool,

@@ -17,10 +17,10 @@ use super::transfer::Piece;
 use super::{HostIndex, Roster};
 use crate::launch::Spec;
 
-/// A request. The comments name the answers that are not empty.
+/// A request between the user's command and an agent. Its answer is empty unless the variant's comment names one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
-    /// Comes first. The answer is [`Described`].
+    /// Configures the agent, and must be the first request. The answer is [`HostDescription`].
     Prepare(Box<Preparation>),
     /// Starts echo servers on the ports that this many replicas would get, and stops earlier ones. The answer has each
     /// replica's addresses for clients and for peers.
@@ -31,8 +31,8 @@ pub(crate) enum Request {
     Find(System, Programs, Vec<Durability>),
     /// Reserves the addresses of a host's replicas. The answer is [`Reserved`].
     Reserve(Box<Reservation>),
-    /// Does something to the replicas that were reserved last.
-    Steer(Step),
+    /// Starts, signals or inspects the most recently reserved replicas, or sets the faults of their links.
+    Control(Step),
     /// Finds the replica that has dialed a proxy from a source address. Behind NAT, both are public addresses. The answer may have its id.
     FindDialer {
         source: SocketAddr,
@@ -41,16 +41,16 @@ pub(crate) enum Request {
     /// Measures the processor time between two times of the agent's clock. The answer is [`Used`](crate::launch::Used).
     Measure(Duration, Duration),
     /// Ends the replicas, and removes their data unless it is kept. `cleanly` means with SIGTERM.
-    Dissolve { cleanly: bool, keep_data: bool },
+    TearDown { cleanly: bool, keep_data: bool },
     /// Writes a piece of a file.
     Store(Piece),
     /// Does a job's work on the generator's host. The answer is its outcome.
     Generate(Value),
     /// Ends the work of `Generate` early.
     Interrupt,
-    /// Removes everything. The agent ends when its input does.
+    /// Kills the agent's replicas and removes its directory. The agent exits when its input ends.
     CleanUp,
-    /// From an agent to the user's command: asks another agent. The answer is the result of that.
+    /// From an agent to the user's command: relays a request to another agent. The answer is that agent's result.
     Relay(HostIndex, Box<Request>),
 }
 
@@ -84,13 +84,13 @@ pub(crate) struct Preparation {
 
 /// A host, as its agent sees it.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Described {
-    /// The address at which the others reach it; none for the generator, which does not listen.
+pub(super) struct HostDescription {
+    /// The address at which other hosts reach this host; none for the generator, which does not listen.
     pub(super) address: Option<IpAddr>,
     pub(super) environment: Environment,
 }
 
-/// A new cluster.
+/// Describes a new cluster, for which a host must reserve addresses.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Reservation {
     pub(super) spec: Spec,
@@ -122,8 +122,8 @@ pub(crate) enum Step {
     Pause(NodeId),
     Resume(NodeId),
     SetLinks(Vec<(NodeId, NodeId, LinkFault)>),
-    /// The answer is [`PartState`].
-    Look,
+    /// Reports the state of this host's replicas and proxies. The answer is [`PartState`].
+    ReportState,
 }
 
 /// The state of a host's replicas and proxies.

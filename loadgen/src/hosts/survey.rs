@@ -8,8 +8,8 @@ use telegraft_cluster::tls::CertFiles;
 use telegraft_formats::results::{Environment, Testbed, TestbedHost};
 use telegraft_formats::suite::HostList;
 
-use super::protocol::{Described, Preparation, Request};
-use super::{HostError, HostIndex, Hosts, at_once, echo};
+use super::protocol::{HostDescription, Preparation, Request};
+use super::{HostError, HostIndex, Hosts, echo, in_parallel};
 
 /// The result of the check of all hosts.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ impl Hosts {
                 certs: certs.cloned(),
             }))
         };
-        let described: Vec<Described> = all_or_problems(self.ask_each(&all, prepare))?;
+        let described: Vec<HostDescription> = all_or_problems(self.ask_each(&all, prepare))?;
 
         let listening: Vec<Vec<[SocketAddr; 2]>> =
             all_or_problems(self.ask_each(&serving, |_| Request::Echo(each)))?;
@@ -147,7 +147,7 @@ pub(crate) fn note_distances(testbed: &Testbed) {
 pub(super) fn reach(addresses: &[SocketAddr]) -> Vec<Result<f64, String>> {
     // A port that does not answer takes seconds to fail, so first try all ports in parallel. Then measure them one at a time,
     // so that the measurements do not disturb each other.
-    let tried = at_once(addresses, |address| echo::round_trip_us(*address));
+    let tried = in_parallel(addresses, |address| echo::round_trip_us(*address));
     let mut measured = BTreeMap::new();
     let again = |(address, tried): (&SocketAddr, Result<f64, String>)| {
         tried.and_then(|_| {

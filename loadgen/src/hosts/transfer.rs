@@ -10,7 +10,7 @@ use telegraft_formats::results::{Row as _, RunRow};
 
 use super::channel::ChannelError;
 use super::protocol::Request;
-use super::{HostError, HostIndex, Hosts, Way, lock};
+use super::{HostError, HostIndex, Hosts, Routing, lock};
 
 /// The size of a piece, in bytes. No heartbeat can pass during a piece, so even a slow link must carry one within a few
 /// seconds.
@@ -27,7 +27,7 @@ pub(crate) struct Piece {
 }
 
 impl Piece {
-    /// Writes the piece below `directory`. The rows of a table are added to those that the directory has.
+    /// Writes the piece below `directory`. The rows of a CSV table are appended to the existing file.
     pub(super) fn store(&self, directory: &Path) -> Result<(), String> {
         // ⚠ A host must not write anywhere else on the user's machine.
         let mut parts = self.path.components();
@@ -68,7 +68,7 @@ fn is_table(path: &Path) -> bool {
     path.components().count() == 1 && path.extension().is_some_and(|ending| ending == "csv")
 }
 
-/// Passes the pieces of `file` to `store`. They will be at `path`.
+/// Passes the pieces of `file` to `store`. The receiver writes them to `path`.
 fn send(
     file: &Path,
     path: &Path,
@@ -122,14 +122,14 @@ impl Hosts {
         send(file, path, store).map_err(|why| self.failed(host, why))
     }
 
-    /// Lets the generator's files arrive in `directory`.
+    /// Sets the directory in which the files from the generator's host are stored.
     pub(crate) fn receive_in(&self, directory: &Path) {
         *lock(&self.inbox) = Some(directory.to_owned());
     }
 
     /// Moves the files in `directory` to the user's machine, if this is the generator's host.
     pub(crate) fn hand_over(&self, directory: &Path) -> Result<(), String> {
-        let Way::Relayed(command) = &self.way else {
+        let Routing::Relayed(command) = &self.routing else {
             return Ok(());
         };
         let store = |request| match command.ask(request) {
@@ -138,7 +138,7 @@ impl Hosts {
         };
         let mut files = Vec::new();
         list(directory, Path::new(""), &mut files).map_err(|error| error.to_string())?;
-        // ⚠ A run counts as finished once it has its rows in this file, so that comes last.
+        // ⚠ A run counts as finished once its rows are in `runs.csv`, so send that file last.
         files.sort_by_key(|path| path == Path::new(RunRow::FILE));
         for path in files {
             let file = directory.join(&path);

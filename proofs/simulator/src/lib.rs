@@ -16,7 +16,7 @@
 //!
 //! # The modules
 //!
-//! - Faults: `fault` has their kinds, and `steer` carries them out.
+//! - Faults: `fault` has their kinds, and `inject` carries them out.
 //! - The cluster: `world` has the machines and their nodes, and `timeouts` their election timeouts.
 //! - The members: `operator` changes them in some runs.
 //! - The scenarios: `scenario` gives some plans one or two voters, the operator's `mistakes`, small disks,
@@ -39,6 +39,7 @@ mod facts;
 pub mod fault;
 pub mod fleet;
 mod hop;
+mod inject;
 pub mod invariants;
 pub mod judge;
 mod lost_ends;
@@ -54,7 +55,6 @@ mod scenario;
 pub mod shrink;
 mod siege;
 pub mod sometimes;
-mod steer;
 mod story;
 mod stranger;
 mod subscriber;

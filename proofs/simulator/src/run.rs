@@ -16,6 +16,7 @@ use crate::busy::{self, Writer};
 use crate::calm;
 use crate::client::Client;
 use crate::data_dir::log_dir;
+use crate::inject;
 use crate::judge::{Judge, Violation};
 use crate::lost_ends;
 use crate::mistakes::emptied;
@@ -26,7 +27,6 @@ use crate::plan::Plan;
 use crate::rule::{Broken, Rule};
 use crate::siege;
 use crate::sometimes::Situation;
-use crate::steer;
 use crate::story::Story;
 use crate::subscriber;
 use crate::world::World;
@@ -127,7 +127,7 @@ async fn live(plan: &Plan, with_story: bool) -> Report {
     }
     for (number, due) in plan.faults.iter().enumerate() {
         let all = (1..=plan.nodes).collect();
-        faults.spawn(steer::carry_out(world.clone(), number, due.clone(), all));
+        faults.spawn(inject::carry_out(world.clone(), number, due.clone(), all));
     }
     let enough = loop {
         sleep(CHECK_INTERVAL).await;

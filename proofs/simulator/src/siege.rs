@@ -17,10 +17,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::busy::Writer;
+use crate::inject;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;
-use crate::steer;
 use crate::world::World;
 
 /// All faults of a siege begin within this time, in milliseconds.
@@ -62,7 +62,7 @@ pub(crate) async fn withstand(world: &World, writer: &Writer) -> Result<(), Brok
     }
     let mut faults = JoinSet::new();
     for (due, number) in plan.siege.iter().zip(plan.faults.len()..) {
-        faults.spawn(steer::carry_out(
+        faults.spawn(inject::carry_out(
             world.clone(),
             number,
             due.clone(),

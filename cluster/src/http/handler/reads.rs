@@ -1,4 +1,4 @@
-//! Answers reads: those of the chat, the digest and the status.
+//! Answers the requests that read the chat, the digest or the status.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

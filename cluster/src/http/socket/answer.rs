@@ -36,7 +36,7 @@ pub(super) struct Answer {
 
 /// What an answer says.
 pub(super) enum Content {
-    /// The usual answer. It needs no HTTP response, which would take several allocations.
+    /// The answer to a successful send, the most common case. It needs no HTTP response, which would take several allocations.
     Sent(MessageSent),
     Reply(Box<Reply>),
 }

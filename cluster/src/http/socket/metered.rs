@@ -24,7 +24,7 @@ pub(super) struct Metered {
     /// The bytes that were read since the last complete frame.
     unfinished_bytes: usize,
     memory: Memory,
-    /// The socket keeps its share, because the crate's buffer never shrinks.
+    /// The socket keeps its share, because the WebSocket crate's buffer never shrinks.
     held: Option<Held>,
 }
 
@@ -43,7 +43,7 @@ impl Metered {
         self.unfinished_bytes = 0;
     }
 
-    /// Counts a ping or pong as complete. It may come between the fragments of a frame, which then still count.
+    /// Counts a ping or pong as complete. It may arrive between the fragments of a frame, whose bytes stay counted.
     pub(super) fn control_completed(&mut self, payload_bytes: usize) {
         /// The header of a short frame, with the client's mask.
         const HEADER_BYTES: usize = 6;

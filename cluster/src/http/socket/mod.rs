@@ -4,15 +4,15 @@
 //! |---|---|
 //! | `request` | parses and checks a frame |
 //! | `turns` | the task of a socket: reads all frames that have arrived, and writes all finished answers |
-//! | `rounds` | bounds the work of all sockets between two looks at timers and connections |
+//! | `rounds` | bounds the work of all sockets between two polls of timers and connections |
 //! | `send` | proposes the sends of a turn together, or forwards them |
-//! | `reads` | fetches the pages of reads and subscriptions while there is room, and encodes them |
+//! | `reads` | fetches the pages of reads and subscriptions within the socket's budget, and encodes them |
 //! | `subscription` | asks the backend for one page after the other |
-//! | `tasks` | the futures of these three |
+//! | `tasks` | polls the futures of `send`, `reads` and `subscription` |
 //! | `answer`, `wire` | short answers; the frames of all answers, and closing |
 //! | `metered` | bounds the memory of frames that are still arriving |
 //!
-//! Behind the parser, a request takes the same way through the [`Handler`](super::handler::Handler) as one over HTTP.
+//! After parsing, a request takes the same path through the [`Handler`](super::handler::Handler) as one over HTTP.
 
 mod answer;
 mod metered;
@@ -42,11 +42,11 @@ use super::reply::Reply;
 use rounds::Rounds;
 pub(super) use turns::serve;
 
-/// The most bytes that the open requests of all sockets may count for, and those of one socket. A socket without room is not
-/// read. One socket has no more than a leader may have proposed and not committed.
+/// The most bytes charged for the open requests of all sockets, and of one socket. A socket at its limit is not read.
+/// The limit for one socket is no higher than a leader's limit for uncommitted proposals.
 const MAX_REQUEST_BYTES: usize = 256 << 20;
 const MAX_REQUEST_BYTES_PER_SOCKET: usize = 16 << 20;
-/// The same for pages that are not written yet. A socket without room fetches no page. One socket can fetch about 900 at once.
+/// The most bytes of unwritten pages, in total and per socket (about 900 pages). A socket at its limit fetches no page.
 const MAX_PAGE_BYTES: usize = 256 << 20;
 const MAX_PAGE_BYTES_PER_SOCKET: usize = 64 << 20;
 /// The most sockets that write a long page at once, unless that is more than a quarter of the allowed connections. Each holds
@@ -57,9 +57,9 @@ const MAX_LONG_FRAME_BYTES: usize = 256 << 20;
 /// The most sends of all sockets that a follower forwards at once. Each takes a connection to the leader.
 const MAX_FORWARDS: usize = 256;
 
-/// Gives back the memory of an empty queue, which no budget counts.
+/// Shrinks an empty queue, because no budget counts its spare capacity.
 fn trim<T>(queue: &mut VecDeque<T>) {
-    /// So many items cost little, and a socket with few requests allocates nothing.
+    /// The capacity that stays. It costs little, and a socket with few requests then never allocates again.
     const KEPT_ITEMS: usize = 32;
     if queue.is_empty() {
         queue.shrink_to(KEPT_ITEMS);

@@ -1,7 +1,7 @@
 //! The reads and subscriptions of a socket. Their pages go through four steps:
 //!
-//! 1. A reader waits until the socket has room for a page.
-//! 2. The backend makes the page. A subscription that has nothing new waits there, and takes no room. If the socket has none
+//! 1. A reader waits until the socket's budget has capacity for a page.
+//! 2. The backend makes the page. A subscription that has nothing new waits there, and uses no budget. If the budget is spent
 //!    when a message comes, the subscription goes back to step 1.
 //! 3. The page waits for its turn. It shares its texts with the backend, unless it must wait for the client.
 //! 4. It is encoded when the socket can write it. Other threads encode pages that are long or in the log, one after the other,
@@ -32,16 +32,16 @@ use crate::http::problem::Failure;
 use crate::http::read_answer::max_page_bytes;
 use crate::http::reply::Reply;
 
-/// Who wants a page.
+/// The read or subscription that a page is for.
 enum Reader<'a> {
     Once(Open, ReadRequest),
     Subscription(Box<Subscription<'a>>),
 }
 
-/// A reader that waits for room.
+/// A reader that waits for capacity in the socket's budget.
 struct Waiting<'a> {
     reader: Reader<'a>,
-    /// Whether its page could not be read from the log before.
+    /// Whether an earlier attempt to read the page from the log has failed.
     is_retry: bool,
 }
 
@@ -64,19 +64,19 @@ impl Fetched<'_> {
 /// An encoded page, or its first piece.
 struct Encoded<'a> {
     reply: Reply,
-    room: PageRoom<'a>,
+    quota: PageQuota<'a>,
 }
 
 /// The resources that a page reserves until it is written to the socket.
-pub(super) struct PageRoom<'a> {
+pub(super) struct PageQuota<'a> {
     _charge: Charge,
-    place: Option<SemaphorePermit<'a>>,
+    permit: Option<SemaphorePermit<'a>>,
 }
 
-impl PageRoom<'_> {
-    /// Whether the page has one of the places for long pages, which other sockets may wait for.
+impl PageQuota<'_> {
+    /// Whether the page has one of the permits for long pages, which other sockets may wait for.
     pub(super) fn is_long(&self) -> bool {
-        self.place.is_some()
+        self.permit.is_some()
     }
 }
 
@@ -84,7 +84,7 @@ impl PageRoom<'_> {
 pub(super) struct NextPage<'a> {
     pub(super) id: RequestId,
     pub(super) reply: Reply,
-    pub(super) room: Option<PageRoom<'a>>,
+    pub(super) quota: Option<PageQuota<'a>>,
 }
 
 /// A page that is being encoded.
@@ -104,9 +104,9 @@ pub(super) struct Reads<'a> {
     fetching: Tasks<'a, Option<Fetched<'a>>>,
     /// Short pages and problems.
     short: VecDeque<Fetched<'a>>,
-    /// How many of these, from the first, have their own copy of their texts.
+    /// How many pages at the front of `short` have their own copy of their texts.
     copied: usize,
-    /// Pages for other threads, and the one that they encode.
+    /// Pages that wait for another thread to encode them. `encoding` is the page that is being encoded.
     streams: VecDeque<Fetched<'a>>,
     encoding: Option<Encoding<'a>>,
 }
@@ -127,25 +127,25 @@ impl<'a> Reads<'a> {
     }
 
     pub(super) fn read(&mut self, request: Open, read: ReadRequest) {
-        self.wait_for_room(Reader::Once(request, read), false);
+        self.wait_for_capacity(Reader::Once(request, read), false);
     }
 
     pub(super) fn subscribe(&mut self, id: &RequestId, read: ReadRequest) -> Result<(), Failure> {
         let subscription = self.subscriptions.add(self.handler, id, read)?;
-        self.wait_for_room(Reader::Subscription(subscription), false);
+        self.wait_for_capacity(Reader::Subscription(subscription), false);
         Ok(())
     }
 
-    fn wait_for_room(&mut self, reader: Reader<'a>, is_retry: bool) {
+    fn wait_for_capacity(&mut self, reader: Reader<'a>, is_retry: bool) {
         self.waiting.push_back(Waiting { reader, is_retry });
     }
 
-    /// Asks the backend for up to `max_pages` pages, as far as there is room. Returns their number.
+    /// Asks the backend for up to `max_pages` pages, as far as the budget allows. Returns their number.
     pub(super) fn fetch(&mut self, context: &Context<'_>, max_pages: usize) -> usize {
         let mut pages = 0;
         while pages < max_pages
             && !self.waiting.is_empty()
-            && self.budget.has_room_or_wake(context)
+            && self.budget.has_capacity_or_wake(context)
             && let Some(Waiting { reader, is_retry }) = self.waiting.pop_front()
         {
             let read = match &reader {
@@ -159,7 +159,7 @@ impl<'a> Reads<'a> {
         pages
     }
 
-    /// Asks for a page. `reserved` keeps room for it until it has a charge of its own.
+    /// Asks the backend for a page. `reserved` holds budget for the page until its real size is charged.
     fn ask_backend(&mut self, mut reader: Reader<'a>, is_retry: bool, reserved: Option<Charge>) {
         let (handler, budget) = (self.handler, self.budget.clone());
         self.fetching.push(async move {
@@ -196,7 +196,7 @@ impl<'a> Reads<'a> {
         pages
     }
 
-    /// Copies the texts of waiting pages, until these count for `max_bytes`. Returns what they count for.
+    /// Copies the texts of waiting pages, until the copied pages hold `max_bytes`. Returns the bytes that they hold.
     pub(super) fn copy_texts(&mut self, max_bytes: usize) -> usize {
         let mut bytes = 0;
         while bytes < max_bytes
@@ -247,8 +247,8 @@ impl<'a> Reads<'a> {
         let page = match page {
             Ok(Some(page)) => page,
             Ok(None) => {
-                reader.go_on(next);
-                self.wait_for_room(reader, is_retry);
+                reader.advance_to(next);
+                self.wait_for_capacity(reader, is_retry);
                 return None;
             }
             Err(failure) => return Some(self.end(reader, failure.into_response(), None)),
@@ -277,21 +277,21 @@ impl<'a> Reads<'a> {
             return None;
         }
         match (encoded, &mut reader) {
-            (Ok(Encoded { mut reply, room }), Reader::Subscription(subscription)) => {
-                subscription.name_cluster(&mut reply);
-                let (id, room) = (subscription.id.clone(), Some(room));
-                reader.go_on(encoding.next);
+            (Ok(Encoded { mut reply, quota }), Reader::Subscription(subscription)) => {
+                subscription.add_cluster_id(&mut reply);
+                let (id, quota) = (subscription.id.clone(), Some(quota));
+                reader.advance_to(encoding.next);
                 self.ask_backend(reader, false, None);
-                Some(NextPage { id, reply, room })
+                Some(NextPage { id, reply, quota })
             }
-            (Ok(Encoded { reply, room }), Reader::Once(..)) => {
-                Some(self.end(reader, reply, Some(room)))
+            (Ok(Encoded { reply, quota }), Reader::Once(..)) => {
+                Some(self.end(reader, reply, Some(quota)))
             }
             (Err(failure), _) => {
                 let reply = failure.into_response();
                 // The messages may have been dropped while the page waited. The backend says so when it is asked again.
                 if reply.status() == StatusCode::INTERNAL_SERVER_ERROR && !encoding.is_retry {
-                    self.wait_for_room(reader, true);
+                    self.wait_for_capacity(reader, true);
                     return None;
                 }
                 Some(self.end(reader, reply, None))
@@ -304,7 +304,7 @@ impl<'a> Reads<'a> {
         &mut self,
         reader: Reader<'a>,
         reply: Reply,
-        room: Option<PageRoom<'a>>,
+        quota: Option<PageQuota<'a>>,
     ) -> NextPage<'a> {
         let id = match reader {
             Reader::Once(request, _) => request.id,
@@ -313,14 +313,14 @@ impl<'a> Reads<'a> {
                 subscription.id
             }
         };
-        NextPage { id, reply, room }
+        NextPage { id, reply, quota }
     }
 
     /// Whether [`Reads::fetch`] or [`Reads::poll_page`] can go on at once.
-    pub(super) fn can_go_on(&self, context: &Context<'_>) -> bool {
+    pub(super) fn can_progress(&self, context: &Context<'_>) -> bool {
         !self.short.is_empty()
             || (!self.streams.is_empty() && self.encoding.is_none())
-            || (!self.waiting.is_empty() && self.budget.has_room_or_wake(context))
+            || (!self.waiting.is_empty() && self.budget.has_capacity_or_wake(context))
     }
 
     /// Whether a page or a problem waits to be written.
@@ -338,15 +338,15 @@ impl<'a> Reads<'a> {
         trim(&mut self.streams);
     }
 
-    /// Goes on encoding while the socket cannot write. Returns whether the page has a place for long pages then.
+    /// Goes on encoding while the socket cannot write. Returns whether the encoded page holds a long-page permit.
     ///
-    /// ⚠ The page may wait for a thread. If it were not polled, it would keep that thread from all others.
+    /// ⚠ The page may wait for a thread. If it were not polled, no other page could use that thread.
     pub(super) fn encode_while_blocked(&mut self, context: &mut Context<'_>) -> bool {
         let Some(Encoding { encoded, .. }) = &mut self.encoding else {
             return false;
         };
         let _ = encoded.poll_unpin(context);
-        matches!(encoded, MaybeDone::Done(Ok(page)) if page.room.is_long())
+        matches!(encoded, MaybeDone::Done(Ok(page)) if page.quota.is_long())
     }
 }
 
@@ -358,9 +358,9 @@ impl Reader<'_> {
         }
     }
 
-    fn go_on(&mut self, next: Option<Query>) {
+    fn advance_to(&mut self, next: Option<Query>) {
         if let (Reader::Subscription(subscription), Some(next)) = (self, next) {
-            subscription.go_on(next);
+            subscription.advance_to(next);
         }
     }
 }
@@ -378,20 +378,20 @@ async fn read_once(
     Ok(ChargedPage::new(answer?, applied_index, budget))
 }
 
-/// Encodes a page. One that may be long waits for a place first.
+/// Encodes a page. A page that may be long first waits for a long-page permit.
 async fn encode(handler: &Handler, page: ChargedPage) -> Result<Encoded<'_>, Failure> {
-    let mut place = None;
+    let mut permit = None;
     if page.answer.is_stream() {
-        let places = &handler.sockets.long_pages;
-        let waited = timeout(handler.options.idle_timeout, places.acquire()).await;
+        let permits = &handler.sockets.long_pages;
+        let waited = timeout(handler.options.idle_timeout, permits.acquire()).await;
         let found = waited.map_err(|_| Failure::overloaded("too many sockets get long pages"))?;
-        place = Some(found.expect("this semaphore is never closed"));
+        permit = Some(found.expect("this semaphore is never closed"));
     }
     let encoding = handler.encode(page.answer, page.applied_index, handler.options.deadline);
     let reply = encoding.await?;
-    let room = PageRoom {
+    let quota = PageQuota {
         _charge: page.charge,
-        place: place.filter(|_| reply.body().is_long()),
+        permit: permit.filter(|_| reply.body().is_long()),
     };
-    Ok(Encoded { reply, room })
+    Ok(Encoded { reply, quota })
 }

@@ -1,4 +1,4 @@
-//! From a frame to the operation that it asks for.
+//! Parses a frame into the operation that it asks for.
 
 use std::borrow::Cow;
 
@@ -28,7 +28,7 @@ pub(super) enum RequestId {
 /// What a frame asks for.
 #[derive(Debug)]
 pub(super) enum Operation {
-    /// Shows a token.
+    /// Authenticates the socket with a token.
     Auth(String),
     Send(NewSend),
     Read(ReadRequest),

@@ -7,11 +7,11 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::Mutex;
 use tokio::task::yield_now;
 
-/// The work of a round. Work counts in bytes that are parsed or encoded, and this much takes a few milliseconds.
+/// The most work in one round. Work is measured in bytes parsed or encoded, and this much takes a few milliseconds.
 const ROUND_WORK: usize = 1 << 20;
-/// The work of a turn's system calls.
+/// The work charged for the system calls of one turn.
 pub(super) const TURN_WORK: usize = 4 << 10;
-/// The work of a request besides its bytes. So a round has no more sends than the consensus actor takes at one wake-up.
+/// The work charged per request, besides its bytes. So a round's sends fit into one wake-up of the consensus actor.
 pub(super) const REQUEST_WORK: usize = 1 << 10;
 
 #[derive(Debug, Default)]

@@ -1,4 +1,4 @@
-//! The sends of a socket. A leader proposes those of a turn together. A follower forwards each one over HTTP.
+//! The sends of a socket. A leader proposes all sends of one turn together. A follower forwards each one over HTTP.
 
 use std::collections::VecDeque;
 use std::future::pending;
@@ -31,7 +31,7 @@ const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// What the forwarded sends of one socket share.
 pub(super) struct Forwards {
     permits: Semaphore,
-    /// How long the last one took, from its permit to its answer.
+    /// How long the last forwarded send took, from its permit to its answer.
     last_took_ms: AtomicU64,
 }
 
@@ -44,7 +44,7 @@ impl Forwards {
     }
 
     /// How much of its deadline a send must have left to be forwarded. A send that has hardly waited always has enough.
-    fn least_left(&self, deadline: Duration) -> Duration {
+    fn min_time_left(&self, deadline: Duration) -> Duration {
         let last = Duration::from_millis(self.last_took_ms.load(Ordering::Relaxed));
         (2 * last).clamp(deadline / 10, deadline / 2)
     }
@@ -76,21 +76,21 @@ impl<'a> Sends<'a> {
         }
     }
 
-    /// Keeps a send until [`Sends::pass_on`].
+    /// Keeps a send until [`Sends::propose_or_forward`].
     pub(super) fn gather(&mut self, request: Open, send: NewSend) {
         self.gathered.requests.push(request);
         self.gathered.sends.push(send);
     }
 
     /// Passes the gathered sends to the backend, or begins to forward them.
-    pub(super) fn pass_on(&mut self, answers: &mut VecDeque<Answer>) {
+    pub(super) fn propose_or_forward(&mut self, answers: &mut VecDeque<Answer>) {
         if self.gathered.sends.is_empty() {
             return;
         }
         let (batch, handler) = (take(&mut self.gathered), self.handler);
         if !handler.backend.leads() {
             let results = vec![Err(Refusal::NotLeader); batch.sends.len()];
-            return self.settle(batch, results, answers);
+            return self.resolve(batch, results, answers);
         }
         let proposing = Box::pin(async move {
             let sending = handler
@@ -101,20 +101,20 @@ impl<'a> Sends<'a> {
         });
         // ⚠ The first poll puts the sends into the mailbox, so the batches keep their order.
         if let Some((batch, results)) = self.proposed.start(proposing) {
-            self.settle(batch, results, answers);
+            self.resolve(batch, results, answers);
         }
     }
 
     /// Adds the answers of the sends that have ended.
     pub(super) fn collect(&mut self, context: &mut Context<'_>, answers: &mut VecDeque<Answer>) {
         while let Some((batch, results)) = self.proposed.next_result(context) {
-            self.settle(batch, results, answers);
+            self.resolve(batch, results, answers);
         }
         answers.extend(std::iter::from_fn(|| self.forwarded.next_result(context)));
     }
 
     /// Answers the sends of a batch, or forwards those that this replica has not proposed because it does not lead.
-    fn settle(&mut self, batch: Batch, results: Vec<WriteResult>, answers: &mut VecDeque<Answer>) {
+    fn resolve(&mut self, batch: Batch, results: Vec<WriteResult>, answers: &mut VecDeque<Answer>) {
         assert_eq!(results.len(), batch.sends.len(), "each send has a result");
         let (handler, forwards) = (self.handler, self.forwards);
         for ((request, send), result) in batch.requests.into_iter().zip(batch.sends).zip(results) {
@@ -145,7 +145,12 @@ async fn forward(handler: &Handler, forwards: &Forwards, send: NewSend) -> Resul
     let begun = Instant::now();
     let left = until.saturating_duration_since(begun);
     // With too little time, the leader would propose the send and answer 504. After this 503, the client knows the outcome.
-    if permits.is_err() || left < forwards.least_left(deadline).max(Duration::from_millis(1)) {
+    if permits.is_err()
+        || left
+            < forwards
+                .min_time_left(deadline)
+                .max(Duration::from_millis(1))
+    {
         return Err(Failure::overloaded(
             "too many sends wait to be forwarded to the leader",
         ));
@@ -154,7 +159,7 @@ async fn forward(handler: &Handler, forwards: &Forwards, send: NewSend) -> Resul
     let answer = Box::pin(async {
         tokio::select! {
             biased;
-            // A frozen leader would keep the permits until the deadline. ⚠ It may have proposed the send, so this is no 503.
+            // A frozen leader would keep the permits until the deadline. ⚠ It may have proposed the send, so answer 504.
             () = leader_is_replaced(handler) => Err(Failure::new(
                 problem::UNANSWERED,
                 "another replica leads now, and the former leader has not answered",
@@ -168,7 +173,7 @@ async fn forward(handler: &Handler, forwards: &Forwards, send: NewSend) -> Resul
     answer
 }
 
-/// Waits until another replica leads than now, and the former leader has had time for its last answers.
+/// Waits until the leader has changed, and the former leader has had time for its last answers.
 async fn leader_is_replaced(handler: &Handler) {
     let leader = || Some(handler.backend.leader()?.id);
     let Some(former) = leader() else {
@@ -217,7 +222,7 @@ mod tests {
         let forwards = Forwards::new();
         for (last_ms, least_ms) in [(0, 500), (60, 500), (400, 800), (6_000, 2_500)] {
             forwards.last_took_ms.store(last_ms, Ordering::Relaxed);
-            let least = forwards.least_left(Duration::from_secs(5));
+            let least = forwards.min_time_left(Duration::from_secs(5));
             assert_eq!(least, Duration::from_millis(least_ms));
         }
     }

@@ -13,7 +13,7 @@ use crate::chat::Query;
 use crate::http::budget::Budget;
 use crate::http::handler::Handler;
 use crate::http::listen::{Delivery, Listen};
-use crate::http::metrics::Counted;
+use crate::http::metrics::GaugeGuard;
 use crate::http::parameters::ReadRequest;
 use crate::http::problem::Failure;
 use crate::http::reply::{CLUSTER, Reply};
@@ -25,8 +25,8 @@ const MAX_SUBSCRIPTIONS_PER_SOCKET: usize = 8192;
 pub(super) struct Subscriptions {
     /// Dropping a sender cancels its subscription.
     open: HashMap<RequestId, oneshot::Sender<()>>,
-    /// A cancelled subscription stays until it leaves its queue. This bounds those too, or one socket could take all that the
-    /// replica may have.
+    /// A cancelled subscription stays until it leaves its queue. These permits count it too; otherwise one socket could
+    /// use up the replica's limit of subscriptions.
     permits: Arc<Semaphore>,
 }
 
@@ -44,7 +44,7 @@ impl Subscriptions {
         id: &RequestId,
         read: ReadRequest,
     ) -> Result<Box<Subscription<'a>>, Failure> {
-        // The client takes any problem with this id for the end of its subscription.
+        // The client treats any error with this id as the end of its subscription, so end the earlier one too.
         if self.open.remove(id).is_some() {
             return Err(Failure::bad_request(
                 "another subscription had this id, and ends too",
@@ -67,7 +67,7 @@ impl Subscriptions {
             handler,
             cancelled,
             _permits: [own_permit, permit],
-            _counted: Counted::new(&handler.counters.subscriptions),
+            _counted: GaugeGuard::new(&handler.counters.subscriptions),
         }))
     }
 
@@ -83,7 +83,7 @@ impl Subscriptions {
 
 pub(super) struct Subscription<'a> {
     pub(super) id: RequestId,
-    /// Asks for the next page. Its consistency and its least index apply only to the first one.
+    /// The request for the next page. Its `consistency` and `min_index` apply only to the first page.
     pub(super) read: ReadRequest,
     /// Whether the backend has yet to make the first page.
     is_first: bool,
@@ -92,7 +92,7 @@ pub(super) struct Subscription<'a> {
     handler: &'a Handler,
     cancelled: oneshot::Receiver<()>,
     _permits: [OwnedSemaphorePermit; 2],
-    _counted: Counted<'a>,
+    _counted: GaugeGuard<'a>,
 }
 
 impl Subscription<'_> {
@@ -100,15 +100,15 @@ impl Subscription<'_> {
         self.cancelled.try_recv() != Err(TryRecvError::Empty)
     }
 
-    /// Lets the first page name the cluster. A browser cannot read the headers of the upgrade.
-    pub(super) fn name_cluster(&mut self, page: &mut Reply) {
+    /// Adds the cluster id to the first page, because a browser cannot read the headers of the upgrade.
+    pub(super) fn add_cluster_id(&mut self, page: &mut Reply) {
         if let Some(cluster) = self.cluster.take() {
             page.headers_mut().insert(CLUSTER, cluster.clone());
         }
     }
 
-    /// Lets the next page begin where `next` says.
-    pub(super) fn go_on(&mut self, next: Query) {
+    /// Sets the query for the next page.
+    pub(super) fn advance_to(&mut self, next: Query) {
         self.read.query = next;
     }
 
@@ -131,7 +131,7 @@ impl Subscription<'_> {
         } = self.read.clone();
         let page = async {
             if is_first {
-                // After this read, a local one is as fresh as the client has asked for.
+                // After this read, a local read is as fresh as the client has asked for.
                 let reading = backend.read(query.clone(), consistency, min_index, deadline);
                 reading.await?.0?.check_position()?;
             }

@@ -8,7 +8,7 @@ use tokio::task::unconstrained;
 
 use crate::env::BoxFuture;
 
-/// ⚠ A socket polls these even while its client does not read. They may hold permits that other sockets wait for.
+/// ⚠ A socket polls these futures even while its client does not read. They may hold permits that other sockets wait for.
 pub(super) struct Tasks<'a, T>(FuturesUnordered<BoxFuture<'a, T>>);
 
 impl<'a, T> Tasks<'a, T> {

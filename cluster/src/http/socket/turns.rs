@@ -14,7 +14,7 @@ use tokio_tungstenite::tungstenite::Message;
 
 use super::answer::{Answer, Content, Open};
 use super::metered::Metered;
-use super::reads::{NextPage, PageRoom, Reads};
+use super::reads::{NextPage, PageQuota, Reads};
 use super::request::{self, Operation, Parsed, RequestId};
 use super::rounds::{REQUEST_WORK, TURN_WORK};
 use super::send::{Forwards, Sends};
@@ -25,13 +25,13 @@ use crate::http::budget::{Budget, Charge};
 use crate::http::guard::no_token;
 use crate::http::handler::Handler;
 use crate::http::memory::UNCOUNTED_BYTES;
-use crate::http::metrics::Counted;
+use crate::http::metrics::GaugeGuard;
 use crate::http::phase::{Phase, Stage};
 use crate::http::problem::Failure;
 use crate::http::refusal::Refusal;
 use crate::http::reply;
 
-/// What a request counts for besides its frame, in bytes.
+/// The bytes charged for a request, in addition to the length of its frame.
 const REQUEST_OVERHEAD_BYTES: usize = 2 << 10;
 /// The most frames to read in one turn, the most pages to ask for, and the most to take from the backend.
 const TURN_ITEMS: usize = 256;
@@ -49,7 +49,7 @@ pub(in crate::http) async fn serve(
     phase: &Phase,
     now_ms: &AtomicU64,
 ) {
-    let _counted = Counted::new(&handler.counters.sockets);
+    let _counted = GaugeGuard::new(&handler.counters.sockets);
     let stream = Metered::new(stream, read, handler.sockets.long_frames.clone());
     let forwards = Forwards::new();
     let mut socket = Socket {
@@ -64,7 +64,7 @@ pub(in crate::http) async fn serve(
         reads: Reads::new(handler),
         answers: VecDeque::new(),
         answers_before_pages: 0,
-        page_room: None,
+        page_quota: None,
         needs_token,
         ending: None,
     };
@@ -74,7 +74,7 @@ pub(in crate::http) async fn serve(
         let turn = poll_fn(|context| Poll::Ready(socket.take_turn(context, stopping.as_mut())));
         match turn.await {
             Ok(Next::AtOnce) => yield_now().await,
-            Ok(Next::WhenWoken) => woken().await,
+            Ok(Next::WhenWoken) => until_woken().await,
             Err(ending) => break ending,
         }
     };
@@ -82,7 +82,7 @@ pub(in crate::http) async fn serve(
 }
 
 /// Waits until the task is woken.
-async fn woken() {
+async fn until_woken() {
     let mut has_waited = false;
     poll_fn(|_| {
         if std::mem::replace(&mut has_waited, true) {
@@ -120,17 +120,17 @@ struct Socket<'a> {
     /// The stage that was last reported to `phase`.
     stage: Stage,
     wire: Wire,
-    /// Counts the requests whose answer has not begun. The socket is not read while there is no room.
+    /// Counts the requests whose answer has not begun. The socket is not read while this budget is used up.
     requests: Budget,
     /// A long frame that another thread parses. The next frame waits for it, so that sends keep their order.
     parsing: Option<(JoinHandle<Parsed>, Charge)>,
     sends: Sends<'a>,
     reads: Reads<'a>,
     answers: VecDeque<Answer>,
-    /// How many of these must be written before the next page. ⚠ One of them may end a subscription whose id a new one has.
+    /// How many `answers` must precede the next page. ⚠ One of them may end a subscription whose id a new one reuses.
     answers_before_pages: usize,
-    /// The room of the page that is being written.
-    page_room: Option<PageRoom<'a>>,
+    /// The resources reserved for the page that is being written.
+    page_quota: Option<PageQuota<'a>>,
     /// Whether the next frame must have the token.
     needs_token: bool,
     /// Set when the socket reads no more. It closes after the open requests are answered.
@@ -147,7 +147,7 @@ impl Socket<'_> {
             self.end(Ending::Stopping);
         }
         let frames = self.read(context);
-        self.sends.pass_on(&mut self.answers);
+        self.sends.propose_or_forward(&mut self.answers);
         let frames = frames?;
         self.sends.collect(context, &mut self.answers);
         let mut asked = 0;
@@ -157,8 +157,8 @@ impl Socket<'_> {
         let mut taken = self.reads.collect(context, TURN_ITEMS);
         let written = self.write(context)?;
         if written > 0 {
-            // A slow client's socket may be blocked after every turn. Readers that wait get the room that has become free,
-            // before the subscriptions that were just served.
+            // A slow client's socket may be blocked after every turn. Readers that wait get the freed budget, before
+            // the subscriptions that were just served.
             asked += self.reads.fetch(context, TURN_ITEMS - asked);
         }
         // Subscriptions whose pages were written ask for the next ones here.
@@ -178,7 +178,7 @@ impl Socket<'_> {
         let can_write = !self.wire.is_blocked
             && (written >= TURN_BYTES
                 || (!self.wire.has_rest()
-                    && (!self.answers.is_empty() || self.reads.can_go_on(context))));
+                    && (!self.answers.is_empty() || self.reads.can_progress(context))));
         if frames.fill_turn() || taken == TURN_ITEMS || copied >= TURN_BYTES || can_write {
             Ok(Next::AtOnce)
         } else {
@@ -197,7 +197,7 @@ impl Socket<'_> {
     ) -> Result<(), Ending> {
         let (stage, has_progressed) = if self.wire.is_blocked {
             let is_paging = self.reads.encode_while_blocked(context)
-                || self.page_room.as_ref().is_some_and(PageRoom::is_long);
+                || self.page_quota.as_ref().is_some_and(PageQuota::is_long);
             let stage = if is_paging {
                 Stage::Paging
             } else {
@@ -205,7 +205,7 @@ impl Socket<'_> {
             };
             (stage, written > 0)
         } else if self.is_done() {
-            // Pings must not keep a stranger's socket open.
+            // Pings must not keep an unauthenticated socket open.
             (Stage::Resting, frames.count > 0 && !self.needs_token)
         } else {
             (Stage::Busy, false)
@@ -247,7 +247,7 @@ impl Socket<'_> {
     async fn close(mut self, ending: Ending) {
         // Drop the open reads, because they may hold permits for which other sockets wait.
         self.reads = Reads::new(self.handler);
-        self.page_room = None;
+        self.page_quota = None;
         self.wire.drop_rest();
         // A client may close its socket right after a send. The send is carried out all the same.
         if ending == Ending::Gone && self.enter(Stage::Busy) {
@@ -280,7 +280,7 @@ impl Socket<'_> {
             }
             if self.ending.is_some()
                 || frames.fill_turn()
-                || !self.requests.has_room_or_wake(context)
+                || !self.requests.has_capacity_or_wake(context)
             {
                 return Ok(frames);
             }
@@ -304,7 +304,7 @@ impl Socket<'_> {
             Message::Text(frame) if length <= UNCOUNTED_BYTES => {
                 self.start(request::parse(&frame), charge);
             }
-            // A long frame takes a millisecond, and this thread serves all clients.
+            // Parsing a long frame takes a millisecond, and this thread serves all clients.
             Message::Text(frame) => {
                 self.parsing = Some((spawn_blocking(move || request::parse(&frame)), charge));
             }
@@ -378,13 +378,13 @@ impl Socket<'_> {
         // Answers and pages take turns, so that neither kind waits for all of the other.
         let mut page_is_next = false;
         while self.wire.poll_ready(context, until)?.is_ready() {
-            self.page_room = None;
+            self.page_quota = None;
             let wants_page = self.answers_before_pages == 0
                 && (self.answers.is_empty() || (page_is_next && self.reads.has_pages()));
             page_is_next = !wants_page;
             if wants_page && let Poll::Ready(page) = self.reads.poll_page(context) {
-                let NextPage { id, reply, room } = page;
-                self.page_room = room;
+                let NextPage { id, reply, quota } = page;
+                self.page_quota = quota;
                 counters.answered(reply.status());
                 self.wire.begin(Some(&id), leader, reply)?;
             } else if let Some(Answer { id, content, .. }) = self.answers.pop_front() {

@@ -28,7 +28,7 @@ use crate::http::reply::{CLUSTER, Reply, SMALL, put_json};
 const READ_BYTES: usize = 4 << 10;
 /// How many bytes of answers may gather before they are written. The buffer grows only as far as it is used.
 const WRITE_BYTES: usize = 32 << 10;
-/// The most unwritten bytes. Answers wait outside the buffer, so only a client that pings and never reads gets here.
+/// The most unwritten bytes. Answers wait outside the buffer, so only a client that pings and never reads hits this limit.
 const MAX_UNWRITTEN_BYTES: usize = 256 << 10;
 /// How long a client may take to close its side of the connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -45,7 +45,7 @@ pub(super) enum Ending {
     #[error("a frame is longer than {MAX_BODY_BYTES} bytes")]
     TooLong,
     #[error("too many sockets send long frames")]
-    NoRoom,
+    OutOfMemory,
     #[error("a text frame is not UTF-8")]
     NotUtf8,
     #[error("a frame breaks the WebSocket protocol")]
@@ -61,7 +61,7 @@ impl Ending {
         let code = match self {
             Ending::Gone | Ending::Stopping | Ending::TimedOut => CloseCode::Away,
             Ending::TooLong => CloseCode::Size,
-            Ending::NoRoom => CloseCode::Again,
+            Ending::OutOfMemory => CloseCode::Again,
             Ending::NotUtf8 => CloseCode::Invalid,
             Ending::Protocol => CloseCode::Protocol,
             Ending::BrokenOff => CloseCode::Error,
@@ -76,7 +76,7 @@ impl From<Error> for Ending {
     fn from(error: Error) -> Self {
         match error {
             Error::Capacity(_) => Ending::TooLong,
-            Error::Io(error) if error.kind() == ErrorKind::OutOfMemory => Ending::NoRoom,
+            Error::Io(error) if error.kind() == ErrorKind::OutOfMemory => Ending::OutOfMemory,
             Error::Utf8(_) => Ending::NotUtf8,
             Error::Protocol(_) => Ending::Protocol,
             _ => Ending::Gone,
@@ -88,8 +88,8 @@ pub(super) struct Wire {
     stream: WebSocketStream<Metered>,
     /// The rest of a long answer. ⚠ The protocol allows no other answer between its fragments.
     rest: Option<Outgoing>,
-    /// The text of the last answer to a send, and its frame. The crate copies a frame at once, so each answer takes the same
-    /// memory.
+    /// The text of the last answer to a send, and its frame. The WebSocket crate copies a frame at once, so each answer
+    /// reuses these buffers.
     text: Vec<u8>,
     frame: BytesMut,
     /// The bytes of all answers so far.
@@ -106,8 +106,8 @@ impl Wire {
             .max_write_buffer_size(MAX_UNWRITTEN_BYTES)
             .max_frame_size(Some(MAX_BODY_BYTES))
             .max_message_size(Some(MAX_BODY_BYTES));
-        // After `from_partially_read`, the crate replaces a buffer that open sends still use by one that fits a single frame.
-        // Each frame then takes a system call.
+        // After `from_partially_read`, the WebSocket crate would replace a buffer that open sends still use by one that
+        // fits a single frame. Each frame would then take a system call.
         let stream = WebSocketStream::from_raw_socket(stream, Role::Server, Some(config));
         Wire {
             stream: stream.await,
@@ -303,6 +303,6 @@ mod tests {
             assert_eq!(received.as_ref(), Ok(frame));
         }
         let refused = poll_fn(|context| wire.poll_receive(context)).await;
-        assert_eq!(refused.err(), Some(Ending::NoRoom));
+        assert_eq!(refused.err(), Some(Ending::OutOfMemory));
     }
 }

@@ -1,4 +1,4 @@
-//! Lets the log begin later: with another segment, or after the state of a checkpoint.
+//! Moves the start of the log forward: to a later segment, or to the entry after a checkpoint.
 
 use std::io::ErrorKind;
 
@@ -13,8 +13,8 @@ use crate::log::segment::file_name;
 use crate::raft::{LogIndex, Members, Restored, Term};
 
 impl Log {
-    /// Drops all entries, and goes on after the entry `base`, given by index and term. `members` are those in force there;
-    /// if none, they are the log's first ones. The term and the vote stay. After a crash the log is as before or as after this call.
+    /// Drops all entries, and goes on after the entry `base`, given by index and term. `members` are the members at `base`, by
+    /// default the log's first ones. The term and the vote stay. After a crash the log is as before or as after this call.
     ///
     /// # Errors
     /// The disk is full, or the system reported another error.
@@ -45,8 +45,8 @@ impl Log {
         Ok(self.contents.restored(Vec::new(), true))
     }
 
-    /// Lets the log begin with another segment. The files before it are removed when the next segment begins, because its
-    /// header tells recovery not to miss them.
+    /// Makes a later segment the log's first. The older files are removed only when the next segment begins, because
+    /// that segment's header tells recovery that they are no longer needed.
     pub fn begin_with(&mut self, beginning: Beginning) {
         if beginning.sequence > self.oldest {
             self.oldest = beginning.sequence;

@@ -1,7 +1,7 @@
 //! Begins the next segment.
 //!
-//! If a usual one does not fit, the log may make short ones. The header of a short segment lets it remove the segments that
-//! it has dropped. With retention, short segments also take the entries that lead to such a drop.
+//! If a segment of the usual size does not fit, the log may make short ones. Writing a short segment's header lets the
+//! log remove dropped segments. With retention, short segments also take the entries that lead to a drop.
 
 use super::{DropsMessages, Log, Segment};
 use crate::log::ballast::Ballast;
@@ -35,13 +35,13 @@ impl Log {
         };
         // Dropping messages needs a leader, so votes and a leader's no-op may use the ballast too.
         let mut entries = self.waiting.iter().flat_map(|w| w.entries.as_slice());
-        let leads_to_space = self.waiting.is_empty()
+        let helps_free_space = self.waiting.is_empty()
             || entries.any(|entry| match &entry.payload {
                 Payload::Command(command) => drops_messages(command),
                 Payload::Noop | Payload::Configuration(_) | Payload::Joint(_) => true,
             });
         ballast.release();
-        if !ballast.can_spare(bytes.max(self.short_bytes()), leads_to_space) {
+        if !ballast.can_spare(bytes.max(self.short_bytes()), helps_free_space) {
             return Ok(false);
         }
         let segment = self.make_short(&self.next_header(), bytes)?;

@@ -29,7 +29,7 @@ impl SlowDisk {
 }
 
 /// Does `sync`, and returns after `sync_time` at the earliest.
-fn slowly(sync_time: Duration, sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+fn sync_slowly(sync_time: Duration, sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     let begun = Instant::now();
     let synced = sync();
     std::thread::sleep(sync_time.saturating_sub(begun.elapsed()));
@@ -66,7 +66,7 @@ impl Disk for SlowDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        slowly(self.sync_time, || self.disk.sync_dir(path))
+        sync_slowly(self.sync_time, || self.disk.sync_dir(path))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Any + Send + Sync>> {
@@ -98,7 +98,7 @@ impl DiskFile for SlowFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        slowly(self.sync_time, || self.file.sync_data())
+        sync_slowly(self.sync_time, || self.file.sync_data())
     }
 }
 

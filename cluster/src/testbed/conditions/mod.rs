@@ -1,4 +1,4 @@
-//! A slower network and disk than the machine has, so that results can be told for other places.
+//! Emulates a slower network and disk than the machine has, so that results apply to other deployments.
 //!
 //! [`Conditions::apply`] wraps the transport and the disk of a node's [`Env`]. The node itself does not know about it,
 //! and without conditions nothing is wrapped.
@@ -19,7 +19,8 @@ use crate::raft::NodeId;
 
 /// The longest round trip between replicas, and the largest jitter, that the default election timeout allows.
 pub const MAX_ROUND_TRIP: Duration = Duration::from_millis(300);
-/// The same for a sync. With a longer one, a new leader may be deposed before its first entry is durable.
+/// The longest sync that the default election timeout allows. With a longer one, a new leader may be deposed before its first entry
+/// is durable.
 pub const MAX_SYNC_TIME: Duration = Duration::from_millis(300);
 
 /// The lowest bandwidth of a connection, in bytes a second. With much less, a large frame would delay heartbeats for longer
@@ -35,7 +36,7 @@ pub struct Conditions {
     pub sync_time: Duration,
 }
 
-/// What a connection adds to the one that the machine has.
+/// The delays and the bandwidth limit that are added to a real connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Network {
     /// The delay of a message and its answer together. Each takes half of it.
@@ -46,23 +47,23 @@ pub struct Network {
     pub bytes_per_s: Option<NonZeroU64>,
 }
 
-/// What single replicas of a local cluster have beyond its [`Conditions`].
+/// Extra delays for single links and one disk of a local cluster, in addition to its [`Conditions`].
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Uneven {
-    /// The further round trip of the connections from one replica to another.
+    /// The extra round-trip time of the connections from one replica to another.
     pub round_trips: BTreeMap<(NodeId, NodeId), Duration>,
     /// A replica with a slower disk, and the shortest time of its syncs.
     pub slow_disk: Option<(NodeId, Duration)>,
 }
 
 impl Conditions {
-    /// Puts the conditions between a node and its environment.
+    /// Wraps the transport and the disk of `env`, so that they have these conditions.
     pub fn apply(self, env: &mut Env) {
         self.apply_with(BTreeMap::new(), env);
     }
 
-    /// Does the same, and adds a further round trip to the connections to some addresses.
+    /// Like [`apply`](Self::apply), and adds extra round-trip time to the connections to the addresses in `round_trips`.
     #[doc(hidden)]
     pub fn apply_with(self, round_trips: BTreeMap<String, Duration>, env: &mut Env) {
         if self.network != Network::default() || !round_trips.is_empty() {

@@ -17,7 +17,7 @@ use crate::env::{BoxFuture, Stream, Transport};
 use crate::testbed::timer::Timer;
 
 /// The most bytes on the way in one direction. The sender waits if there are more, as it would for a TCP window.
-const MOST_ON_THE_WAY: usize = 16 << 20;
+const MAX_BYTES_IN_FLIGHT: usize = 16 << 20;
 /// The largest piece that is taken from the sender at once.
 const PIECE_BYTES: usize = 64 << 10;
 
@@ -25,7 +25,7 @@ const PIECE_BYTES: usize = 64 << 10;
 #[derive(Debug)]
 pub(super) struct SlowTransport {
     network: Network,
-    /// The further round trip to some addresses.
+    /// Extra round-trip time, by destination address.
     round_trips: BTreeMap<String, Duration>,
     transport: Arc<dyn Transport>,
     /// The seed of the next connection's random numbers.
@@ -65,13 +65,13 @@ impl Transport for SlowTransport {
     }
 }
 
-/// Returns a connection to the other end of `far` that is as slow as `network`. It is part of the current runtime.
+/// Wraps `far` in a connection that is as slow as `network`. A task on the current runtime carries its bytes.
 fn slow_down(network: Network, seed: u64, far: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
     let (near, between) = duplex(PIECE_BYTES);
     let (from_near, to_near) = split(between);
     let (from_far, to_far) = split(far);
-    let there = Way::new(network, seed)?.carry(from_near, to_far);
-    let back = Way::new(network, seed.wrapping_add(1))?.carry(from_far, to_near);
+    let there = Direction::new(network, seed)?.carry(from_near, to_far);
+    let back = Direction::new(network, seed.wrapping_add(1))?.carry(from_far, to_near);
     tokio::spawn(async move {
         // Once one side has closed the connection or it is broken, the other side notices because both ends are dropped.
         let ended = tokio::select! {
@@ -86,20 +86,20 @@ fn slow_down(network: Network, seed: u64, far: Box<dyn Stream>) -> io::Result<Bo
 }
 
 /// One direction of a connection.
-struct Way {
+struct Direction {
     network: Network,
     random: StdRng,
     timer: Timer,
-    /// What is on the way, with the moment at which it arrives.
+    /// The pieces in flight, each with its arrival time.
     pieces: VecDeque<(Instant, Bytes)>,
     bytes: usize,
-    /// When the line has taken everything up to now.
+    /// When the link will have transmitted all queued pieces, at its bandwidth.
     free: Instant,
 }
 
-impl Way {
+impl Direction {
     fn new(network: Network, seed: u64) -> io::Result<Self> {
-        Ok(Way {
+        Ok(Direction {
             network,
             random: StdRng::seed_from_u64(seed),
             timer: Timer::new()?,
@@ -139,7 +139,7 @@ impl Way {
             if ended && next.is_none() {
                 return to.shutdown().await;
             }
-            let has_room = self.bytes < MOST_ON_THE_WAY;
+            let has_room = self.bytes < MAX_BYTES_IN_FLIGHT;
             tokio::select! {
                 biased;
                 arrived = self.timer.until(next.unwrap_or(self.free)), if next.is_some() => {

@@ -86,8 +86,8 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     .collect();
                 command
                     .args(["--peers", &peers.join(",")])
-                    // This only affects an empty directory. If a replica has lost its data, its peers
-                    // refuse it.
+                    // `--bootstrap` only affects an empty directory. If a replica has lost its data, its peers refuse
+                    // it.
                     .arg("--bootstrap")
                     .args(extras.cluster_id.iter().flat_map(|id| ["--cluster-id", id]));
             }
@@ -129,7 +129,7 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
     if let Some(directory) = &extras.certs {
         command.arg("--certs").arg(directory);
     } else if !member.reservation.listen.ip().is_loopback() {
-        // Only this machine can reach its namespaces. For other addresses, the user has asked for this.
+        // Only this machine can reach its namespaces. Any other such address is one that the user has asked for.
         command.arg("--insecure");
     }
     command.args(["--http-threads", &http_threads.to_string()]);

@@ -27,9 +27,9 @@ pub struct DiskLimit {
 const FILLER: &str = "filler";
 /// The most free bytes that the filler takes. A larger disk shrinks first, because gigabytes would take seconds and much memory.
 const MOST_FILLED: u64 = 64 << 20;
-/// The bytes that the filler asks for at once. A request that finds too little space gives back all that it has taken.
+/// The bytes that the filler allocates at once. An allocation that finds too little space is undone completely.
 const FILL_STEP: u64 = 1 << 20;
-/// The most requests for one fill. The last ones compete with a replica that still writes.
+/// The most allocations for one fill. The last ones compete with a replica that still writes.
 const FILL_ATTEMPTS: usize = 100_000;
 /// The prefix of our mounts' names. The launcher's process id follows.
 const SOURCE: &str = "telegraft-disk-";

@@ -72,7 +72,7 @@ pub enum LocalError {
     Replica {
         /// The replica.
         id: NodeId,
-        /// What it did, with the last lines of its log if it has ended.
+        /// What the replica did, with the last lines of its log if it has ended.
         problem: String,
     },
     /// No leader serves. The text describes each replica.

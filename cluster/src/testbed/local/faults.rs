@@ -85,7 +85,7 @@ impl LocalCluster {
             .map_or(0, FaultLinks::carried_bytes)
     }
 
-    /// A line for an error if the proxies have refused connections, and otherwise nothing.
+    /// Returns a line to append to an error if the proxies have refused connections, and otherwise an empty string.
     pub(super) fn unknown_dialers(&self) -> String {
         let dialers = self.fault_links.as_ref().and_then(FaultLinks::dialers);
         match dialers.map_or(0, |dialers| dialers.unknown()) {

@@ -6,7 +6,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 
-/// Waits for the end of its input, and then kills the group that its argument names.
+/// A shell script that waits for the end of its input, and then kills the group that its argument names.
 const GUARD: &str = r#"read -r line; kill -s KILL -- "-$1""#;
 
 /// Kills a group when the launcher ends, for any reason. The kernel would kill only the group's first process.
@@ -36,8 +36,8 @@ impl Drop for Guard {
     }
 }
 
-/// Returns the exit status of a child that has ended, and leaves it a zombie. So its id stays that of its group, and a signal
-/// to the group cannot reach a stranger.
+/// Returns the exit status of a child that has ended, and leaves it a zombie. The zombie keeps the group's id in use,
+/// so a signal to the group cannot reach an unrelated process.
 pub(super) fn peek_status(child: Pid) -> Option<ExitStatus> {
     let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
     let status = waitid(WaitId::Pid(child), options).ok()??;

@@ -2,9 +2,9 @@
 
 use std::net::SocketAddr;
 
+use super::control::stop_process;
 use super::ports::{self, LOOPBACK, PortLease, PortPair};
-use super::reservation::of_pairs;
-use super::steer::stop_process;
+use super::reservation::from_pairs;
 use super::{Links, LocalCluster, LocalError, Member, Replica, System, layout};
 use crate::http::NodeStatus;
 use crate::raft::NodeId;
@@ -12,9 +12,9 @@ use crate::raft::NodeId;
 /// What [`LocalCluster::follow_members`] has done.
 #[derive(Clone, Debug, Default)]
 pub struct Followed {
-    /// The replicas that it has started.
+    /// The replicas that the call has started.
     pub started: Vec<Replica>,
-    /// The replicas that it has stopped.
+    /// The replicas that the call has stopped.
     pub stopped: Vec<NodeId>,
 }
 
@@ -42,7 +42,7 @@ impl LocalCluster {
         };
         let named = |id| status.members.iter().any(|member| member.id == id);
         if !named(status.id) {
-            // The leader removes itself. It is needed until another one leads.
+            // The leader is removing itself. It must keep running until another replica leads.
             return Ok(followed);
         }
         for member in &mut self.members {
@@ -63,7 +63,7 @@ impl LocalCluster {
             }
             followed.stopped.push(id);
         }
-        // A new member has no vote at first. One that votes and does not run belongs to somebody else.
+        // A new member has no vote at first. A voter that does not run here was started by another launcher.
         for member in status.members.iter().filter(|member| !member.voter) {
             let is_ours = self.index(member.id).is_ok();
             let address = member.peer.parse::<SocketAddr>().ok();
@@ -109,7 +109,7 @@ impl LocalCluster {
                 "replicas can only join a cluster of telegraft outside network namespaces",
             ));
         }
-        let reservation = of_pairs(options, vec![pair])?
+        let reservation = from_pairs(options, vec![pair])?
             .pop()
             .expect("one was asked for");
         if let Some(links) = &mut self.fault_links {

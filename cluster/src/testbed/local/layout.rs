@@ -27,17 +27,17 @@ struct Layout {
     schema_version: u32,
     /// The replicas with which the cluster began.
     replicas: Vec<RecordedReplica>,
-    /// Those that joined later. Earlier versions do not start them.
+    /// The replicas that joined later. Earlier Telegraft versions do not start them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     joined: Vec<RecordedReplica>,
-    /// Those that were removed. They are not started any more.
+    /// The replicas that were removed. They are not started any more.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     removed: BTreeSet<NodeId>,
 }
 
 /// The replicas in a data directory.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Known {
+pub(super) struct KnownReplicas {
     /// The addresses of the replicas with which the cluster began, from number 1.
     pub(super) founders: Vec<Addresses>,
     /// The addresses of the replicas that joined later.
@@ -54,9 +54,9 @@ struct RecordedReplica {
     peer_listen: SocketAddr,
 }
 
-/// Reads the addresses of the replicas in `dir`, whose cluster began with so many `replicas`. Returns `None` if there is no
-/// `cluster.json`.
-pub(super) fn load(dir: &Path, replicas: usize) -> Result<Option<Known>, LocalError> {
+/// Reads the addresses of the replicas in `dir`, whose cluster must have begun with `replicas` replicas. Returns `None`
+/// if there is no `cluster.json`.
+pub(super) fn load(dir: &Path, replicas: usize) -> Result<Option<KnownReplicas>, LocalError> {
     let path = path(dir);
     let invalid = |source| LocalError::Layout {
         path: path.clone(),
@@ -83,7 +83,7 @@ pub(super) fn load(dir: &Path, replicas: usize) -> Result<Option<Known>, LocalEr
         peer_listen: recorded.peer_listen,
     };
     let joined = layout.joined.iter();
-    Ok(Some(Known {
+    Ok(Some(KnownReplicas {
         founders: layout.replicas.iter().map(addresses).collect(),
         joined: joined
             .map(|recorded| (recorded.id, addresses(recorded)))
@@ -93,7 +93,7 @@ pub(super) fn load(dir: &Path, replicas: usize) -> Result<Option<Known>, LocalEr
 }
 
 /// Writes the addresses of the replicas in `dir`.
-pub(super) fn store(dir: &Path, known: &Known) -> Result<(), LocalError> {
+pub(super) fn store(dir: &Path, known: &KnownReplicas) -> Result<(), LocalError> {
     let recorded = |(id, addresses): (NodeId, &Addresses)| RecordedReplica {
         id,
         listen: addresses.listen,
@@ -168,7 +168,7 @@ mod tests {
   ]
 }"#;
 
-    fn load_text(text: &str) -> Result<Option<Known>, String> {
+    fn load_text(text: &str) -> Result<Option<KnownReplicas>, String> {
         let dir = tempfile::tempdir().expect("a directory");
         fs::write(path(dir.path()), text).expect("it is writable");
         load(dir.path(), 1).map_err(|error| error.to_string())

@@ -69,6 +69,6 @@ fn wait_for_end_of_stdin() {
     // An error ends the input, too.
     let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
     say!("telegraft: the launcher has ended, and so does this replica");
-    // There is nobody to shut down cleanly for, and the log survives a kill.
+    // Nobody is waiting for a clean shutdown, and the log survives a kill.
     std::process::exit(1);
 }

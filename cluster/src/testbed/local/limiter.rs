@@ -15,14 +15,14 @@ use crate::usage;
 
 /// The time between two readings of the clocks.
 const TICK: Duration = Duration::from_millis(1);
-/// An idle replica saves the share of so many seconds at most. It makes up for a late tick.
+/// An idle replica saves up its processor share for at most this many seconds. The savings make up for a late tick.
 const SAVED_S: f64 = 0.05;
-/// A replica runs for a tick after a stop of this length, however deep its debt. So a late tick causes no election.
+/// After a stop of this length, a replica runs for a tick even if it is still over its share. So a late tick causes no election.
 const LONGEST_STOP: Duration = Duration::from_millis(80);
 /// The time between two searches for the processes of other programs. A search reads all of `/proc`.
 const SEARCH: Duration = Duration::from_millis(500);
 
-/// Limits the replicas until it is dropped. All of them run then.
+/// Limits the replicas until it is dropped. Dropping it resumes all stopped replicas.
 ///
 /// ⚠ Meanwhile, nothing may pause, restart or wait for a replica: its id could pass to another process. If the launcher is
 /// killed, its replicas are killed too, whether they are stopped or not.
@@ -46,10 +46,10 @@ impl Drop for CpuLimiter {
 }
 
 impl LocalCluster {
-    /// Gives each running replica at most so many processors.
+    /// Gives each running replica at most `cpus` processors.
     ///
     /// # Errors
-    /// The system has no processor clock for a replica, or gives no thread.
+    /// The system has no processor clock for a replica, or cannot start a thread.
     #[doc(hidden)]
     pub fn limit_cpus(&self, cpus: f64) -> io::Result<CpuLimiter> {
         let processes = self.members.iter().filter_map(|it| it.process.as_ref());
@@ -69,10 +69,10 @@ impl LocalCluster {
                 let elapsed = last.replace(now).map(|last| now - last);
                 for account in &mut accounts {
                     let spent_s = account.spent_s();
-                    // The first reading includes the set-up.
+                    // Ignore the first reading, which includes the time used before the limit began.
                     if let Some(elapsed) = elapsed {
                         let balance_s = account.balance_s + elapsed.as_secs_f64() * cpus - spent_s;
-                        account.settle(balance_s.min(SAVED_S * cpus), now);
+                        account.set_balance(balance_s.min(SAVED_S * cpus), now);
                     }
                 }
             }
@@ -86,13 +86,13 @@ impl LocalCluster {
 /// The processor time of one replica, which is a process group. All times are in seconds.
 struct Account {
     group: u32,
-    /// The clock of each process, with its last reading. That of an ended process stays until the next search.
+    /// The clock of each process, with its last reading. An ended process keeps its clock until the next search.
     clocks: Vec<(ClockId, f64)>,
     /// The time of the processes that had ended at the last search.
     ended_s: f64,
-    /// The sum of all these times at the last tick.
+    /// The sum of `ended_s` and all clocks at the last tick.
     total_s: f64,
-    /// What the replica may still spend.
+    /// The processor time that the replica may still use; negative if it has used too much.
     balance_s: f64,
     stopped_at: Option<Instant>,
 }
@@ -114,7 +114,7 @@ impl Account {
         })
     }
 
-    /// Takes its processes from the list of [`usage::children_seconds`].
+    /// Takes the group's processes from the list of [`usage::children_seconds`].
     fn find_members(&mut self, all: &[(u32, u32, f64)]) {
         let members = || all.iter().filter(|(_, group, _)| *group == self.group);
         self.clocks = Vec::from_iter(members().filter_map(|(pid, ..)| clock_of(*pid).ok()));
@@ -133,7 +133,7 @@ impl Account {
     }
 
     /// Sets the balance, and stops or continues the replica.
-    fn settle(&mut self, balance_s: f64, now: Instant) {
+    fn set_balance(&mut self, balance_s: f64, now: Instant) {
         self.balance_s = balance_s;
         match self.stopped_at {
             None if balance_s < 0.0 => self.signal(Signal::STOP, Some(now)),

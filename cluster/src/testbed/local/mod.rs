@@ -1,6 +1,7 @@
 //! Local clusters: one process of the `telegraft` binary for each replica, on this machine.
 
 mod command;
+mod control;
 mod disks;
 mod error;
 mod faults;
@@ -20,7 +21,6 @@ mod process;
 mod program;
 mod ready;
 mod reservation;
-mod steer;
 
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
@@ -45,13 +45,13 @@ pub use options::{Extras, LocalOptions, System, this_program};
 pub use part::{FindDialer, FreeAddresses, free_addresses, with_ip};
 pub use program::{NotReady, Program, become_companion};
 
+use control::{kill, stop_process};
 use disks::SmallDisk;
-use layout::Known;
+use layout::KnownReplicas;
 use links::{Dialers, FaultLinks, Proxy};
 use namespaces::Network;
-use process::{Extent, Process};
+use process::{Process, Scope};
 use reservation::{Assigned, Reservation};
-use steer::{kill, stop_process};
 
 use crate::client::ReplicaClient;
 use crate::env::BoxFuture;
@@ -93,7 +93,7 @@ pub struct LocalCluster {
     network: Option<Network>,
     client: ReplicaClient,
     /// What `cluster.json` records.
-    known: Known,
+    known: KnownReplicas,
     /// The replicas on other machines, if this is a part of a cluster.
     elsewhere: Vec<Replica>,
 }
@@ -107,7 +107,7 @@ struct Member {
     disk: Option<SmallDisk>,
     reservation: Reservation,
     log: PathBuf,
-    /// Whether the cluster has named it as a member.
+    /// Whether a leader's status has ever listed this replica as a member.
     was_member: bool,
 }
 
@@ -273,7 +273,7 @@ impl LocalCluster {
     /// # Errors
     /// If a replica had to be killed or did not end cleanly. No process is left even then.
     pub fn stop(self) -> BoxFuture<'static, Result<(), LocalError>> {
-        // Nobody needs the data of another program, so it need not end cleanly.
+        // Nobody needs the data of another program, so its replicas need not stop cleanly.
         let cleanly = self.options.program.is_none();
         Box::pin(self.stop_replicas(cleanly))
     }
@@ -337,8 +337,8 @@ impl LocalCluster {
         self.members[index].process = None;
         let command = self.command(&self.members[index], leads_first)?;
         let extent = match self.options.program {
-            None => Extent::Alone,
-            Some(_) => Extent::Group,
+            None => Scope::Alone,
+            Some(_) => Scope::Group,
         };
         let dialers = self.fault_links.as_ref().and_then(FaultLinks::dialers);
         let pids = dialers.map(|dialers| dialers.pids());

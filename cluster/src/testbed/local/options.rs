@@ -53,14 +53,14 @@ pub struct LocalOptions {
     pub disk: Option<DiskLimit>,
     /// The size of the replicas' log segments, in bytes. `None` keeps the default.
     pub segment_bytes: Option<u64>,
-    /// The threads with which each process serves clients only. `None` chooses by the number of cores.
+    /// The number of threads in each process that only serve clients. `None` chooses by the number of cores.
     pub http_threads: Option<usize>,
     /// How many messages the cluster keeps.
     pub retention: Retention,
     /// The network and the disk that the replicas pretend to have.
     pub conditions: Conditions,
-    /// Another program that the processes run. Only `replicas`, `data_dir`, `base_port`, `ready_timeout` and `links` hold
-    /// for it.
+    /// Another program that the processes run. Only `replicas`, `data_dir`, `base_port`, `ready_timeout` and `links`
+    /// apply to it.
     pub program: Option<Arc<dyn Program>>,
 }
 
@@ -102,7 +102,7 @@ pub struct Extras {
     pub cluster_id: Option<String>,
     /// The address of this machine at which the replicas listen; by default that of loopback.
     pub address: Option<IpAddr>,
-    /// The address at which other machines reach the replicas, if NAT makes it another one.
+    /// The address at which other machines reach the replicas, if NAT makes it differ from `address`.
     pub public_address: Option<IpAddr>,
     /// The origins of pages that may open sockets to the replicas.
     pub origins: Vec<String>,
@@ -135,8 +135,8 @@ impl Extras {
 pub fn this_program() -> io::Result<PathBuf> {
     let file = std::env::current_exe()?;
     let pid = std::process::id();
-    // Under an emulator, `/proc/<pid>/exe` leads other processes to the emulator. The emulator hides this from its own
-    // process, but not in the link of a thread.
+    // Under an emulator, `/proc/<pid>/exe` leads other processes to the emulator. The emulator fakes that link for its
+    // own process, but not the link under `task/`.
     let is_native = fs::read_link(format!("/proc/{pid}/task/{pid}/exe")).is_ok_and(|it| it == file);
     // Other processes can only open the link if this process is dumpable. It is not if, for example, its file has
     // capabilities.

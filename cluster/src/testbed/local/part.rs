@@ -15,7 +15,7 @@ use crate::raft::NodeId;
 /// Returns the replica that has dialed a proxy, from the source of the connection and the proxy's address. It may block.
 pub type FindDialer = Arc<dyn Fn(SocketAddr, SocketAddr) -> Option<NodeId> + Send + Sync>;
 
-/// Returns `address` with another IP address, if there is one. NAT in a cloud keeps the port.
+/// Returns `address` with its IP address replaced by `ip`, if that is given. NAT in a cloud keeps the port.
 pub fn with_ip(address: SocketAddr, ip: Option<IpAddr>) -> SocketAddr {
     ip.map_or(address, |ip| SocketAddr::new(ip, address.port()))
 }
@@ -25,13 +25,13 @@ pub fn with_ip(address: SocketAddr, ip: Option<IpAddr>) -> SocketAddr {
 pub struct FreeAddresses(PortPair);
 
 impl FreeAddresses {
-    /// The address for clients, and that for peers.
+    /// The address for clients, and the address for peers.
     pub fn addresses(&self) -> [SocketAddr; 2] {
         [self.0.listen.address(), self.0.peer_listen.address()]
     }
 }
 
-/// Reserves the ports that so many replicas at `ip` would get now.
+/// Reserves the ports that this number of `replicas` at `ip` would get now.
 ///
 /// # Errors
 /// If there are not enough free ports.
@@ -89,7 +89,7 @@ impl LocalCluster {
         self.elsewhere = all;
     }
 
-    /// Returns what finds a dialer among this machine's replicas, if the proxies pass bytes.
+    /// Returns a function that finds a dialer among this machine's replicas, if the proxies pass bytes.
     pub fn own_dialers(&self) -> Option<FindDialer> {
         let dialers = Arc::clone(self.fault_links.as_ref().and_then(FaultLinks::dialers)?);
         Some(Arc::new(move |source, proxy| {

@@ -57,7 +57,7 @@ pub(super) struct PortPair {
     pub(super) peer_listen: PortLease,
 }
 
-/// Reserves the first `count` free pairs of ports above `base`, those with the lowest [`Risk`] first.
+/// Reserves the first `count` free pairs of ports above `base`, those with the lowest [`CollisionRisk`] first.
 pub(super) fn take_pairs(
     ip: IpAddr,
     base: Option<u16>,
@@ -147,7 +147,7 @@ struct OutgoingPorts(Option<RangeInclusive<u16>>);
 
 /// How likely an outgoing connection takes a port while its replica is down.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Risk {
+enum CollisionRisk {
     Never,
     /// Linux takes every second port of the range first, and the others only when these are used up.
     Rare,
@@ -162,11 +162,11 @@ impl OutgoingPorts {
         OutgoingPorts(bounds.map(|(low, high)| low..=high))
     }
 
-    fn risk(&self, port: u16) -> Risk {
+    fn risk(&self, port: u16) -> CollisionRisk {
         match self.0.as_ref().filter(|range| range.contains(&port)) {
-            None => Risk::Never,
-            Some(range) if (port - range.start()).is_multiple_of(2) => Risk::Usual,
-            Some(_) => Risk::Rare,
+            None => CollisionRisk::Never,
+            Some(range) if (port - range.start()).is_multiple_of(2) => CollisionRisk::Usual,
+            Some(_) => CollisionRisk::Rare,
         }
     }
 }

@@ -13,7 +13,7 @@ pub(super) enum Health {
     /// The replica does not serve.
     Not {
         why: AskError,
-        /// How far its start has come, if known.
+        /// How far the replica's startup has progressed, if known.
         progress: Option<Progress>,
     },
 }

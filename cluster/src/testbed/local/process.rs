@@ -21,12 +21,12 @@ const MAX_LOG_BYTES: u64 = 8 << 20;
 const SEARCHED_BYTES: u64 = 1 << 20;
 /// The number of lines that an error message quotes from the end of a log, or from a crash.
 const QUOTED_LINES: usize = 12;
-/// The most characters that it quotes of a line.
+/// The most characters that an error message quotes of one line.
 const QUOTED_CHARS: usize = 1000;
-/// How Go and Java begin the report of a crash, which goes on with the place. Python and Rust end with what matters.
-const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread \""];
-/// How Python begins the complaints that it prints while it shuts down, after the exception that matters.
-const AFTERMATH: [&str; 2] = ["Exception ignored in", "Task was destroyed but"];
+/// The first words of a crash report of Go or Java; the location follows. Python and Rust print the cause last.
+const CRASH_PREFIXES: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread \""];
+/// The first words of the warnings that Python prints while it shuts down, after the exception that ended it.
+const SHUTDOWN_WARNINGS: [&str; 2] = ["Exception ignored in", "Task was destroyed but"];
 /// The interval at which a process's state is checked while waiting for its end.
 pub(super) const POLL: Duration = Duration::from_millis(5);
 /// The time limit for a killed process to disappear. Only a process that hangs in the kernel takes
@@ -38,9 +38,9 @@ pub(super) fn is_gone(pid: u32) -> bool {
     !Path::new(&format!("/proc/{pid}")).exists()
 }
 
-/// What a replica consists of.
+/// Which processes belong to a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Extent {
+pub(super) enum Scope {
     /// A single process, as Telegraft's own replicas are.
     Alone,
     /// A process and all others in its group.
@@ -53,9 +53,9 @@ pub(super) enum Extent {
 pub(super) struct Process {
     child: Mutex<Child>,
     pid: u32,
-    /// Never written to. The standard library closes it in other child processes.
+    /// The child's standard input, which is never written to. The standard library closes it in other children.
     _lifeline: Option<ChildStdin>,
-    /// Only for [`Extent::Group`].
+    /// Only for [`Scope::Group`].
     guard: Option<Guard>,
     log: PathBuf,
     /// The length of the log when this process started.
@@ -63,17 +63,17 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Starts `command` and appends its standard error to `log`; that of a group, and its standard output. The process has its
-    /// own process group, so a Ctrl-C in the terminal only reaches the launcher, which then stops the replicas.
-    pub(super) fn spawn(mut command: Command, log: &Path, extent: Extent) -> io::Result<Process> {
+    /// Starts `command` and appends its standard error to `log`, and for a group its standard output too. The process
+    /// has its own process group, so a Ctrl-C in the terminal only reaches the launcher, which then stops the replicas.
+    pub(super) fn spawn(mut command: Command, log: &Path, extent: Scope) -> io::Result<Process> {
         if fs::metadata(log).is_ok_and(|log| log.len() > MAX_LOG_BYTES) {
             fs::rename(log, log.with_extension("log.old"))?;
         }
         let file = OpenOptions::new().create(true).append(true).open(log)?;
         let log_start = file.metadata()?.len();
         let stdout = match extent {
-            Extent::Alone => Stdio::null(),
-            Extent::Group => file.try_clone()?.into(),
+            Scope::Alone => Stdio::null(),
+            Scope::Group => file.try_clone()?.into(),
         };
         command
             .stdin(Stdio::piped())
@@ -89,7 +89,7 @@ impl Process {
             log: log.to_owned(),
             log_start,
         };
-        if extent == Extent::Group {
+        if extent == Scope::Group {
             process.guard = Some(Guard::start(process.pid)?);
         }
         Ok(process)
@@ -99,7 +99,7 @@ impl Process {
         self.pid
     }
 
-    /// The ids of all its processes that have not ended.
+    /// The ids of all the replica's processes that have not ended.
     pub(super) fn alive(&self) -> Vec<u32> {
         let first = self.exited().is_none().then_some(self.pid);
         let others = self.guard.iter().flat_map(|_| usage::group(self.pid));
@@ -117,7 +117,7 @@ impl Process {
         }
     }
 
-    /// Sends `signal` to all its processes that still exist.
+    /// Sends `signal` to all the replica's processes that still exist.
     pub(super) fn signal(&self, signal: Signal) -> io::Result<()> {
         // While the lock is held, nothing else can reap the process, so its id cannot pass to
         // another process.
@@ -128,7 +128,7 @@ impl Process {
         Ok(())
     }
 
-    /// Waits for all its processes to end, for `timeout` at most.
+    /// Waits for all the replica's processes to end, for `timeout` at most.
     pub(super) async fn wait(&self, timeout: Duration) -> Option<ExitStatus> {
         let deadline = Instant::now() + timeout;
         loop {
@@ -171,12 +171,16 @@ impl Process {
     }
 }
 
-/// Returns the end of a log. If a crash begins before that, its beginning comes first.
+/// Returns the end of a log. If a crash report begins earlier, the report's first lines come first.
 fn excerpt(log: &str) -> String {
     let mut lines: Vec<&str> = log.lines().collect();
     let end = lines.len().saturating_sub(QUOTED_LINES);
-    let is_crash = |line: &&str| CRASHES.iter().any(|start| line.starts_with(start));
-    let is_aftermath = |line: &&str| AFTERMATH.iter().any(|start| line.starts_with(start));
+    let is_crash = |line: &&str| CRASH_PREFIXES.iter().any(|start| line.starts_with(start));
+    let is_aftermath = |line: &&str| {
+        SHUTDOWN_WARNINGS
+            .iter()
+            .any(|start| line.starts_with(start))
+    };
     let aftermath = lines.iter().position(is_aftermath);
     let exception = aftermath.map(|at| at.saturating_sub(QUOTED_LINES));
     let crash = lines.iter().rposition(is_crash).or(exception);

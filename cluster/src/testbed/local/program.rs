@@ -1,4 +1,4 @@
-//! Clusters of other programs than telegraft, which start and end like ours.
+//! Clusters of programs other than Telegraft. They start and stop in the same way as Telegraft's clusters.
 
 use std::error::Error;
 use std::ffi::OsString;
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_program_gets_its_surroundings_and_addresses_and_can_be_steered() {
+    async fn a_program_gets_its_surroundings_and_addresses_and_can_be_controlled() {
         let directory = tempfile::tempdir().expect("a directory");
         // The shell stands in for the binary, and reads its subcommand as a script.
         let companion = directory.path().join("companion");

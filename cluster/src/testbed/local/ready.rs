@@ -18,16 +18,16 @@ const FOLLOWERS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit for a leader to serve. Replicas that verify and replay their logs cannot serve
 /// yet, so the limit starts again whenever one of them makes progress.
-struct Limit {
+struct ReadyDeadline {
     timeout: Duration,
     deadline: Instant,
     /// The furthest progress of each replica.
     progress: BTreeMap<NodeId, Progress>,
 }
 
-impl Limit {
+impl ReadyDeadline {
     fn new(timeout: Duration) -> Self {
-        Limit {
+        ReadyDeadline {
             timeout,
             deadline: Instant::now() + timeout,
             progress: BTreeMap::new(),
@@ -61,7 +61,7 @@ impl LocalCluster {
     /// # Errors
     /// If no leader serves in time, or if no replica runs.
     pub async fn wait_for_leader(&self, timeout: Duration) -> Result<NodeId, LocalError> {
-        let mut limit = Limit::new(timeout);
+        let mut limit = ReadyDeadline::new(timeout);
         loop {
             let healths = self.healths().await;
             let leader = healths
@@ -93,7 +93,7 @@ impl LocalCluster {
             return self.wait_for_program(program.as_ref()).await;
         }
         let timeout = self.options.ready_timeout;
-        let mut limit = Limit::new(timeout);
+        let mut limit = ReadyDeadline::new(timeout);
         let mut led_since = None;
         loop {
             if let Some((_, end)) = self.ended().into_iter().next() {
@@ -185,7 +185,7 @@ mod tests {
             [(1, Health::Not { why, progress })]
         };
         // A timeout of zero is over at once, unless progress starts it again.
-        let mut limit = Limit::new(Duration::ZERO);
+        let mut limit = ReadyDeadline::new(Duration::ZERO);
         assert!(limit.is_over(&starts(Some(Progress::Read(500)))));
         limit.timeout = Duration::from_secs(3600);
         for progress in [

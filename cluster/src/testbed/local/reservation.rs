@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use super::layout::{self, Addresses, Known};
+use super::layout::{self, Addresses, KnownReplicas};
 use super::links::Route;
 use super::namespaces::Network;
 use super::ports::{self, LOOPBACK, PortLease, PortPair};
@@ -61,7 +61,7 @@ pub(super) struct Assigned {
     pub(super) reservations: Vec<(NodeId, Reservation)>,
     pub(super) network: Option<Network>,
     /// What `cluster.json` records.
-    pub(super) known: Known,
+    pub(super) known: KnownReplicas,
 }
 
 impl Assigned {
@@ -71,7 +71,7 @@ impl Assigned {
         Ok(Assigned {
             reservations: (1..).zip(reservations).collect(),
             network,
-            known: Known::default(),
+            known: KnownReplicas::default(),
         })
     }
 }
@@ -124,13 +124,13 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
             let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
             let pairs = take_known(options, joined)?;
             let joined = known.joined.keys().copied();
-            reservations.extend(joined.zip(of_pairs(options, pairs)?));
+            reservations.extend(joined.zip(from_pairs(options, pairs)?));
             known
         }
         None => {
-            let known = Known {
+            let known = KnownReplicas {
                 founders: reservations.values().map(Reservation::addresses).collect(),
-                ..Known::default()
+                ..KnownReplicas::default()
             };
             layout::store(dir, &known)?;
             known
@@ -143,7 +143,7 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
     })
 }
 
-/// Reserves the addresses of the `founders`, or new ones for so many `replicas`.
+/// Reserves the addresses of the `founders`, or new addresses for this number of `replicas`.
 fn reserve(
     options: &LocalOptions,
     founders: Option<Vec<Addresses>>,
@@ -163,7 +163,7 @@ fn reserve(
             Some(founders) => take_known(options, (1..).zip(&founders))?,
             None => ports::take_pairs(LOOPBACK, options.base_port, replicas)?,
         };
-        Ok((of_pairs(options, pairs)?, None))
+        Ok((from_pairs(options, pairs)?, None))
     }
 }
 
@@ -175,14 +175,18 @@ pub(super) fn assign_at(
 ) -> Result<Assigned, LocalError> {
     let pairs = ports::take_pairs(ip, options.base_port, ids.len())?;
     Ok(Assigned {
-        reservations: ids.iter().copied().zip(of_pairs(options, pairs)?).collect(),
+        reservations: ids
+            .iter()
+            .copied()
+            .zip(from_pairs(options, pairs)?)
+            .collect(),
         network: None,
-        known: Known::default(),
+        known: KnownReplicas::default(),
     })
 }
 
 /// Adds the ports of replicas behind proxies, if the cluster has proxies.
-pub(super) fn of_pairs(
+pub(super) fn from_pairs(
     options: &LocalOptions,
     pairs: Vec<PortPair>,
 ) -> Result<Vec<Reservation>, LocalError> {

@@ -98,16 +98,16 @@ impl Connection {
         }
         let gives_up = self.pipes[side].gives_up_at();
         let pipe = &mut self.pipes[1 - side];
-        let room = buffer.remaining();
+        let max_bytes = buffer.remaining();
         let was_full = pipe.is_full();
-        let read = pipe.read(now, room, |bytes| buffer.put_slice(bytes));
+        let read = pipe.read(now, max_bytes, |bytes| buffer.put_slice(bytes));
         if was_full
             && !pipe.is_full()
             && let Some(writer) = pipe.writer.take()
         {
             writer.wake();
         }
-        if read > 0 || room == 0 || pipe.has_ended(now) {
+        if read > 0 || max_bytes == 0 || pipe.has_ended(now) {
             return Step::Done(Ok(read));
         }
         pipe.reader = Some(waker.clone());

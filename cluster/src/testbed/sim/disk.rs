@@ -62,7 +62,7 @@ struct State {
 pub struct DiskCounts {
     /// Successful writes to files.
     pub writes: u64,
-    /// Bytes written by them.
+    /// Bytes written by successful writes.
     pub written_bytes: u64,
     /// Successful syncs of files.
     pub syncs: u64,
@@ -201,9 +201,8 @@ impl SimDisk {
         state.counts.crashes += 1;
     }
 
-    /// Ends the process but keeps the machine running: open files fail from now on, and all locks
-    /// are released. All written data stays readable, but [`SimDisk::crash`] may still take what
-    /// was not synced.
+    /// Ends the process but keeps the machine running: open files fail from now on, and all locks are released. All
+    /// written data stays readable, but [`SimDisk::crash`] may still lose what was not synced.
     pub fn kill(&self) {
         let mut state = self.state();
         state.locks.clear();

@@ -40,7 +40,7 @@ impl SimNode {
         let incarnation = self.incarnation();
         let mut gate = Gate::new(self.clone(), Box::pin(future));
         std::future::poll_fn(|context| {
-            if !self.is_in(incarnation, gate.key, context.waker()) {
+            if !self.is_alive_and_watch(incarnation, gate.key, context.waker()) {
                 return Poll::Ready(None);
             }
             Pin::new(&mut gate).poll(context).map(Some)

@@ -226,7 +226,7 @@ impl SimNode {
 
     /// Returns whether the process has not crashed since `incarnation` began. If so, the next crash
     /// wakes `waker`.
-    pub(super) fn is_in(&self, incarnation: u64, key: u64, waker: &Waker) -> bool {
+    pub(super) fn is_alive_and_watch(&self, incarnation: u64, key: u64, waker: &Waker) -> bool {
         let mut state = self.lock();
         let alive = state.incarnation == incarnation;
         if alive {
@@ -235,7 +235,7 @@ impl SimNode {
         alive
     }
 
-    pub(super) fn own(&self, task: AbortHandle) {
+    pub(super) fn register_task(&self, task: AbortHandle) {
         let mut state = self.lock();
         state.tasks.retain(|task| !task.is_finished());
         state.tasks.push(task);

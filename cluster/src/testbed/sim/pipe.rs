@@ -18,7 +18,7 @@ use crate::raft::NodeId;
 pub(super) const PIPE_BYTES: usize = 256 << 10;
 /// The size of a frame's header, which holds its length and checksum.
 const HEADER_BYTES: usize = 8;
-/// A longer length cannot belong to a frame. From there on, the pipe passes plain bytes.
+/// The longest valid frame. After a header with a greater length, the pipe passes plain bytes.
 const MAX_FRAME_BYTES: usize = 1 << 20;
 /// The largest number of later frames that overtake a frame that is held back.
 const MAX_OVERTAKERS: u32 = 4;
@@ -243,17 +243,22 @@ impl Pipe {
             && self.end.is_some_and(|end| end.max(self.not_before) <= now)
     }
 
-    /// Passes at most `room` bytes that have arrived to `sink`, and returns their number.
-    pub(super) fn read(&mut self, now: Instant, room: usize, mut sink: impl FnMut(&[u8])) -> usize {
+    /// Passes at most `limit` bytes that have arrived to `sink`, and returns their number.
+    pub(super) fn read(
+        &mut self,
+        now: Instant,
+        limit: usize,
+        mut sink: impl FnMut(&[u8]),
+    ) -> usize {
         let mut read = 0;
-        while read < room {
+        while read < limit {
             if self.current.is_empty() {
                 match self.arrived(now) {
                     Some(frame) => self.current = frame,
                     None => break,
                 }
             }
-            let length = self.current.len().min(room - read);
+            let length = self.current.len().min(limit - read);
             sink(&self.current[..length]);
             self.current.advance(length);
             read += length;

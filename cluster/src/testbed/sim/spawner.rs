@@ -40,7 +40,7 @@ impl SimSpawner {
 impl Spawner for SimSpawner {
     fn spawn(&self, actor: BoxFuture<'static, ()>) -> JoinHandle<()> {
         let handle = tokio::spawn(Gate::new(self.0.clone(), actor));
-        self.0.own(handle.abort_handle());
+        self.0.register_task(handle.abort_handle());
         handle
     }
 

@@ -41,14 +41,14 @@ impl Invariant for RefusedNeverAppears {
                 }
             }
             Event::End => {
-                for (id, standing) in &facts.truth.sends {
+                for (id, appearances) in &facts.truth.sends {
                     let possible = self.possible.get(id).copied().unwrap_or(0);
                     ensure!(
-                        standing.len() <= possible,
+                        appearances.len() <= possible,
                         "{id} stands {} times in the log (last as entry {}); of the tries to send it \
                          {possible} were not refused",
-                        standing.len(),
-                        standing.last().map_or(0, |(index, _)| *index)
+                        appearances.len(),
+                        appearances.last().map_or(0, |(index, _)| *index)
                     );
                 }
             }

@@ -24,7 +24,7 @@ use super::link::{Link, LinkMap, count};
 use super::{LinkFault, Route};
 use crate::testbed::timer::Timer;
 
-/// The most bytes on their way in one direction of a connection. The sender waits if there are more. They allow 100 MB/s
+/// The most bytes in flight in one direction of a connection. The sender waits if there are more. This allows 100 MB/s
 /// with a delay of 300 ms.
 const MAX_QUEUED_BYTES: usize = 32 << 20;
 /// The most pieces on their way. Small pieces need more memory than their bytes.
@@ -47,7 +47,7 @@ static SEARCHES: Semaphore = Semaphore::const_new(4);
 enum Halt {
     /// Both sides need a reset.
     Broken,
-    /// These bytes are to be held. They were on their way to the dialer, or from it.
+    /// The proxy must hold these bytes back. They were going to the dialer if `is_back`, and otherwise from it.
     Held { bytes: Vec<u8>, is_back: bool },
 }
 
@@ -57,8 +57,8 @@ impl From<io::Error> for Halt {
     }
 }
 
-/// Handles one connection from its beginning to its end. ⚠ It resets a connection whose dialer it cannot find, because that one
-/// could get around a cut.
+/// Handles one connection from its beginning to its end. ⚠ It resets a connection whose dialer it cannot find, because
+/// such a connection could bypass a cut.
 pub(super) async fn connect(
     mut dialer: TcpStream,
     route: Route,
@@ -68,7 +68,7 @@ pub(super) async fn connect(
     dialer.set_nodelay(true)?;
     // The search may take milliseconds, which must not delay other connections.
     let turn = SEARCHES.acquire().await.map_err(io::Error::other)?;
-    // This fails for a connection that was reset while it waited, so that needs no search.
+    // `peer_addr` fails if the connection was reset while it waited, which saves the search.
     let (source, proxy) = (dialer.peer_addr()?, dialer.local_addr()?);
     let found = spawn_blocking(move || dialers.find(source, proxy)).await?;
     drop(turn);
@@ -157,12 +157,12 @@ struct Piece<'a> {
     sent: Instant,
     /// Whether the piece was counted as held back by a cut.
     is_held: bool,
-    /// Its share of [`MAX_QUEUED_BYTES`].
+    /// The piece's share of [`MAX_QUEUED_BYTES`].
     _room: SemaphorePermit<'a>,
 }
 
-/// Carries one direction of a connection until its close has arrived, or its receiver is gone. Fails when the news arrives that
-/// the sender's connection is broken.
+/// Carries one direction of a connection until its close has arrived, or its receiver is gone. Fails when a read error
+/// from the sender's connection is due at the receiver.
 async fn carry(
     link: &Link,
     from: impl AsyncRead + Unpin,
@@ -178,7 +178,7 @@ async fn carry(
     }
 }
 
-/// Queues the sender's pieces. It returns only if nobody takes them any more.
+/// Queues the sender's pieces. Returns only if the queue's receiver is gone.
 async fn take<'a>(
     link: &Link,
     mut from: impl AsyncRead + Unpin,
@@ -260,7 +260,7 @@ struct Schedule<'a> {
     link: &'a Link,
     faults: watch::Receiver<LinkFault>,
     timer: Timer,
-    /// When the last cut that held a piece back has ended. Such pieces begin their way then.
+    /// When the last cut that held a piece back has ended. The delay of held pieces starts at that time.
     mended: Option<Instant>,
 }
 
@@ -287,8 +287,8 @@ impl Schedule<'_> {
     }
 }
 
-/// Waits as long as so many `bytes` need on a link with this fault. The delay comes before the throttle, so that all connections
-/// of the link queue for the throttle in the present.
+/// Waits for the time that `bytes` bytes take on a link with this fault. The delay comes before the throttle, so that
+/// no connection of the link reserves the throttle for a time in the future.
 async fn travel(
     link: &Link,
     timer: &mut Timer,

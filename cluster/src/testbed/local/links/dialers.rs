@@ -78,7 +78,7 @@ impl Dialers {
                 files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target == socket))
             };
             let pids = self.pids().clone();
-            // Searching the groups takes longer.
+            // Try each replica's first process before the rest of its group, which takes longer to search.
             let first = pids.iter().find(|(_, pid)| holds(**pid));
             let any = first.or_else(|| pids.iter().find(|(_, pid)| usage::group(**pid).any(holds)));
             any.map(|(id, _)| *id)

@@ -25,7 +25,7 @@ const MAX_EARLY_BYTES: usize = MAX_FRAME_BYTES;
 
 /// The two links of a connection: `there` carries the dialer's frames, `back` the replica's answer.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Ways<'a> {
+pub(super) struct LinkPair<'a> {
     pub(super) there: &'a Link,
     pub(super) back: &'a Link,
 }
@@ -55,7 +55,7 @@ fn invalid(error: wire::WireError) -> io::Error {
 /// # Errors
 /// If one of the connections breaks, including the dialer's while it waits.
 pub(super) async fn shake_hands(
-    ways: Ways<'_>,
+    ways: LinkPair<'_>,
     dialer: &mut TcpStream,
     replica: &mut TcpStream,
     hello: &[u8],
@@ -93,7 +93,7 @@ pub(super) async fn wait_for_end(read: &mut ReadHalf<'_>, input: &mut BytesMut) 
 /// # Errors
 /// If a connection breaks, or if the dialer sends invalid frames.
 pub(super) async fn forward(
-    ways: Ways<'_>,
+    ways: LinkPair<'_>,
     dialer: &mut TcpStream,
     replica: &mut TcpStream,
     input: &mut BytesMut,

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::Route;
 use super::forward::{
-    Ways, discard_while_silent, forward, read_handshake, shake_hands, wait_for_end,
+    LinkPair, discard_while_silent, forward, read_handshake, shake_hands, wait_for_end,
 };
 use super::link::{LinkMap, count};
 use super::queue::Queue;
@@ -40,7 +40,7 @@ pub(super) async fn connect(
         })
     };
     let (there, back) = (link(from, route.id)?, link(route.id, from)?);
-    let ways = Ways { there, back };
+    let ways = LinkPair { there, back };
 
     let reached = tokio::select! {
         biased;
@@ -76,7 +76,7 @@ fn sender(hello: &BytesMut) -> io::Result<NodeId> {
 
 /// Connects to the replica and completes the handshake.
 async fn connect_to_replica(
-    ways: Ways<'_>,
+    ways: LinkPair<'_>,
     dialer: &mut TcpStream,
     route: Route,
     hello: &[u8],

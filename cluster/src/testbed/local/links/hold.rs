@@ -50,7 +50,7 @@ pub(super) async fn keep(
     Ok(())
 }
 
-/// Takes a step, if the hold is at `from`. Returns whether it was.
+/// Changes the hold from `from` to `to`. Returns false, and changes nothing, if the hold is not at `from`.
 pub(super) fn advance(hold: &watch::Sender<Hold>, from: Hold, to: Hold) -> bool {
     hold.send_if_modified(|step| {
         let is_due = *step == from;

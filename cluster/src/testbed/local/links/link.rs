@@ -13,10 +13,10 @@ use tokio::time::{Instant, sleep_until};
 use super::{Hold, LinkCounts, LinkCut, LinkFault};
 use crate::raft::NodeId;
 
-/// How much time a throttled link makes up for if the proxy has come late.
+/// The most time that a throttled link makes up for if the proxy's task runs late.
 const CATCH_UP: Duration = Duration::from_millis(20);
 
-/// A piece whose own turn takes so long counts as throttled. A program that waits for each answer has no other waiting pieces.
+/// A piece that takes this long to send counts as throttled. A program that waits for each answer never queues pieces.
 const LONG_TURN: Duration = Duration::from_millis(10);
 
 const NO_PANIC: &str = "no holder of this lock panics";
@@ -65,7 +65,7 @@ pub(super) fn count(counter: &AtomicU64, more: usize) {
 pub(super) struct Fate {
     pub(super) lost: bool,
     pub(super) duplicated: bool,
-    /// For the frame and for its copy.
+    /// How the frame travels, and how its duplicate travels.
     pub(super) ways: [Way; 2],
 }
 
@@ -120,7 +120,7 @@ impl Link {
         self.fault().cut == Some(LinkCut::Silent)
     }
 
-    /// Takes the throttled link for a time of this `length`, from `ready` or after all earlier turns. Returns the turn's end.
+    /// Reserves the throttled link for `length`, starting at `ready` or after all earlier turns. Returns the turn's end.
     pub(super) fn take_turn(&self, ready: Instant, length: Duration) -> Instant {
         let mut busy_until = self.busy_until.lock().expect(NO_PANIC);
         let free = busy_until.unwrap_or(ready);

@@ -54,8 +54,7 @@ pub enum Links {
     /// then counts as a frame, and nothing is lost, duplicated or reordered. These proxies refuse a connection unless `/proc`
     /// shows that a replica's own process holds it. If a program dials from a child process, use [`Links::Namespaces`].
     Faulty {
-        /// With the fault at that time, the seed determines what happens to the n-th frame of a
-        /// link.
+        /// The seed and the link's current fault determine what happens to the n-th frame of a link.
         seed: u64,
     },
     /// Each replica has its own network namespace. Needs root on Linux, see
@@ -180,7 +179,7 @@ pub(super) struct FaultLinks {
     proxies: Option<Proxies>,
 }
 
-/// The proxies' thread. The proxies do not share it, so nothing else in this process delays a link.
+/// The proxies' thread. It runs only the proxies, so nothing else in this process delays a link.
 #[derive(Debug)]
 struct Proxies {
     /// Dropping this ends the proxies.

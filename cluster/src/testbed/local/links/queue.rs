@@ -10,8 +10,8 @@ use super::link::{Fate, Link, Way, count};
 use super::{LinkCut, LinkFault};
 use crate::node::peers::wire::MAX_FRAME_BYTES;
 
-/// The number of queued bytes at which the proxy stops reading from the dialer. A replica queues as
-/// much for a peer. It is one second of 8 MB/s.
+/// The number of queued bytes at which the proxy stops reading from the dialer. A replica queues as many bytes for a
+/// peer. They last one second at 8 MB/s.
 pub(super) const MAX_QUEUED_BYTES: usize = 8 << 20;
 /// The number of queued frames at which the proxy stops reading. Small frames need more memory than
 /// their bytes.

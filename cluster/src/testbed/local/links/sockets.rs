@@ -15,19 +15,19 @@ const TABLES: [&str; 4] = [
     "/proc/net/tcp6",
 ];
 
-// The numbers of netlink(7) and sock_diag(7).
+// Constants from netlink(7) and sock_diag(7).
 const AF_NETLINK: i32 = 16;
 const NETLINK_SOCK_DIAG: i32 = 4;
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
 const NLM_F_REQUEST: u16 = 1;
 const IPPROTO_TCP: u8 = 6;
 const REQUEST_BYTES: u32 = 72;
-/// The place of `idiag_inode` in the answer.
+/// The offset of `idiag_inode` in the answer.
 const INODE_AT: usize = 84;
 
 /// Returns the inode of the socket that connects `local` with `remote`. It is 0 if no process holds the socket any more.
 pub(super) fn inode(local: SocketAddr, remote: SocketAddr) -> Option<u64> {
-    // A question takes microseconds, and a table tens of milliseconds. But not every kernel answers questions.
+    // A netlink query takes microseconds, and reading a table tens of milliseconds. But not every kernel has the query.
     ask(local, remote).ok().flatten().or_else(|| {
         let mut tables = TABLES.into_iter();
         tables.find_map(|table| search(table, local, remote).ok().flatten())
@@ -79,7 +79,7 @@ fn ask(local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u64>> {
 }
 
 fn search(table: &str, local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u64>> {
-    // An address of IPv4 is at the end of its form in IPv6.
+    // An IPv4-mapped IPv6 address ends with the IPv4 address, so the search compares suffixes.
     let [local, remote] = [local, remote].map(|address| {
         let octets = octets(address);
         let words = octets.as_chunks().0.iter();

@@ -136,9 +136,9 @@ impl Network {
         command
     }
 
-    /// Cuts or mends a link. In a silent cut, everything that `from` sends to `to` vanishes,
-    /// including acknowledgements, so `to`'s own connections to `from` hang too. In the other kind
-    /// of cut, it is answered with resets.
+    /// Cuts or mends a link. In a silent cut, everything that `from` sends to `to` vanishes, including
+    /// acknowledgements, so `to`'s own connections to `from` hang too. With [`LinkCut::Reset`], these packets are
+    /// answered with resets.
     pub(super) fn set_link(
         &mut self,
         from: NodeId,
@@ -312,8 +312,8 @@ fn remove_stale() {
             continue;
         };
         if process::is_gone(launcher) {
-            // Deleting the hub removes this interface too, but with a delay in which its route is
-            // in the way.
+            // Deleting the hub removes this interface too, but only after a delay, during which its route still
+            // occupies the subnet.
             let _ = ip(&format!("link del {}", host(launcher, number)));
             let _ = ip(&format!("netns del {name}"));
         }

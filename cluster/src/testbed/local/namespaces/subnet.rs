@@ -11,7 +11,7 @@ use super::tools;
 /// 198.18.0.0/15 is reserved for network benchmarks (RFC 2544, RFC 6890), so no real host has an
 /// address in it.
 const FIRST: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 0);
-/// The number of subnets in it.
+/// The number of /24 subnets in 198.18.0.0/15.
 const SUBNETS: u32 = 512;
 /// The last octet of the launcher's address. A replica's last octet is its id.
 const LAUNCHER: u8 = 254;
@@ -30,7 +30,7 @@ impl Subnet {
     /// The length of a subnet's prefix, in bits.
     pub(super) const PREFIX_BITS: u32 = 24;
 
-    /// Reserves the first free subnet that has room for the replicas.
+    /// Reserves the first free subnet that has enough addresses for the replicas.
     pub(super) fn take(replicas: usize) -> Result<Subnet, LocalError> {
         if replicas >= usize::from(LAUNCHER) {
             let text = format!("a subnet does not have addresses for {replicas} replicas");

@@ -65,11 +65,11 @@ impl Contents {
         if longer {
             self.durable_len = self.len;
         }
-        self.settle();
+        self.drop_unsynced();
     }
 
     /// Drops everything that is not durable.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn drop_unsynced(&mut self) {
         self.len = self.durable_len;
         let beyond = self.len.div_ceil(SECTOR_BYTES as u64);
         self.durable.retain(|number, _| *number < beyond);

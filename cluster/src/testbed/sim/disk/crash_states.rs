@@ -124,7 +124,7 @@ impl SimDisk {
             }
             for contents in state.files.values_mut() {
                 contents.unsynced.clear();
-                contents.settle();
+                contents.drop_unsynced();
             }
         }
         disk

@@ -37,7 +37,7 @@ pub(crate) async fn carry_out(world: World, number: usize, due: Due, targets: Ve
         _ => Some(world.beside_other_faults().await),
     };
     world.judge().fault(true);
-    Steer {
+    Injection {
         rng: StdRng::seed_from_u64(due.seed),
         number,
         length: due.length,
@@ -50,7 +50,7 @@ pub(crate) async fn carry_out(world: World, number: usize, due: Due, targets: Ve
     world.judge().fault(false);
 }
 
-struct Steer {
+struct Injection {
     world: World,
     number: usize,
     length: Duration,
@@ -59,7 +59,7 @@ struct Steer {
     targets: Vec<NodeId>,
 }
 
-impl Steer {
+impl Injection {
     fn node(&mut self, target: Target) -> NodeId {
         let leader = self.world.judge().leader();
         let id = target.settle(self.world.plan().nodes, leader, &mut self.rng);

@@ -61,7 +61,7 @@ impl LocalCluster {
         self.spawn(index)
     }
 
-    /// Replaces the further arguments of the replicas that start from now on.
+    /// Replaces the extra command-line arguments of the replicas that start from now on.
     #[doc(hidden)]
     pub fn set_arguments(&mut self, arguments: Vec<String>) {
         self.extras.arguments = arguments;
@@ -143,8 +143,8 @@ pub(super) async fn stop_process(replica: &Replica, process: &Process) -> Result
     end_by_sigterm(id, process, |status| status.success()).await
 }
 
-/// Like [`stop_process`], for another program. Some raise the signal again after they have cleaned up, and some exit with 1.
-/// Java and shells exit with 128 and the signal's number.
+/// Like [`stop_process`], for another program. Some programs raise SIGTERM again after they have cleaned up, and some
+/// exit with 1. Java and shells exit with 128 plus the signal's number.
 async fn stop_program(id: NodeId, process: &Process) -> Result<(), LocalError> {
     let was_running = process.exited().is_none();
     signal(id, process, Signal::CONT)?;
@@ -218,7 +218,7 @@ mod tests {
             "-c",
             "sleep 0.3; trap 'exit 0' TERM; while :; do sleep 0.01; done",
         ]);
-        let process = Process::spawn(starting, &dir.path().join("log"), process::Extent::Alone)
+        let process = Process::spawn(starting, &dir.path().join("log"), process::Scope::Alone)
             .expect("there is a shell");
         let ended = stop_process(&replica, &process).await;
         assert!(ended.is_ok(), "{ended:?}");
